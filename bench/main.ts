@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
-import { crowds } from './groups/connection-storms.ts';
+import { connectionStorms } from './groups/connection-storms.ts';
 import { durable } from './groups/durable.ts';
 import { failover } from './groups/failover.ts';
 import { forwarding } from './groups/forwarding.ts';
@@ -16,8 +16,8 @@ import type { Group, Settings } from './groups/group.ts';
 import { idle } from './groups/idle.ts';
 import { large } from './groups/large.ts';
 import { memory } from './groups/memory.ts';
-import { moves } from './groups/migration.ts';
-import { porters } from './groups/io-threads.ts';
+import { migration } from './groups/migration.ts';
+import { ioThreadsGroup } from './groups/io-threads.ts';
 import { profile } from './groups/profile.ts';
 import { pubsub } from './groups/pubsub.ts';
 import { replica } from './groups/replica.ts';
@@ -28,7 +28,7 @@ import { snapshots } from './groups/snapshots.ts';
 import { stalls } from './groups/stalls.ts';
 import { throughput } from './groups/throughput.ts';
 import { tls } from './groups/tls.ts';
-import { describePinning, pinServers, PROCESSORS } from './measure/processors.ts';
+import { describePinning, pinServers, CPU_COUNT } from './measure/processors.ts';
 import { select } from './selection.ts';
 import { type Program, versionOf } from './servers/peers.ts';
 
@@ -40,9 +40,9 @@ const GROUPS: readonly Group[] = [
   forwarding,
   pubsub,
   idle,
-  crowds,
+  connectionStorms,
   tls,
-  porters,
+  ioThreadsGroup,
   memory,
   scaling,
   stalls,
@@ -50,7 +50,7 @@ const GROUPS: readonly Group[] = [
   snapshots,
   returning,
   backups,
-  moves,
+  migration,
   profile,
   failover,
   soak,
@@ -89,7 +89,7 @@ function describeRun({ rounds, seconds, scale }: Settings, peers: readonly Progr
   const versions = PEERS.map((peer) => {
     return peers.includes(peer) ? `${peer} ${versionOf(peer)}` : `no ${peer} on this machine`;
   });
-  const machine = `${PROCESSORS} × ${cpus()[0]?.model.trim() ?? 'CPU'}, ${describePinning()}`;
+  const machine = `${CPU_COUNT} × ${cpus()[0]?.model.trim() ?? 'CPU'}, ${describePinning()}`;
   const size = scale === 1 ? '' : ` Item counts are scaled by ${scale}.`;
   return `Medians of ${rounds} rounds of ${seconds} s. Node ${process.versions.node}, ${versions.join(', ')}; ${machine}.${size}`;
 }

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Access, ClusterAccess, Report, Task } from '#backup/catalog/task.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
-import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { benchDefinition, holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
@@ -25,7 +25,7 @@ const VALUE = Array.from({ length: 25 }, (_, i) =>
 const WRITERS = 10;
 /** The duration of one latency measurement. */
 const SECONDS = 5;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const NAMES = ['folder'];
 const PROGRAM = join(import.meta.dirname, '../../src/backup/main.ts');
 
@@ -73,7 +73,7 @@ async function ours(directory: string, keys: number): Promise<string[][]> {
     if (source === null) throw new Error('the cluster has no backup source');
     const before = await latencies(server, keys);
     const task: Task = { ...access, ...source, task: 'backup', backup: 'bench', source: 'manual' };
-    const made = courier(directory, task);
+    const made = runBackupJob(directory, task);
     const during = await latenciesUntil(server, keys, made);
     const { report, seconds, peakBytes } = await made;
     if (report.type !== 'backup') throw new Error(JSON.stringify(report));
@@ -92,10 +92,10 @@ async function ours(directory: string, keys: number): Promise<string[][]> {
     readyWithinMs: 3_600_000,
     nodeOptions: { maxmemory: 0 },
     bringContent: async (cluster: ClusterAccess) => {
-      const room = { clusterMode: true, maxmemoryBytes: Number.MAX_SAFE_INTEGER };
+      const capacity = { clusterMode: true, maxmemoryBytes: Number.MAX_SAFE_INTEGER };
       const time = { expiry: 'keep', nowMs: Date.now() } as const;
-      const task: Task = { ...access, ...room, ...time, task: 'restore', manifest, cluster };
-      const { report, ...rest } = await courier(directory, task);
+      const task: Task = { ...access, ...capacity, ...time, task: 'restore', manifest, cluster };
+      const { report, ...rest } = await runBackupJob(directory, task);
       if (report.type !== 'restored') throw new Error(JSON.stringify(report));
       brought = rest;
     },
@@ -119,7 +119,7 @@ async function saved(server: Server, keys: number, file: string): Promise<string
   const startedMs = performance.now();
   const over = (async () => {
     while ((await info(server, 'persistence')).get('rdb_bgsave_in_progress') !== '0') {
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     return (performance.now() - startedMs) / 1000;
   })();
@@ -168,7 +168,7 @@ async function latenciesUntil(
 }
 
 /** Runs a backup job as Kubernetes would. Returns its last report, duration and peak memory. */
-async function courier(
+async function runBackupJob(
   directory: string,
   task: Task,
 ): Promise<{ readonly report: Report; readonly seconds: number; readonly peakBytes: number }> {
@@ -178,13 +178,13 @@ async function courier(
   const child = spawn(process.execPath, [PROGRAM, file], { stdio: ['ignore', 'pipe', 'inherit'] });
   const { pid } = child;
   let peakBytes = 0;
-  const looking = setInterval(() => {
+  const poller = setInterval(() => {
     const [, kilobytes = '0'] = /VmHWM:\s+(\d+)/.exec(statusOf(pid ?? 0)) ?? [];
     peakBytes = Math.max(peakBytes, Number(kilobytes) * 1024);
-  }, LOOK_MS);
+  }, POLL_MS);
   let last = '';
   for await (const line of createInterface({ input: child.stdout })) last = line;
-  clearInterval(looking);
+  clearInterval(poller);
   const seconds = (performance.now() - startedMs) / 1000;
   return { report: JSON.parse(last) as Report, seconds, peakBytes };
 }
@@ -209,11 +209,11 @@ function row(
   const times = [during?.p99Ms, during?.longestMs, before?.p99Ms, before?.longestMs];
   const cells = [
     what,
-    figure(seconds),
+    formatNumber(seconds),
     mebibytes(sizeBytes),
-    figure(sizeBytes / 1e6 / seconds),
+    formatNumber(sizeBytes / 1e6 / seconds),
     mebibytes(memoryBytes),
-    ...times.map((ms) => (ms === undefined ? '' : figure(ms))),
+    ...times.map((ms) => (ms === undefined ? '' : formatNumber(ms))),
   ];
   // Print the row now, because the table appears much later.
   progress(`backups, ${cells.join(' | ')}`);

@@ -31,7 +31,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   const servers = await startAll(comparedServers(peers), directory);
   const rows: Row[] = [];
   try {
-    for (const name of cases) rows.push(await compare(servers, handOvers(name), settings));
+    for (const name of cases) rows.push(await compare(servers, blpopCase(name), settings));
   } finally {
     await stopAll(servers);
   }
@@ -43,7 +43,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   );
 }
 
-function handOvers(name: string): ComparedCase {
+function blpopCase(name: string): ComparedCase {
   const [kind, pushes] = name.split('-');
   const { title, lists } = LISTS[kind];
   return {

@@ -3,8 +3,8 @@
  * SET in flight, and all disconnect at once. Every server syncs a write before it replies.
  */
 import { withCpu } from '#bench/load/measurement.ts';
-import { connectCrowd } from '#bench/load/run.ts';
-import { figure, table } from '#bench/measure/markdown.ts';
+import { connectStorm } from '#bench/load/run.ts';
+import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { until } from '#bench/measure/until.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
@@ -27,7 +27,7 @@ const HEAD = [
   'until all are closed, s',
 ];
 
-export const crowds: Group = { name: 'crowds', usual: [], all: NAMES, run };
+export const connectionStorms: Group = { name: 'crowds', usual: [], all: NAMES, run };
 
 async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
   const maxConnections = scaled(Math.max(...SIZES), settings) + SPARE_CONNECTIONS;
@@ -45,12 +45,14 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
       for (let round = 0; round < settings.rounds; round++) {
         for (const [at, server] of servers.entries()) {
           rounds[at].push(await measure(server, settings.seconds, clients));
-          progress(`crowds: ${name}, ${server.title}: ${rounds[at][round].map(figure).join('; ')}`);
+          progress(
+            `crowds: ${name}, ${server.title}: ${rounds[at][round].map(formatNumber).join('; ')}`,
+          );
         }
       }
       for (const [at, { title }] of servers.entries()) {
         const medians = rounds[at][0].map((_, cell) => median(rounds[at].map((one) => one[cell])));
-        rows.push([`${figure(clients)}, ${title}`, ...medians.map(figure)]);
+        rows.push([`${formatNumber(clients)}, ${title}`, ...medians.map(formatNumber)]);
       }
     }
   } finally {
@@ -67,7 +69,7 @@ async function measure(server: Server, seconds: number, clients: number): Promis
       'all connections to close',
     );
   const startMs = performance.now();
-  const begin = await connectCrowd(server.port, seconds, clients).catch(() => null);
+  const begin = await connectStorm(server.port, seconds, clients).catch(() => null);
   const servedSeconds = (performance.now() - startMs) / 1000;
   if (begin === null) {
     await allGone();

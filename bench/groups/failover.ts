@@ -5,7 +5,7 @@
 import { countPrimaries } from '#bench/failover/leaders.ts';
 import { type Pause, SteadyLoad } from '#bench/failover/steady-load.ts';
 import { Latencies } from '#bench/load/latencies.ts';
-import { figure, table } from '#bench/measure/markdown.ts';
+import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
@@ -59,7 +59,7 @@ async function repeat(server: HoldfastServer, name: string, repeats: number): Pr
         const primary = await cluster.primaryOf(SHARD);
         if (primary !== null) cluster.kill(primary, 'SIGKILL');
       } else {
-        await cluster.handOver(SHARD);
+        await cluster.switchover(SHARD);
       }
       const pause = await load.pauseUntilWritten();
       pauses.push(pause);
@@ -77,5 +77,5 @@ function rowOf(title: string, outcome: Outcome, of: (pause: Pause) => number): s
   const latencies = new Latencies();
   for (const pause of outcome.pauses) latencies.add(of(pause));
   const figures = [latencies.percentile(0.5), latencies.percentile(0.99), latencies.longestMs];
-  return [title, ...figures.map(figure), String(outcome.falsePrimaries)];
+  return [title, ...figures.map(formatNumber), String(outcome.falsePrimaries)];
 }

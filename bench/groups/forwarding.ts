@@ -3,7 +3,7 @@
  * replica.
  */
 import { fill, runLoad } from '#bench/load/run.ts';
-import { figure, table } from '#bench/measure/markdown.ts';
+import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { holdfastWithReplica } from '#bench/servers/holdfast.ts';
@@ -72,7 +72,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
 }
 
 function rowOf(name: string, way: string, runs: readonly Run[]): string[] {
-  const of = (key: keyof Run): string => figure(median(runs.map((one) => one[key])));
+  const of = (key: keyof Run): string => formatNumber(median(runs.map((one) => one[key])));
   return [
     `${name}, ${way}`,
     of('perSecond'),

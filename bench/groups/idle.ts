@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { ownBytes, residentBytes, settledResidentBytes } from '#bench/measure/process-memory.ts';
 import { dial } from '#bench/servers/dial.ts';
@@ -15,13 +15,13 @@ import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 /** The request that client `number` sends. Each request produces at least one reply. */
-const CROWDS: Readonly<Record<string, (number: number) => string>> = {
+const CLIENT_KINDS: Readonly<Record<string, (number: number) => string>> = {
   silent: () => 'PING\r\n',
   subscribed: () => 'SUBSCRIBE news\r\n',
   blocked: (number) => `PING\r\nBLPOP list:${number} 0\r\n`,
 };
 const ALONE = 'alone';
-const NAMES = [ALONE, ...Object.keys(CROWDS)];
+const NAMES = [ALONE, ...Object.keys(CLIENT_KINDS)];
 const CLIENTS = 10_000;
 const AT_A_TIME = 100;
 /** The time in which a new process finishes JIT compilation and collects its startup garbage. */
@@ -36,7 +36,7 @@ async function run(context: GroupContext): Promise<string> {
   const count = scaled(CLIENTS, context.settings);
   const rows: string[][] = [];
   for (const name of context.cases.filter((one) => one !== ALONE)) {
-    rows.push(...(await crowdRows(context, name, count)));
+    rows.push(...(await clientRows(context, name, count)));
   }
   const title = `${count.toLocaleString('en')} clients`;
   const head = [title, 'seconds to connect', 'resident bytes per client', 'CPU, ms/s'];
@@ -67,7 +67,7 @@ async function aloneTable({ directory, peers, settings }: GroupContext): Promise
 }
 
 /** Starts new servers for each case, because a process keeps the memory of earlier connections. */
-async function crowdRows(
+async function clientRows(
   { directory, peers, settings }: GroupContext,
   name: string,
   count: number,
@@ -86,13 +86,13 @@ async function crowdRows(
       const [pid] = server.pids();
       const before = await settledResidentBytes(pid);
       const startMs = performance.now();
-      const sockets = await connect(server, count, CROWDS[name]);
+      const sockets = await connect(server, count, CLIENT_KINDS[name]);
       const seconds = (performance.now() - startMs) / 1000;
       const each = ((await settledResidentBytes(pid)) - before) / count;
       const cpu = await cpuOver(pid, settings.seconds);
       // A normal close would leave the port in TIME_WAIT for a minute.
       for (const socket of sockets) socket.resetAndDestroy();
-      rows.push([`${name}, ${server.title}`, figure(seconds), figure(each), cpu]);
+      rows.push([`${name}, ${server.title}`, formatNumber(seconds), formatNumber(each), cpu]);
     }
   } finally {
     await stopAll(servers);
@@ -104,7 +104,7 @@ async function crowdRows(
 async function cpuOver(pid: number, seconds: number): Promise<string> {
   const before = cpuNanoseconds(pid);
   await delay(seconds * 1000);
-  return figure((cpuNanoseconds(pid) - before) / (seconds * 1e6));
+  return formatNumber((cpuNanoseconds(pid) - before) / (seconds * 1e6));
 }
 
 async function connect(

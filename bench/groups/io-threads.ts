@@ -4,7 +4,7 @@
  */
 import { PacedBenchmark } from '#bench/load/paced.ts';
 import { fill } from '#bench/load/run.ts';
-import { figure, ratio, table } from '#bench/measure/markdown.ts';
+import { formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { cpuNanoseconds, mainThreadNanoseconds } from '#bench/measure/process-cpu.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
@@ -29,7 +29,7 @@ interface Cost {
   readonly allThreadsUs: number;
 }
 
-export const porters: Group = { name: 'porters', usual: [], all: NAMES, run };
+export const ioThreadsGroup: Group = { name: 'porters', usual: [], all: NAMES, run };
 
 async function run({ settings, cases, directory }: GroupContext): Promise<string> {
   const rows: string[][] = [];
@@ -45,11 +45,11 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
         const [none, one] = await costsOf(servers, command, settings);
         rows.push([
           `${command.split(' ')[0]}${options.tls ? ', TLS' : ''}`,
-          figure(none.commandThreadUs),
-          figure(one.commandThreadUs),
+          formatNumber(none.commandThreadUs),
+          formatNumber(one.commandThreadUs),
           ratio(none.commandThreadUs, one.commandThreadUs),
-          figure(none.allThreadsUs),
-          figure(one.allThreadsUs),
+          formatNumber(none.allThreadsUs),
+          formatNumber(one.allThreadsUs),
         ]);
       }
     } finally {

@@ -1,6 +1,6 @@
 /** Checks that SET and GET work with a value of the maximum size, 512 MiB, and that DEL releases the memory. */
 import { once } from 'node:events';
-import { cell, figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { cell, formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
 import { dial } from '#bench/servers/dial.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
@@ -67,7 +67,7 @@ async function exercise(server: Server, length: number): Promise<string[]> {
       const why = error instanceof Error ? error.message : String(error);
       return [...times, cell(`fails: ${why}`), ...Array<string>(6 - times.length).fill('–')];
     }
-    times.push(`${figure((performance.now() - startMs) / 1000)} s`);
+    times.push(`${formatNumber((performance.now() - startMs) / 1000)} s`);
     if (times.length < steps.length) sizes.push(mebibytes(residentBytes(pid)));
   }
   await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
@@ -120,11 +120,11 @@ async function readValue(server: Server, pattern: Uint8Array, length: number): P
     while (at < count && !header.endsWith('\n')) header += String.fromCharCode(bytes[at++]);
     if (header.endsWith('\n') && header !== `$${length}\r\n`) done.reject(new Error(header.trim()));
     while (at < count && received < length) {
-      const place = received % pattern.length;
-      const some = Math.min(count - at, pattern.length - place, length - received);
+      const position = received % pattern.length;
+      const some = Math.min(count - at, pattern.length - position, length - received);
       const same = Buffer.compare(
         bytes.subarray(at, at + some),
-        pattern.subarray(place, place + some),
+        pattern.subarray(position, position + some),
       );
       if (same !== 0)
         done.reject(

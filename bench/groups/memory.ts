@@ -6,7 +6,7 @@
  */
 import { fill } from '#bench/load/run.ts';
 import { Inspector } from '#bench/measure/inspector.ts';
-import { cell, figure, mebibytes, ratio, table } from '#bench/measure/markdown.ts';
+import { cell, formatNumber, mebibytes, ratio, table } from '#bench/measure/markdown.ts';
 import { settledResidentBytes } from '#bench/measure/process-memory.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
@@ -167,5 +167,5 @@ function perItem(outcome: Growth | string): number {
 /** Formats the bytes per item and, in parentheses, the fixed memory before the load. */
 function show(outcome: Growth | string): string {
   if (typeof outcome === 'string') return cell(`fails: ${outcome}`.slice(0, 60));
-  return `${figure(outcome.bytesPerItem)} (${mebibytes(outcome.beforeBytes)})`;
+  return `${formatNumber(outcome.bytesPerItem)} (${mebibytes(outcome.beforeBytes)})`;
 }

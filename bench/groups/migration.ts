@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { utf8 } from '#base/bytes.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { fill } from '#bench/load/run.ts';
-import { cell, figure, ratio, table } from '#bench/measure/markdown.ts';
+import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { clientPrefix } from '#bench/measure/processors.ts';
 import {
@@ -20,7 +20,7 @@ import {
   withHoldfast,
   withValkey,
 } from '#bench/migration/shard-pair.ts';
-import type { Felt, Writing } from '#bench/migration/writers-process.ts';
+import type { WriteLatencies, Writing } from '#bench/migration/writers-process.ts';
 import { versionOf } from '#bench/servers/peers.ts';
 import { integer, request } from '#bench/servers/request.ts';
 import { type Group, type GroupContext, progress, scaled, type Settings } from './group.ts';
@@ -101,7 +101,7 @@ const HEAD = [
   'during',
 ];
 
-export const moves: Group = { name: 'moves', usual: [], all: Object.keys(CASES), run };
+export const migration: Group = { name: 'moves', usual: [], all: Object.keys(CASES), run };
 
 async function run({ settings, cases, directory }: GroupContext): Promise<string> {
   const version = versionOf('valkey-server');
@@ -128,11 +128,11 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
 async function row(pair: ShardPair, one: Case, settings: Settings): Promise<string[]> {
   const items = scaled(one.items, settings);
   const megabytes = (items * one.itemBytes) / 1e6;
-  const title = `${pair.title}: ${figure(megabytes)} MB, ${one.title}`;
+  const title = `${pair.title}: ${formatNumber(megabytes)} MB, ${one.title}`;
   progress(`moves, ${title}: filling`);
   try {
     await one.fill(pair.source, items, randomBytes(one.itemBytes / 2).toString('hex'));
-    await pair.calm();
+    await pair.untilNoSnapshot();
     const cells = await measure(pair, one, megabytes, settings);
     if ((await one.count(pair.target)) < items) throw new Error('the target is missing items');
     return [title, ...cells];
@@ -156,30 +156,30 @@ async function measure(
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const feltUntil = async (moment: string): Promise<Felt> => {
+  const latenciesUntil = async (moment: string): Promise<WriteLatencies> => {
     child.stdin.write(`${moment}\n`);
     const { value, done } = await lines.next();
     if (done === true) throw new Error('the writer process exited');
-    return JSON.parse(value) as Felt;
+    return JSON.parse(value) as WriteLatencies;
   };
   try {
-    await feltUntil('started');
+    await latenciesUntil('started');
     await sleep(WARM_UP_MS);
-    await feltUntil('warm');
+    await latenciesUntil('warm');
     await sleep(settings.seconds * 1000);
-    const before = await feltUntil('moving');
+    const before = await latenciesUntil('moving');
     const meters = [source, target].map(cpuMeter);
     const startedMs = performance.now();
     await pair.move(...one.slots);
     const seconds = (performance.now() - startedMs) / 1000;
     const cpu = meters.map((read) => read());
-    const { p99Ms, longestMs, cutOversMs } = await feltUntil('moved');
+    const { p99Ms, longestMs, cutOversMs } = await latenciesUntil('moved');
     return [
-      ...[seconds, megabytes / seconds].map(figure),
+      ...[seconds, megabytes / seconds].map(formatNumber),
       ...cpu,
-      ...[median(cutOversMs), Math.max(...cutOversMs), before.p99Ms, p99Ms].map(figure),
+      ...[median(cutOversMs), Math.max(...cutOversMs), before.p99Ms, p99Ms].map(formatNumber),
       ratio(p99Ms, before.p99Ms),
-      ...[before.longestMs, longestMs].map(figure),
+      ...[before.longestMs, longestMs].map(formatNumber),
     ];
   } finally {
     child.kill();
@@ -192,7 +192,9 @@ function cpuMeter({ pids }: Shard): () => string {
   return () => {
     const used = pids.map((pid, at) => cpuSeconds(pid) - before[at]);
     const all = used.reduce((sum, seconds) => sum + seconds);
-    return used.length === 1 ? figure(all) : `${figure(used[0])} (${figure(all)})`;
+    return used.length === 1
+      ? formatNumber(all)
+      : `${formatNumber(used[0])} (${formatNumber(all)})`;
   };
 }
 

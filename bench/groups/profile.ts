@@ -5,13 +5,13 @@
 import { fill, runLoad } from '#bench/load/run.ts';
 import {
   byFunction,
-  byRoom,
+  byModule,
   type CpuProfile,
   idlePart,
   type Share,
 } from '#bench/measure/cpu-profile.ts';
 import { Inspector } from '#bench/measure/inspector.ts';
-import { figure, table } from '#bench/measure/markdown.ts';
+import { formatNumber, table } from '#bench/measure/markdown.ts';
 import {
   cpuNanoseconds,
   mainThreadNanoseconds,
@@ -102,17 +102,17 @@ async function profileOne(
   const title = `### ${command.toUpperCase()} P${pipeline}, ${durability}`;
   const perOperation = (after.all - before.all) / 1000 / result.commands;
   const main = (after.main - before.main) / (after.all - before.all);
-  const facts = [
-    `${figure(result.perSecond)} operations per second while profiled`,
-    `${figure(perOperation)} µs CPU per operation, ${percent(main)} of it on the main thread`,
+  const summary = [
+    `${formatNumber(result.perSecond)} operations per second while profiled`,
+    `${formatNumber(perOperation)} µs CPU per operation, ${percent(main)} of it on the main thread`,
     `in the kernel: ${percent(kernelPart(before.mainTicks, after.mainTicks))} of the main thread's time, ` +
       `${percent(kernelPart(before.ticks, after.ticks))} of the whole process's`,
     `main thread idle for ${percent(idlePart(profile))}`,
   ];
   return [
     title,
-    `${facts.join('; ')}.`,
-    shareTable('module', byRoom(profile)),
+    `${summary.join('; ')}.`,
+    shareTable('module', byModule(profile)),
     shareTable('function', byFunction(profile).slice(0, FUNCTIONS)),
   ].join('\n\n');
 }

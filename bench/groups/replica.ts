@@ -4,7 +4,7 @@
  */
 import type { Freshness } from '#bench/load/reader-process.ts';
 import { runLoad, runReader } from '#bench/load/run.ts';
-import { figure, table } from '#bench/measure/markdown.ts';
+import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { holdfastWithReplica } from '#bench/servers/holdfast.ts';
 import { withReplica } from '#bench/servers/peers.ts';
@@ -80,9 +80,9 @@ function rowOf(name: string, title: string, rounds: readonly Freshness[]): strin
   const missed = of(({ missed: count, writes }) => (100 * count) / writes);
   return [
     `${title}, ${name}`,
-    figure(of(({ p50Ms }) => p50Ms)),
-    figure(of(({ p99Ms }) => p99Ms)),
-    figure(of(({ longestMs }) => longestMs)),
-    `${figure(missed)} %`,
+    formatNumber(of(({ p50Ms }) => p50Ms)),
+    formatNumber(of(({ p99Ms }) => p99Ms)),
+    formatNumber(of(({ longestMs }) => longestMs)),
+    `${formatNumber(missed)} %`,
   ];
 }

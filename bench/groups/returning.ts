@@ -6,7 +6,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fill } from '#bench/load/run.ts';
-import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
 import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
@@ -24,7 +24,7 @@ const CONTENTS: Readonly<Record<string, Content>> = {
   'small-10m': { keys: 10_000_000, valueBytes: 16 },
   'small-100m': { keys: 100_000_000, valueBytes: 16 },
 };
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const HEAD = [
   'keys',
   'value bytes',
@@ -69,14 +69,21 @@ async function row(
     meanwhile();
     const isBack = async (): Promise<boolean> =>
       server.startedMs(name) > killedMs && (await hasKeys(server, keys));
-    await until(isBack, `${name} to return`, LOOK_MS);
+    await until(isBack, `${name} to return`, POLL_MS);
   };
   const restartSeconds = await secondsOf('restart', () => comeBack(() => undefined));
   const data = join(directory, 'bench', name, 'data');
   const rejoinSeconds = await secondsOf('rejoin', () =>
     comeBack(() => rmSync(data, { recursive: true, force: true })),
   );
-  return [figure(keys), figure(valueBytes), fillSeconds, resident, restartSeconds, rejoinSeconds];
+  return [
+    formatNumber(keys),
+    formatNumber(valueBytes),
+    fillSeconds,
+    resident,
+    restartSeconds,
+    rejoinSeconds,
+  ];
 }
 
 /** Returns true if the server accepts a write, which only a primary does, and has all keys. */
@@ -92,7 +99,7 @@ async function hasKeys(server: HoldfastServer, keys: number): Promise<boolean> {
 async function secondsOf(what: string, step: () => Promise<unknown>): Promise<string> {
   const startMs = performance.now();
   await step();
-  const seconds = figure((performance.now() - startMs) / 1000);
+  const seconds = formatNumber((performance.now() - startMs) / 1000);
   progress(`returning, ${what}: ${seconds} s`);
   return seconds;
 }

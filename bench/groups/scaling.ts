@@ -7,7 +7,7 @@ import { isFailure, withCpu, type Outcome } from '#bench/load/measurement.ts';
 import { middle } from '#bench/load/comparison.ts';
 import { PacedBenchmark } from '#bench/load/paced.ts';
 import { fill } from '#bench/load/run.ts';
-import { cell, figure, ratio, table } from '#bench/measure/markdown.ts';
+import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { untilQuiet } from '#bench/measure/until.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
@@ -126,5 +126,5 @@ function cpuOf(outcome: Outcome): number {
 
 function describe(outcome: Outcome): string {
   if (isFailure(outcome)) return cell(`fails: ${outcome.failed}`.slice(0, 60));
-  return `${figure(outcome.cpuMicroseconds)} (${figure(outcome.perSecond)}/s)`;
+  return `${formatNumber(outcome.cpuMicroseconds)} (${formatNumber(outcome.perSecond)}/s)`;
 }

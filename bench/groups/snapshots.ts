@@ -5,7 +5,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fill, runLoad } from '#bench/load/run.ts';
-import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
@@ -84,7 +84,7 @@ async function latencies(server: HoldfastServer, keys: number): Promise<string[]
   ]);
   const made = published(server.logFile).length - before;
   const figures = [writes.p99Ms, writes.longestMs, reads.p99Ms, reads.longestMs];
-  return [...figures, writes.perSecond, made].map(figure);
+  return [...figures, writes.perSecond, made].map(formatNumber);
 }
 
 /** Measures the time until a killed replica serves again. The other members are not queried. */
@@ -103,7 +103,7 @@ async function restartRows(context: GroupContext, keys: number): Promise<string[
     await until(() => ready(replica.ports.metrics), 'readiness');
     const seconds = (performance.now() - server.startedMs(replica.name)) / 1000;
     progress(`snapshots, restart: ${seconds} s, the process ${startedMs} ms after the kill`);
-    return [['restart: from exec to serving', figure(seconds), mebibytes(sizeBytes)]];
+    return [['restart: from exec to serving', formatNumber(seconds), mebibytes(sizeBytes)]];
   } finally {
     await server.stop();
   }
@@ -133,8 +133,16 @@ async function rejoinRows(context: GroupContext, keys: number): Promise<string[]
     const readyMs = performance.now();
     const size = mebibytes(published(replica.logFile).at(-1) ?? 0);
     return [
-      ['rejoin: from disk loss to installed snapshot', figure((installedMs - goneMs) / 1000), size],
-      ['rejoin: from disk loss to serving as a voter', figure((readyMs - goneMs) / 1000), size],
+      [
+        'rejoin: from disk loss to installed snapshot',
+        formatNumber((installedMs - goneMs) / 1000),
+        size,
+      ],
+      [
+        'rejoin: from disk loss to serving as a voter',
+        formatNumber((readyMs - goneMs) / 1000),
+        size,
+      ],
     ];
   } finally {
     await server.stop();

@@ -6,7 +6,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { countPrimaries } from '#bench/failover/leaders.ts';
 import { runLoad } from '#bench/load/run.ts';
-import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
@@ -49,7 +49,7 @@ async function overwrite(server: HoldfastServer, keys: number, seconds: number):
   const commands = [100, 200, 300].map((size) => `SET key:__rand_int__ ${'x'.repeat(size)}`);
   try {
     const { perSecond } = await runLoad({ port: server.port, commands, ...LOAD, keys, seconds });
-    return `${figure(perSecond)} SET/s`;
+    return `${formatNumber(perSecond)} SET/s`;
   } catch (error) {
     return `THE LOAD ENDED: ${(error as Error).message}`;
   }

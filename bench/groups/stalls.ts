@@ -1,5 +1,5 @@
 /** Measures the longest stalls of the command thread, in the keyspace alone and in complete servers under churn. */
-import { figure, table } from '#bench/measure/markdown.ts';
+import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { keyspaceStalls } from '#bench/stalls/keyspace-stalls.ts';
@@ -40,20 +40,20 @@ async function run(context: GroupContext): Promise<string> {
   return parts.join('\n\n');
 }
 
-async function keyspaceRow(keys: number, seconds: number, withWalk: boolean): Promise<string[]> {
-  const title = withWalk ? 'churn during point-in-time scans' : 'churn';
+async function keyspaceRow(keys: number, seconds: number, withScan: boolean): Promise<string[]> {
+  const title = withScan ? 'churn during point-in-time scans' : 'churn';
   progress(`stalls: keyspace alone, ${title}`);
-  const result = await keyspaceStalls(keys, seconds, withWalk);
+  const result = await keyspaceStalls(keys, seconds, withScan);
   const { insert, churn, maintenance, walk } = result.longestCpuMs;
   return [
     title,
-    figure(insert),
-    figure(churn),
-    figure(maintenance),
-    withWalk ? figure(walk) : '–',
-    figure(result.longestWallMs),
-    withWalk ? String(result.walks) : '–',
-    figure(result.opsPerSecond),
+    formatNumber(insert),
+    formatNumber(churn),
+    formatNumber(maintenance),
+    withScan ? formatNumber(walk) : '–',
+    formatNumber(result.longestWallMs),
+    withScan ? String(result.walks) : '–',
+    formatNumber(result.opsPerSecond),
   ];
 }
 
@@ -86,7 +86,7 @@ async function serverTable(
       const { stalls, probe, perSecond, loopLagMs } = await churnWatched(server, keys, seconds);
       const inside = [stalls.cpuMs, stalls.wallMs, stalls.p999Ms, loopLagMs, stalls.collectionMs];
       const outside = [probe.p999Ms, probe.longestMs, perSecond];
-      rows.push([title, ...inside.map(figure), '–', ...outside.map(figure)]);
+      rows.push([title, ...inside.map(formatNumber), '–', ...outside.map(formatNumber)]);
     } finally {
       await server.stop();
     }
@@ -100,7 +100,7 @@ async function serverTable(
       const { forkMs, probe, perSecond } = await churnWithFork(server, keys, seconds);
       const unknown = ['–', '–', '–', '–', '–'];
       const figures = [forkMs, probe.p999Ms, probe.longestMs, perSecond];
-      rows.push([`${kind.title}, one BGSAVE`, ...unknown, ...figures.map(figure)]);
+      rows.push([`${kind.title}, one BGSAVE`, ...unknown, ...figures.map(formatNumber)]);
     } finally {
       await server.stop();
     }

@@ -21,7 +21,7 @@ export function fail(reason: string): never {
 }
 
 /** Reports that all clients are connected, and resolves when the load should start. */
-export async function told(): Promise<void> {
+export async function awaitStart(): Promise<void> {
   process.stdout.write('ready\n');
   await once(process.stdin, 'data');
 }

@@ -2,7 +2,7 @@
  * Runs the same load on several servers and renders the medians as a table. All servers run at the same time and rounds
  * alternate between them, so that a slow period of the machine affects all of them.
  */
-import { cell, figure, ratio, table } from '#bench/measure/markdown.ts';
+import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median, medianBy } from '#bench/measure/median.ts';
 import type { Server } from '#bench/servers/server.ts';
 import {
@@ -91,7 +91,7 @@ async function attempt(outcomes: Outcome[], step: () => Promise<void>): Promise<
 
 function plain({ perSecond, cpuMicroseconds, generatorCpu }: Measurement): string {
   const generator = `generator ${Math.round(generatorCpu * 100)} %`;
-  return `${figure(perSecond)}/s, ${figure(cpuMicroseconds)} µs CPU, ${generator}`;
+  return `${formatNumber(perSecond)}/s, ${formatNumber(cpuMicroseconds)} µs CPU, ${generator}`;
 }
 
 /** At this CPU utilization or above, the load generator counts as the bottleneck. */
@@ -149,9 +149,9 @@ function describe(outcome: Outcome): string {
   const { perSecond, p50Ms, p99Ms, cpuMicroseconds, cpuMicrosecondsOfAll } = outcome;
   const busy = outcome.generatorCpu >= GENERATOR_BUSY ? '*' : '';
   const others = cpuMicrosecondsOfAll - cpuMicroseconds;
-  const rest = others > 0.05 * cpuMicroseconds ? ` + ${figure(others)}` : '';
-  const latency = `${figure(p50Ms)} / ${figure(p99Ms)} ms`;
-  return `${figure(perSecond)}${busy} (${latency}; ${figure(cpuMicroseconds)}${rest} µs)`;
+  const rest = others > 0.05 * cpuMicroseconds ? ` + ${formatNumber(others)}` : '';
+  const latency = `${formatNumber(p50Ms)} / ${formatNumber(p99Ms)} ms`;
+  return `${formatNumber(perSecond)}${busy} (${latency}; ${formatNumber(cpuMicroseconds)}${rest} µs)`;
 }
 
 function quotient(ours: Outcome, theirs: Outcome): string {

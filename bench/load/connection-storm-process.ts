@@ -4,7 +4,7 @@
  * connected once each has had a reply, and they disconnect with a reset.
  */
 import type { Socket } from 'node:net';
-import { fail, open, report, told } from './client-process.ts';
+import { fail, open, report, awaitStart } from './client-process.ts';
 import { MeasuredTime } from './measured-time.ts';
 
 /**
@@ -68,5 +68,5 @@ await Promise.all(
   }),
 );
 clearTimeout(patience);
-await told();
+await awaitStart();
 time = new MeasuredTime(seconds);

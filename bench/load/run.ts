@@ -15,7 +15,7 @@ const GENERATOR = join(import.meta.dirname, 'generator-process.ts');
 const PROBE = join(import.meta.dirname, 'probe-process.ts');
 const SUBSCRIBERS = join(import.meta.dirname, 'subscribers-process.ts');
 const WAITERS = join(import.meta.dirname, 'waiters-process.ts');
-const CROWD = join(import.meta.dirname, 'connection-storm-process.ts');
+const STORM = join(import.meta.dirname, 'connection-storm-process.ts');
 const READER = join(import.meta.dirname, 'reader-process.ts');
 /** The timeout for long client processes, such as a large fill or a soak. */
 const LONGEST_MS = 24 * 3_600_000;
@@ -73,12 +73,12 @@ export function connectWaiters(
  * Connects many clients at once, which then keep sending commands. Resolves with a function that starts the
  * measurement.
  */
-export function connectCrowd(
+export function connectStorm(
   port: number,
   seconds: number,
   clients: number,
 ): Promise<() => Promise<Observed>> {
-  return connectedProcess(CROWD, port, seconds, clients);
+  return connectedProcess(STORM, port, seconds, clients);
 }
 
 /** Starts a process that follows client-process.ts, so that connecting is not measured. */

@@ -3,7 +3,7 @@
  * in client-process.ts). One operation is one message to one subscriber. A few messages are in flight, and the next is
  * published when all subscribers have received another.
  */
-import { open, report, told } from './client-process.ts';
+import { open, report, awaitStart } from './client-process.ts';
 import { MeasuredTime } from './measured-time.ts';
 
 const CHANNEL = 'news';
@@ -40,7 +40,7 @@ await new Promise<void>((resolve) => {
   onReceived();
 });
 
-await told();
+await awaitStart();
 
 const underWay = Math.max(1, Math.floor(MOST_UNDER_WAY / subscribers));
 const sentMs: number[] = [];

@@ -8,7 +8,7 @@ const PLACEHOLDER = /__(?:rand|same|next)_int__/g;
 const DIGITS = 12;
 const ZERO = 0x30;
 
-interface Place {
+interface Placeholder {
   readonly offset: number;
   readonly kind: 'rand' | 'same' | 'next';
 }
@@ -16,7 +16,7 @@ interface Place {
 /** An encoded command and the positions of its placeholders. */
 export interface Template {
   readonly bytes: Uint8Array;
-  readonly places: readonly Place[];
+  readonly placeholders: readonly Placeholder[];
 }
 
 /** Arguments separated by single spaces, or an array if they contain spaces. Each character is one byte. */
@@ -30,10 +30,10 @@ export function encode(words: readonly string[]): string {
 export function compile(command: Command): Template {
   // Each placeholder is exactly as long as the 12 digits that replace it.
   const text = encode(typeof command === 'string' ? command.split(' ') : command);
-  const places = [...text.matchAll(PLACEHOLDER)].map(({ 0: match, index }): Place => {
-    return { offset: index, kind: match.slice(2, 6) as Place['kind'] };
+  const placeholders = [...text.matchAll(PLACEHOLDER)].map(({ 0: match, index }): Placeholder => {
+    return { offset: index, kind: match.slice(2, 6) as Placeholder['kind'] };
   });
-  return { bytes: Buffer.from(text, 'latin1'), places };
+  return { bytes: Buffer.from(text, 'latin1'), placeholders };
 }
 
 /** The source of numbers, shared by all connections of a generator. */
@@ -107,7 +107,7 @@ export class Batch {
     // With a single variant, only the numbers change.
     if (this.#variants.length > 1 || commands !== this.#laidOut) this.#layOut(commands);
     for (let command = 0; command < commands; command++) {
-      this.#fill(this.#variants[this.#chosen[command]].places, this.#starts[command]);
+      this.#fill(this.#variants[this.#chosen[command]].placeholders, this.#starts[command]);
     }
   }
 
@@ -129,10 +129,10 @@ export class Batch {
     this.#laidOut = commands;
   }
 
-  #fill(places: readonly Place[], start: number): void {
-    if (places.length === 0) return;
+  #fill(placeholders: readonly Placeholder[], start: number): void {
+    if (placeholders.length === 0) return;
     const same = this.#numbers.random();
-    for (const { offset, kind } of places) {
+    for (const { offset, kind } of placeholders) {
       const number =
         kind === 'same' ? same : kind === 'rand' ? this.#numbers.random() : this.#numbers.next();
       writeDigits(this.bytes, start + offset, number);

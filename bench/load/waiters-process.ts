@@ -4,7 +4,7 @@
  * Pushes go to the lists in round-robin order, so that each finds a blocked client.
  */
 import type { Socket } from 'node:net';
-import { fail, open, report, told } from './client-process.ts';
+import { fail, open, report, awaitStart } from './client-process.ts';
 import { MeasuredTime } from './measured-time.ts';
 import { encode } from './template.ts';
 
@@ -48,7 +48,7 @@ function send(): void {
   pusher.write(text);
 }
 
-function handedOver(bytes: Uint8Array, length: number): void {
+function delivered(bytes: Uint8Array, length: number): void {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, length).toString('latin1');
   // The reply is short enough to arrive in one read.
   if (length !== REPLY_BYTES) fail(`expected a value, but received ${text}`);
@@ -69,13 +69,13 @@ const waiting = Array.from({ length: waiters }, async (_, at): Promise<void> => 
     buffer,
     received: (bytes, length) => {
       socket.write(wait);
-      handedOver(bytes, length);
+      delivered(bytes, length);
     },
   });
   socket.write(wait);
 });
 await Promise.all(waiting);
 
-await told();
+await awaitStart();
 time = new MeasuredTime(seconds);
 for (let number = 0; number < pushes; number++) push(number);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byFunction, byRoom, type CpuProfile, idlePart, roomOf } from './cpu-profile.ts';
+import { byFunction, byModule, type CpuProfile, idlePart, moduleOf } from './cpu-profile.ts';
 import { inspectorUrl } from './inspector.ts';
 
 const SOURCE = 'file:///somewhere/src/node/keyspace/store.ts';
@@ -26,11 +26,11 @@ test('the self time of a function sums all its nodes in the tree and excludes id
 });
 
 test('modules are derived from the path', () => {
-  expect(byRoom(PROFILE)[0]).toEqual({ name: '#node/keyspace', part: 0.6 });
-  expect(roomOf('file:///x/src/base/bytes.ts', 'f')).toBe('#base');
-  expect(roomOf('file:///x/src/node/server/node.ts', 'f')).toBe('#node/server');
-  expect(roomOf('node:net', 'f')).toBe("Node's own JavaScript");
-  expect(roomOf('', 'set')).toBe('built-in functions');
+  expect(byModule(PROFILE)[0]).toEqual({ name: '#node/keyspace', part: 0.6 });
+  expect(moduleOf('file:///x/src/base/bytes.ts', 'f')).toBe('#base');
+  expect(moduleOf('file:///x/src/node/server/node.ts', 'f')).toBe('#node/server');
+  expect(moduleOf('node:net', 'f')).toBe("Node's own JavaScript");
+  expect(moduleOf('', 'set')).toBe('built-in functions');
 });
 
 test('the most recent inspector URL is used', () => {

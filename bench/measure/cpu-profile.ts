@@ -35,8 +35,8 @@ export function byFunction(profile: CpuProfile): Share[] {
 }
 
 /** Self time by module (`#node/keyspace`), Node's own code, and V8's own entries. */
-export function byRoom(profile: CpuProfile): Share[] {
-  return shares(profile, ({ callFrame: { functionName, url } }) => roomOf(url, functionName));
+export function byModule(profile: CpuProfile): Share[] {
+  return shares(profile, ({ callFrame: { functionName, url } }) => moduleOf(url, functionName));
 }
 
 /** Returns the fraction of time in which the thread was idle. */
@@ -45,9 +45,9 @@ export function idlePart(profile: CpuProfile): number {
   return total === 0 ? 0 : idle / total;
 }
 
-export function roomOf(url: string, functionName: string): string {
-  const [, room] = /\/src\/(base|(?:node|operator)\/[^/]+)(?:\/|$)/.exec(url) ?? [];
-  if (room !== undefined) return room === 'base' ? '#base' : `#${room}`;
+export function moduleOf(url: string, functionName: string): string {
+  const [, moduleName] = /\/src\/(base|(?:node|operator)\/[^/]+)(?:\/|$)/.exec(url) ?? [];
+  if (moduleName !== undefined) return moduleName === 'base' ? '#base' : `#${moduleName}`;
   if (url.endsWith('/dist/node/main.js')) return 'all modules, bundled in one file';
   if (url.startsWith('node:')) return "Node's own JavaScript";
   if (functionName === '(program)') return 'native code: V8, libuv, the kernel';

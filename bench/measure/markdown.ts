@@ -10,7 +10,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
  * Formats a number with three significant digits or, from 100, as an integer with separators: `1,234,567`, `12.3`,
  * `0.123`.
  */
-export function figure(value: number): string {
+export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return '–';
   if (Math.abs(value) >= 100) return Math.round(value).toLocaleString('en');
   return String(Number(value.toPrecision(3)));
@@ -22,7 +22,7 @@ export function ratio(ours: number, theirs: number): string {
 }
 
 export function mebibytes(bytes: number): string {
-  return `${figure(bytes / 2 ** 20)} MiB`;
+  return `${formatNumber(bytes / 2 ** 20)} MiB`;
 }
 
 /** Escapes text for use in a table cell. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { cell, figure, ratio, table } from './markdown.ts';
+import { cell, formatNumber, ratio, table } from './markdown.ts';
 import { median, medianBy } from './median.ts';
 import { cpuNanoseconds, parseSchedstat, parseTicks } from './process-cpu.ts';
 import { parseResident, residentBytes } from './process-memory.ts';
@@ -12,7 +12,7 @@ test('median returns the middle value', () => {
 });
 
 test('numbers have three significant digits, or all integer digits', () => {
-  expect([1234567.4, 100, 12.345, 0.12345, 0, Number.NaN].map(figure)).toEqual([
+  expect([1234567.4, 100, 12.345, 0.12345, 0, Number.NaN].map(formatNumber)).toEqual([
     '1,234,567',
     '100',
     '12.3',

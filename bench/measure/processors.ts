@@ -6,14 +6,14 @@ import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 
 /** Read before pinning, which hides the other CPUs from this process. */
-export const PROCESSORS = availableParallelism();
+export const CPU_COUNT = availableParallelism();
 let pinned = false;
 
 /** Pins this process, and so every server that it starts from now on. */
 export function pinServers(): void {
-  if (PROCESSORS < 2) return;
+  if (CPU_COUNT < 2) return;
   try {
-    const servers = `0-${PROCESSORS - 2}`;
+    const servers = `0-${CPU_COUNT - 2}`;
     execFileSync('taskset', ['-a', '-c', '-p', servers, String(process.pid)], { stdio: 'ignore' });
     pinned = true;
   } catch {
@@ -23,12 +23,12 @@ export function pinServers(): void {
 
 /** Returns the command prefix that pins the load generator. */
 export function clientPrefix(): string[] {
-  return pinned ? ['taskset', '-c', String(PROCESSORS - 1)] : [];
+  return pinned ? ['taskset', '-c', String(CPU_COUNT - 1)] : [];
 }
 
 /** For the text above the tables. */
 export function describePinning(): string {
   if (!pinned) return 'no CPU pinning';
-  const servers = PROCESSORS === 2 ? 'the other' : `the other ${PROCESSORS - 1}`;
+  const servers = CPU_COUNT === 2 ? 'the other' : `the other ${CPU_COUNT - 1}`;
   return `load generator on one CPU, each server with all its processes on ${servers}`;
 }

@@ -9,8 +9,8 @@ import { benchDefinition } from '#bench/servers/holdfast.ts';
 import { request } from '#bench/servers/request.ts';
 import { LocalCluster } from '#local/cluster.ts';
 
-const LOOK_MS = 100;
-const PATIENCE_MS = 600_000;
+const POLL_MS = 100;
+const TIMEOUT_MS = 600_000;
 
 export interface Shard {
   /** The client port of the primary. */
@@ -24,7 +24,7 @@ export interface ShardPair {
   readonly source: Shard;
   readonly target: Shard;
   /** Resolves once no snapshot is in progress. */
-  calm(): Promise<void>;
+  untilNoSnapshot(): Promise<void>;
   /** Resolves once the source has migrated these slots. Rejects on the first failed attempt. */
   move(first: number, last: number): Promise<void>;
 }
@@ -51,7 +51,13 @@ export const withHoldfast: WithPair = async (directory, use) => {
     const target = await steered(cluster, '0002', pids);
     await target.give('0001', 0, SLOT_COUNT - 1);
     const move = (first: number, last: number): Promise<void> => source.give('0002', first, last);
-    return await use({ title, source, target, move, calm: () => calm(cluster.endpoints) });
+    return await use({
+      title,
+      source,
+      target,
+      move,
+      untilNoSnapshot: () => untilNoSnapshot(cluster.endpoints),
+    });
   } finally {
     await cluster.stop();
   }
@@ -72,10 +78,10 @@ async function steered(
   const primary = members.find((member) => member.name === name);
   if (primary === undefined) throw new Error(`shard ${shard} has no primary`);
   const client = cluster.clientOf(primary.name);
-  const putMoves = client.putMoves.bind(client);
+  const putMoves = client.putMigrations.bind(client);
   let goal: Parameters<typeof putMoves>[0] = { to: [] };
   // Local mode uses the same client and would otherwise rebalance the slots.
-  client.putMoves = () => putMoves(goal);
+  client.putMigrations = () => putMoves(goal);
   const others = members.filter((member) => member !== primary);
   return {
     port: primary.ports.client,
@@ -117,7 +123,13 @@ export const withValkey: WithPair = async (directory, use) => {
         return words.includes('success');
       });
     };
-    return await use({ title: 'Valkey', source, target, move, calm: () => calm([source]) });
+    return await use({
+      title: 'Valkey',
+      source,
+      target,
+      move,
+      untilNoSnapshot: () => untilNoSnapshot([source]),
+    });
   } finally {
     await Promise.all(stops.map((stop) => stop()));
   }
@@ -157,7 +169,7 @@ async function startValkey(
   return { port, busPort, pids: [child.pid ?? 0] };
 }
 
-async function calm(servers: readonly { readonly port: number }[]): Promise<void> {
+async function untilNoSnapshot(servers: readonly { readonly port: number }[]): Promise<void> {
   for (const server of servers) {
     await until('no snapshot is in progress', async () => {
       return !(await request(server, ['INFO', 'persistence'])).includes('_in_progress:1');
@@ -166,9 +178,9 @@ async function calm(servers: readonly { readonly port: number }[]): Promise<void
 }
 
 async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
+  const deadlineMs = performance.now() + TIMEOUT_MS;
   while (!(await isSo())) {
     if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Runs clients that write during a slot migration and follow MOVED immediately: `node writers-process.ts WRITING`, with
- * a JSON argument. For each line on stdin, it prints the latencies ({@link Felt}) since the previous line.
+ * a JSON argument. For each line on stdin, it prints the latencies ({@link WriteLatencies}) since the previous line.
  */
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,7 +22,7 @@ export interface Writing {
   readonly chased: readonly string[];
 }
 
-export interface Felt {
+export interface WriteLatencies {
   readonly p99Ms: number;
   readonly longestMs: number;
   /** The latency of each chased write that was redirected, until the target acknowledged it. */
@@ -98,7 +98,7 @@ const chasing = chase();
 for await (const line of createInterface({ input: process.stdin })) {
   if (line === 'moved') await chasing;
   const { longestMs } = latencies;
-  const felt: Felt = { p99Ms: latencies.percentile(0.99), longestMs, cutOversMs };
+  const felt: WriteLatencies = { p99Ms: latencies.percentile(0.99), longestMs, cutOversMs };
   latencies = new Latencies();
   process.stdout.write(`${JSON.stringify(felt)}\n`);
 }

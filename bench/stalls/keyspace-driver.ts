@@ -5,7 +5,7 @@ import type { WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 const EXPIRED_PER_TURN = 200;
 const FREED_PER_TURN = 256;
 const COMPACTED_PER_TURN = 256;
-const WALKED_PER_STEP = 256;
+const SCANNED_PER_STEP = 256;
 
 /** The visitor does nothing, because writing a snapshot file is not a cost of the keyspace. */
 const NOTHING = (): void => undefined;
@@ -28,11 +28,11 @@ export function maintain(keyspace: Keyspace): void {
 }
 
 /** Starts a point-in-time scan. */
-export function beginWalk(keyspace: Keyspace): void {
+export function beginScan(keyspace: Keyspace): void {
   keyspace.walk.begin(UNSEEN);
 }
 
 /** Advances the scan. Returns true when it is complete. */
-export function stepWalk(keyspace: Keyspace): boolean {
-  return keyspace.walk.step(WALKED_PER_STEP);
+export function stepScan(keyspace: Keyspace): boolean {
+  return keyspace.walk.step(SCANNED_PER_STEP);
 }

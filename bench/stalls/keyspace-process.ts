@@ -4,7 +4,7 @@
  * concurrent scans. It prints JSON. CPU times exclude other processes.
  */
 import { Keyspace } from '#node/keyspace/keyspace.ts';
-import { beginWalk, maintain, stepWalk } from './keyspace-driver.ts';
+import { beginScan, maintain, stepScan } from './keyspace-driver.ts';
 
 export interface KeyspaceStalls {
   /** The longest iteration of each kind. */
@@ -22,7 +22,7 @@ const MS_TO_EXPIRE = 5000;
 
 const keyCount = Number(process.argv[2]);
 const seconds = Number(process.argv[3]);
-const withWalk = process.argv[4] === 'yes';
+const withScan = process.argv[4] === 'yes';
 
 const keyspace = new Keyspace({ hashSeed: [0x1234567, 0x89abcde] });
 const key = Buffer.from('key:000000000000');
@@ -105,10 +105,10 @@ while (performance.now() - startMs < seconds * 1000) {
   });
   operations += COMMANDS_PER_TURN;
   timed('maintenance', () => maintain(keyspace));
-  if (!withWalk) continue;
+  if (!withScan) continue;
   timed('walk', () => {
-    if (!keyspace.walk.active) beginWalk(keyspace);
-    else if (stepWalk(keyspace)) walks++;
+    if (!keyspace.walk.active) beginScan(keyspace);
+    else if (stepScan(keyspace)) walks++;
   });
 }
 

@@ -13,9 +13,9 @@ const V8_OPTIONS = ['--max-old-space-size=12000'];
 export async function keyspaceStalls(
   keys: number,
   seconds: number,
-  withWalk: boolean,
+  withScan: boolean,
 ): Promise<KeyspaceStalls> {
-  const args = [...V8_OPTIONS, PROCESS, String(keys), String(seconds), withWalk ? 'yes' : 'no'];
+  const args = [...V8_OPTIONS, PROCESS, String(keys), String(seconds), withScan ? 'yes' : 'no'];
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: LONGEST_MS });
   return JSON.parse(stdout) as KeyspaceStalls;
 }

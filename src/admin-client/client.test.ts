@@ -125,7 +125,7 @@ test('file chunks are transferred unchanged in both directions', async () => {
   });
   const made = client(port);
   expect(Buffer.compare(await made.snapshotPiece(17, 5, 100_000), piece)).toBe(0);
-  await made.putSeed(4096, piece);
+  await made.putInitialSnapshot(4096, piece);
   expect(Buffer.compare(Buffer.concat(got), piece)).toBe(0);
   expect(seen).toEqual([
     'GET /v1/snapshots/17?offset=5&bytes=100000 -',
@@ -149,9 +149,9 @@ test('finishSeed reports progress until the response describes the initial snaps
   let at = 0;
   const port = await serve((_request, response) => response.end(replies[at++]));
   const made = client(port);
-  expect(await made.finishSeed(9)).toEqual({ checkedBytes: 7 });
-  expect(await made.finishSeed(9)).toEqual({ digest: 'aa', records: 3 });
-  await expect(made.finishSeed(9)).rejects.toMatchObject({ code: 'MalformedReply' });
+  expect(await made.finishInitialSnapshot(9)).toEqual({ checkedBytes: 7 });
+  expect(await made.finishInitialSnapshot(9)).toEqual({ digest: 'aa', records: 3 });
+  await expect(made.finishInitialSnapshot(9)).rejects.toMatchObject({ code: 'MalformedReply' });
 });
 
 test("a member's error is passed on with its code and details", async () => {

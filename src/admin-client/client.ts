@@ -9,17 +9,17 @@ import type { PeerCertificate } from 'node:tls';
 import { NodeClientError } from './errors.ts';
 import type {
   BootstrapRecord,
-  HandOverRequest,
-  HandOverResult,
+  SwitchoverRequest,
+  SwitchoverResult,
   KeyspaceDigest,
   MembershipRequest,
   MemberStatus,
-  MovesRequest,
+  MigrationRequest,
   PeerHint,
   RecoverRequest,
-  Seed,
-  SeedCheck,
-  SetAsideRequest,
+  InitialSnapshot,
+  InitialSnapshotCheck,
+  ArchiveDataRequest,
   Settings,
   SettingsResult,
   SlotSizes,
@@ -109,7 +109,7 @@ export class NodeClient {
   }
 
   /** Makes the member archive its data and exit. It restarts with an empty disk and a new memberId. */
-  async setAside(request: SetAsideRequest): Promise<void> {
+  async archiveData(request: ArchiveDataRequest): Promise<void> {
     await this.#call('POST', '/v1/set-aside', request);
   }
 
@@ -133,7 +133,7 @@ export class NodeClient {
   }
 
   /** Starts a switchover. Resolves when another member is the leader. */
-  async handOver(plan: HandOverRequest): Promise<HandOverResult> {
+  async switchover(plan: SwitchoverRequest): Promise<SwitchoverResult> {
     const reply = await this.#call('POST', '/v1/hand-over', plan, this.#slowDeadlineMs);
     return { refusedWriteMs: numberIn(reply, 'refusedWriteMs') };
   }
@@ -143,7 +143,7 @@ export class NodeClient {
    * {@link putSettings}. The goal is not persisted, so send it in every reconcile. `OlderMembers` means that some
    * members of the shard do not support slot migration.
    */
-  async putMoves(goal: MovesRequest): Promise<void> {
+  async putMigrations(goal: MigrationRequest): Promise<void> {
     await this.#call('PUT', '/v1/moves', goal);
   }
 
@@ -214,7 +214,7 @@ export class NodeClient {
    * Uploads a chunk of the initial snapshot, at most {@link MAX_PIECE_BYTES}, to an unformed member. Offset 0 restarts
    * the upload. A `WrongOffset` error has the number of bytes received in `details.offset`.
    */
-  async putSeed(offset: number, bytes: Uint8Array): Promise<void> {
+  async putInitialSnapshot(offset: number, bytes: Uint8Array): Promise<void> {
     const body: Body = { type: 'application/octet-stream', bytes };
     const path = `/v1/seed?offset=${offset}`;
     parseAnswer(await this.#exchange('PUT', path, body, this.#slowDeadlineMs), `PUT ${path}`);
@@ -224,7 +224,7 @@ export class NodeClient {
    * Asks the member to verify and store the uploaded initial snapshot. This is slow: repeat the call until the response
    * has a digest.
    */
-  async finishSeed(sizeBytes: number): Promise<Seed | SeedCheck> {
+  async finishInitialSnapshot(sizeBytes: number): Promise<InitialSnapshot | InitialSnapshotCheck> {
     const reply = await this.#call('POST', '/v1/seed', { sizeBytes }, this.#slowDeadlineMs);
     const { digest } = reply;
     if (digest === undefined) return { checkedBytes: numberIn(reply, 'checkedBytes') };

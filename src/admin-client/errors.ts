@@ -31,7 +31,7 @@ export class NodeClientError extends Error {
 }
 
 /** True if the member rejected the request permanently, so that a retry cannot succeed. `Busy` is temporary. */
-export function isRefusedForGood(error: unknown): error is NodeClientError {
+export function isPermanentRefusal(error: unknown): error is NodeClientError {
   return error instanceof NodeClientError && error.status === 409 && error.code !== 'Busy';
 }
 

@@ -67,9 +67,9 @@ export interface MemberStatus {
   /** RFC 3339; '' without TLS. */
   readonly certificates?: { readonly clientNotAfter: string; readonly peerNotAfter: string };
   /** The initial snapshot that an unformed member holds for its shard. */
-  readonly seed?: HeldSeed | null;
+  readonly seed?: HeldInitialSnapshot | null;
   /** Slot migrations from or to this shard, as its primary reports them. Versions without slot migration omit it. */
-  readonly moves?: MovesStatus | null;
+  readonly moves?: MigrationStatus | null;
   readonly lastFailover?: {
     readonly cause: string;
     readonly refusedWriteMs: number;
@@ -78,7 +78,7 @@ export interface MemberStatus {
   };
 }
 
-export interface MovesStatus {
+export interface MigrationStatus {
   /** The number of slots that the primary was asked to migrate and still owns. */
   readonly slotsToGo: number;
   /** The slice that is being migrated. */
@@ -96,7 +96,7 @@ export interface MovesStatus {
 }
 
 /** PUT /v1/moves: all slots that a shard must migrate to other shards. Replaces the previous goal. */
-export interface MovesRequest {
+export interface MigrationRequest {
   readonly to: readonly { readonly shard: string; readonly slots: readonly SlotRange[] }[];
 }
 
@@ -180,14 +180,14 @@ export interface SettingsResult {
 }
 
 /** POST /v1/hand-over: requests a switchover. Rejected as stale if the member's `configIndex` or `term` has changed. */
-export interface HandOverRequest {
+export interface SwitchoverRequest {
   readonly configIndex: number;
   readonly term: number;
   /** memberId of the new primary. If absent, the member chooses one. */
   readonly target?: string;
 }
 
-export interface HandOverResult {
+export interface SwitchoverResult {
   readonly refusedWriteMs: number;
 }
 
@@ -202,7 +202,7 @@ export interface MembershipRequest {
 }
 
 /** POST /v1/set-aside: the member archives its data, gives up its memberId and restarts with an empty disk. */
-export interface SetAsideRequest {
+export interface ArchiveDataRequest {
   readonly memberId: string;
   readonly reason: 'removed' | 'lost-log' | 'damaged';
   readonly configIndex: number;
@@ -238,18 +238,18 @@ export interface SnapshotFile {
 }
 
 /** A shard's initial snapshot, verified and durable. */
-export interface Seed {
+export interface InitialSnapshot {
   /** Digest of the content. Equal contents have equal digests. */
   readonly digest: string;
   readonly records: number;
 }
 
-export interface HeldSeed extends Seed {
+export interface HeldInitialSnapshot extends InitialSnapshot {
   /** memberIds of the shard's first voters, as named in the snapshot. */
   readonly voters: readonly string[];
 }
 
 /** Response to POST /v1/seed while the initial snapshot is being verified. */
-export interface SeedCheck {
+export interface InitialSnapshotCheck {
   readonly checkedBytes: number;
 }

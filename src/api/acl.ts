@@ -8,8 +8,8 @@ import type { ValueOf } from './schema/schema.ts';
 /** The built-in ACL, which has no object. It allows every client to run every command. */
 export const OPEN_ACCESS = 'open-access';
 
-/** Fits the output of `andMore`, with a margin. */
-const SENTENCE = { maxLength: 1024 };
+/** Fits the output of `truncatedList`, with a margin. */
+const DISPLAY_TEXT = { maxLength: 1024 };
 
 const userName = text('The name of a User.', USER_NAME);
 
@@ -40,8 +40,8 @@ export const aclStatus = object('The observed state of the ACL.', {
     userNamesToRemove: present(set('Users that are being removed.', userName, 100)),
   }),
   display: object('The lists as text, for the columns of `kubectl get`.', {
-    users: text('The users in the ACL.', SENTENCE),
-    clusters: text('The clusters that use the ACL.', SENTENCE),
+    users: text('The users in the ACL.', DISPLAY_TEXT),
+    clusters: text('The clusters that use the ACL.', DISPLAY_TEXT),
   }),
   conditions,
 });

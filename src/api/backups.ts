@@ -81,45 +81,46 @@ const encryption = present(
   }),
 );
 
-const places = { volumeClaim, s3, encryption };
+const locationFields = { volumeClaim, s3, encryption };
 
 /** Declares a backup location field. The location is unset if it has neither `volumeClaim` nor `s3`. */
-export function backupPlace(description: string) {
-  return present(object(description, places));
+export function backupLocation(description: string) {
+  return present(object(description, locationFields));
 }
 
-export const someBackupPlace = object('The location of the backup.', places);
+export const optionalBackupLocation = object('The location of the backup.', locationFields);
 
-export type BackupPlace = ValueOf<typeof someBackupPlace>;
+export type BackupLocation = ValueOf<typeof optionalBackupLocation>;
 
 /** Returns whether the location is set. */
-export function isPlace({ volumeClaim, s3 }: BackupPlace): boolean {
+export function hasLocation({ volumeClaim, s3 }: BackupLocation): boolean {
   return volumeClaim !== undefined || s3 !== undefined;
 }
 
 /** Returns whether backups are encrypted before they are sent to the location. */
-export function isEncrypted({ encryption }: BackupPlace): boolean {
+export function isEncrypted({ encryption }: BackupLocation): boolean {
   return encryption.secretName !== '';
 }
 
 /** Formats the location for messages and status. */
-export function describePlace({ volumeClaim, s3 }: BackupPlace): string {
+export function describeLocation({ volumeClaim, s3 }: BackupLocation): string {
   if (s3 !== undefined) return `s3://${s3.bucket}${s3.prefix === '' ? '' : `/${s3.prefix}`}`;
   const { name = '', path = '' } = volumeClaim ?? {};
   return `volume claim ${name}${path === '' ? '' : `, folder ${path}`}`;
 }
 
 /** Returns the rule that `field` must not set both a volume claim and a bucket. */
-export function onePlaceRule<Field extends string>(
+export function oneLocationRule<Field extends string>(
   id: string,
   field: Field,
-): Rule<Readonly<Record<Field, BackupPlace>>> {
+): Rule<Readonly<Record<Field, BackupLocation>>> {
   return rule({
     id,
     name: 'OnePlace',
     field,
     cel: `!has(self.${field}) || !has(self.${field}.volumeClaim) || !has(self.${field}.s3)`,
     message: `${field} must set only one of volumeClaim and s3`,
-    check: ({ [field]: place }) => place.volumeClaim === undefined || place.s3 === undefined,
+    check: ({ [field]: location }) =>
+      location.volumeClaim === undefined || location.s3 === undefined,
   });
 }

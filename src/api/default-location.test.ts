@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { describePlace } from './backups.ts';
-import { parseDefaultPlace, withDefaultPlace } from './default-location.ts';
+import { describeLocation } from './backups.ts';
+import { parseDefaultLocation, withDefaultLocation } from './default-location.ts';
 import { API_VERSION } from './kinds.ts';
 import { describeErrors, parseManifest } from './schema/parse.ts';
 
@@ -20,16 +20,19 @@ test.for([
       metadata: { name: 'shop' },
       spec: { backups },
     };
-    const place = parseDefaultPlace(FOR_ALL);
-    const cluster = withDefaultPlace(parseManifest(kind, manifest), place.ok ? place.value : null);
+    const location = parseDefaultLocation(FOR_ALL);
+    const cluster = withDefaultLocation(
+      parseManifest(kind, manifest),
+      location.ok ? location.value : null,
+    );
     if (!cluster.ok) throw new Error(describeErrors(cluster.errors));
     const found = cluster.value.spec.backups;
-    expect([describePlace(found), found.encryption.secretName]).toEqual([where, key]);
+    expect([describeLocation(found), found.encryption.secretName]).toEqual([where, key]);
   },
 );
 
 test('an empty block sets no default location', () => {
-  expect(parseDefaultPlace({})).toEqual({ ok: true, value: null });
+  expect(parseDefaultLocation({})).toEqual({ ok: true, value: null });
 });
 
 test.for([
@@ -37,6 +40,6 @@ test.for([
   [{ s3: { bucket: 'all', regoin: 'x' } }, 'backups.s3.regoin'],
   [{ ...FOR_ALL, volumeClaim: { name: 'too' } }, 'OnePlace'],
 ] as const)('%j is rejected with an error that names the fault', ([backups, words]) => {
-  const place = parseDefaultPlace(backups);
-  expect(place.ok ? '' : describeErrors(place.errors)).toContain(words);
+  const location = parseDefaultLocation(backups);
+  expect(location.ok ? '' : describeErrors(location.errors)).toContain(words);
 });

@@ -3,23 +3,23 @@
  * `backups` or automatic snapshots. `status.inactiveFields` lists them, so that users do not rely on them by mistake.
  * Remove a field from this table in the change that implements it. `#node/config/parameters.ts` handles parameters.
  */
-import { isPlace } from './backups.ts';
+import { hasLocation } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 
 /** For each field path, a function that returns whether the field is set but has no effect. */
 const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> = {
   parameterGroupName: (spec) => spec.parameterGroupName !== '',
-  snapshotRetentionLimit: (spec) => spec.snapshotRetentionLimit > 0 && !isPlace(spec.backups),
-  snapshotWindow: (spec) => spec.snapshotWindow !== '' && !isPlace(spec.backups),
-  backupCopies: (spec) => isPlace(spec.backupCopies) && !makesSnapshots(spec),
+  snapshotRetentionLimit: (spec) => spec.snapshotRetentionLimit > 0 && !hasLocation(spec.backups),
+  snapshotWindow: (spec) => spec.snapshotWindow !== '' && !hasLocation(spec.backups),
+  backupCopies: (spec) => hasLocation(spec.backupCopies) && !makesSnapshots(spec),
   snapshotVerifyDays: (spec) => spec.snapshotVerifyDays > 0 && !makesSnapshots(spec),
-  finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !isPlace(spec.backups),
+  finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !hasLocation(spec.backups),
   'tls.issuerRef': (spec) => spec.tls.issuerRef !== undefined,
   external: (spec) => spec.external !== undefined,
 };
 
 function makesSnapshots({ snapshotRetentionLimit, backups }: MemoryClusterSpec): boolean {
-  return snapshotRetentionLimit > 0 && isPlace(backups);
+  return snapshotRetentionLimit > 0 && hasLocation(backups);
 }
 
 /** Returns the fields of `spec` that are set but have no effect, in table order. */

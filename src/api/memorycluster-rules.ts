@@ -1,5 +1,5 @@
 /** Defines the validation rules of MemoryCluster (S1, S2, …), each as CEL and as an equivalent function. */
-import { onePlaceRule } from './backups.ts';
+import { oneLocationRule } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
@@ -26,11 +26,11 @@ function memoryLimitCel(path: string): string {
 }
 
 /** Returns whether a user may set this label or annotation on a pod. */
-function isFree(key: string): boolean {
+function isUnreservedKey(key: string): boolean {
   return !key.startsWith('holdfast.dev/') && !key.startsWith('app.kubernetes.io/');
 }
 
-function freeKeysCel(path: string): string {
+function unreservedKeysCel(path: string): string {
   return (
     `(!has(${path}) || ${path}.all(key, !key.startsWith('holdfast.dev/') && ` +
     `!key.startsWith('app.kubernetes.io/')))`
@@ -77,11 +77,13 @@ function isOneOrigin({
   manifest,
   backups: { volumeClaim, s3 },
 }: NonNullable<MemoryClusterSpec['restoreFrom']>): boolean {
-  const places = [volumeClaim, s3].filter((place) => place !== undefined).length;
-  return snapshotName === '' ? manifest !== '' && places === 1 : manifest === '' && places === 0;
+  const locations = [volumeClaim, s3].filter((location) => location !== undefined).length;
+  return snapshotName === ''
+    ? manifest !== '' && locations === 1
+    : manifest === '' && locations === 0;
 }
 
-const judged: readonly Rule<MemoryClusterSpec>[] = [
+const stateRules: readonly Rule<MemoryClusterSpec>[] = [
   rule({
     id: 'S1',
     name: 'NodeCount',
@@ -127,12 +129,12 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'ReservedMetadata',
     field: 'podMetadata',
     cel:
-      `!has(self.podMetadata) || (${freeKeysCel('self.podMetadata.labels')} && ` +
-      `${freeKeysCel('self.podMetadata.annotations')})`,
+      `!has(self.podMetadata) || (${unreservedKeysCel('self.podMetadata.labels')} && ` +
+      `${unreservedKeysCel('self.podMetadata.annotations')})`,
     message: 'keys of podMetadata must not begin with holdfast.dev/ or app.kubernetes.io/',
     check: (self) =>
-      Object.keys(self.podMetadata.labels).every(isFree) &&
-      Object.keys(self.podMetadata.annotations).every(isFree),
+      Object.keys(self.podMetadata.labels).every(isUnreservedKey) &&
+      Object.keys(self.podMetadata.annotations).every(isUnreservedKey),
   }),
   rule({
     id: 'S8',
@@ -192,8 +194,8 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
       'clusterMode: false requires numShards: 1, because standalone mode keeps all keys in one shard',
     check: (self) => self.clusterMode || self.numShards === 1,
   }),
-  onePlaceRule('S16', 'backups'),
-  onePlaceRule('S16', 'backupCopies'),
+  oneLocationRule('S16', 'backups'),
+  oneLocationRule('S16', 'backupCopies'),
   rule({
     id: 'S17',
     name: 'RestorePlace',
@@ -274,4 +276,7 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
   }),
 ];
 
-export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [...judged, ...transitions];
+export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
+  ...stateRules,
+  ...transitions,
+];

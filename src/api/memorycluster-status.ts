@@ -3,7 +3,7 @@
  * numbers are metrics. The operator must make the same decisions for an object that was restored without its status.
  * The exception is the one-time choices in `effective`, which the identity ConfigMaps and the claims also record.
  */
-import { conditions, moment, observedGeneration, resources } from './schema/blocks.ts';
+import { conditions, timestamp, observedGeneration, resources } from './schema/blocks.ts';
 import {
   choice,
   decimal,
@@ -90,7 +90,7 @@ const command = object('A finished operation that was requested by annotation.',
   token: required(text('The token of the request.', word)),
   result: required(text('The result of the operation.', reference)),
   refusedWriteMs: decimal('How long writes were unavailable, in milliseconds.', { minimum: 0 }),
-  time: required(moment('The time when the operation finished.')),
+  time: required(timestamp('The time when the operation finished.')),
 });
 
 const runningCommand = object('A restart or rebuild in progress.', {
@@ -160,8 +160,8 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     ),
   }),
   certificates: object('The expiry times of the certificates.', {
-    servingNotAfter: moment('The expiry time of the certificate that is presented to clients.'),
-    peerNotAfter: moment('The earliest expiry time of the certificates used between members.'),
+    servingNotAfter: timestamp('The expiry time of the certificate that is presented to clients.'),
+    peerNotAfter: timestamp('The earliest expiry time of the certificates used between members.'),
   }),
   pendingUpdates: object('Changes that are pending or in progress.', {
     resharding: object('The slot migration in progress.', {
@@ -173,7 +173,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     members: present(list('The members that are not updated yet.', text('A member.', word), 500)),
     image: text('The image that is being rolled out.', { maxLength: 1024 }),
     waitingFor: text('The reason that the change is waiting.', word),
-    notBefore: moment('The start of the maintenance window that the change is waiting for.'),
+    notBefore: timestamp('The start of the maintenance window that the change is waiting for.'),
     begun: flag(
       'Whether the change has started. A started change continues outside the maintenance window.',
     ),
@@ -201,7 +201,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   lastFailover: object('The most recent change of a primary.', {
     shard: required(text('The name of the shard.', word)),
     cause: required(text('The cause of the change.', word)),
-    time: required(moment('The time of the change.')),
+    time: required(timestamp('The time of the change.')),
   }),
   conditions,
 });

@@ -2,7 +2,7 @@
  * Declares every field of the MemoryCluster spec. A field with the same meaning as in the MemoryDB API uses that API's
  * name in camelCase. The validation rules are in memorycluster-rules.ts, and the status is in memorycluster-status.ts.
  */
-import { backupPlace } from './backups.ts';
+import { backupLocation } from './backups.ts';
 import {
   annotations,
   labels,
@@ -232,10 +232,10 @@ const durabilityFields = {
 };
 
 const backupFields = {
-  backups: backupPlace(
+  backups: backupLocation(
     'The backup location for Snapshots of this cluster that do not set their own.',
   ),
-  backupCopies: backupPlace(
+  backupCopies: backupLocation(
     'A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.',
   ),
   snapshotVerifyDays: defaulted(
@@ -249,7 +249,7 @@ const backupFields = {
     'The backup to restore into a new cluster. Set either snapshotName, or backups and manifest if the backup has no Snapshot.',
     {
       snapshotName: objectName('The name of a Snapshot in the same namespace.'),
-      backups: backupPlace('The location of the backup.'),
+      backups: backupLocation('The location of the backup.'),
       manifest: defaulted(
         text(
           'The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. ' +

@@ -7,14 +7,14 @@
 export const PORT_NAMES = {
   client: 'tcp-redis',
   peer: 'tcp-peer',
-  pulse: 'tcp-pulse',
+  heartbeat: 'tcp-pulse',
   sentinel: 'tcp-sentinel',
   metrics: 'http-metrics',
   admin: 'tls-admin',
 } as const;
 export const PEER_PORT = 16379;
 /** The node's default. It is not passed as an argument, so that introducing this port did not restart any pod. */
-export const PULSE_PORT = 16380;
+export const HEARTBEAT_PORT = 16380;
 /** Also the node's default. */
 export const SENTINEL_PORT = 26379;
 export const METRICS_PORT = 9121;
@@ -31,9 +31,9 @@ export const LABELS = {
   /** Patched onto pods; only the selector of `<cluster>-primary` uses it. */
   role: 'holdfast.dev/role',
   /** On backup job pods: the name of their Job. */
-  courier: 'holdfast.dev/courier',
+  backupJob: 'holdfast.dev/courier',
   /** On backup job pods: the cluster whose members accept their connections. */
-  courierOf: 'holdfast.dev/courier-of',
+  backupJobOf: 'holdfast.dev/courier-of',
   /** On Snapshots that the operator creates: `automated` or `final`. */
   source: 'holdfast.dev/source',
   /** On a shard's bootstrap record that was recreated from adopted volumes. */
@@ -147,56 +147,56 @@ export function disruptionBudgetName(cluster: string, shard: string): string {
 }
 
 /** The tasks that a backup job can run. */
-export type Errand = 'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'restore';
+export type BackupTaskKind = 'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'restore';
 
 /**
  * Returns the name of a backup job's Job, Secret and NetworkPolicy. The name is stable across reconciles of the owning
  * object, but differs for a new object with the same name. Kubernetes uses it as a pod label, which limits its length.
  */
-export function courierName(sender: string, errand: Errand, uid: string): string {
-  const head = sender.slice(0, 40).replaceAll('.', '-').replace(/-+$/, '');
-  return `${head}-${errand}-${uid.replaceAll('-', '').slice(0, 8)}`;
+export function backupJobName(owner: string, task: BackupTaskKind, uid: string): string {
+  const head = owner.slice(0, 40).replaceAll('.', '-').replace(/-+$/, '');
+  return `${head}-${task}-${uid.replaceAll('-', '').slice(0, 8)}`;
 }
 
 /** Returns the name of the backup job that restores a backup into a new cluster. */
-export function restoreCourier({
+export function restoreJobName({
   name,
   uid,
 }: {
   readonly name: string;
   readonly uid: string;
 }): string {
-  return courierName(name, 'restore', uid);
+  return backupJobName(name, 'restore', uid);
 }
 
 /** Identifies a cluster in DNS. `clusterDomain` is the Kubernetes cluster domain, such as cluster.local. */
-export interface Place {
+export interface ClusterDnsScope {
   readonly name: string;
   readonly namespace: string;
   readonly clusterDomain: string;
 }
 
-export function serviceHost(service: string, place: Omit<Place, 'name'>): string {
-  return `${service}.${place.namespace}.svc.${place.clusterDomain}`;
+export function serviceHost(service: string, scope: Omit<ClusterDnsScope, 'name'>): string {
+  return `${service}.${scope.namespace}.svc.${scope.clusterDomain}`;
 }
 
 /** Returns the host name of the client endpoint. */
-export function clientHost(place: Place): string {
-  return serviceHost(clientServiceName(place.name), place);
+export function clientHost(scope: ClusterDnsScope): string {
+  return serviceHost(clientServiceName(scope.name), scope);
 }
 
 /** Returns the host name that clients use for a member that has its own Service. */
-export function memberServiceHost(place: Place, member: string): string {
-  return serviceHost(memberServiceName(member), place);
+export function memberServiceHost(scope: ClusterDnsScope, member: string): string {
+  return serviceHost(memberServiceName(member), scope);
 }
 
 /** Returns the host name of a member's pod, which other members connect to. */
-export function memberHost(place: Place, member: string): string {
-  return `${podName(member)}.${serviceHost(nodesServiceName(place.name), place)}`;
+export function memberHost(scope: ClusterDnsScope, member: string): string {
+  return `${podName(member)}.${serviceHost(nodesServiceName(scope.name), scope)}`;
 }
 
 /** Above this number of data members, short names are omitted, because every full TLS handshake sends all names. */
-const MOST_SHORT_NAMES = 60;
+const MAX_SHORT_NAMES = 60;
 /** The names that a client uses with `kubectl port-forward`. */
 const FORWARDED = ['localhost', '127.0.0.1', '::1'];
 
@@ -212,14 +212,17 @@ interface NamedMember {
  * forms. `*.shop-nodes` cannot be used, because OpenSSL and Node require two dots after a wildcard. The namespace-local
  * names of the members are therefore listed individually.
  */
-export function servingNames(place: Place, members: readonly NamedMember[]): readonly string[] {
-  const { name, namespace, clusterDomain } = place;
+export function servingNames(
+  scope: ClusterDnsScope,
+  members: readonly NamedMember[],
+): readonly string[] {
+  const { name, namespace, clusterDomain } = scope;
   const data = members.filter(({ kind }) => kind === 'data');
   const services = [clientServiceName(name), primaryServiceName(name)];
   const parents = [...services, `*.${nodesServiceName(name)}`];
   return [
     ...services,
-    ...(data.length > MOST_SHORT_NAMES
+    ...(data.length > MAX_SHORT_NAMES
       ? []
       : data.flatMap((member) => {
           const service = memberServiceName(member.name);
@@ -231,7 +234,7 @@ export function servingNames(place: Place, members: readonly NamedMember[]): rea
       `${host}.${namespace}.svc`,
       `${host}.${namespace}.svc.${clusterDomain}`,
     ]),
-    ...memberDnsNames(place, members),
+    ...memberDnsNames(scope, members),
     ...FORWARDED,
   ];
 }
@@ -243,30 +246,36 @@ const MAX_MEMBER_NAMES_BYTES = 24 * 1024;
  * Returns the host names of the data members' Services for the server certificate, or none if they would make it too
  * large. In that case, clients reach members by their pod host names.
  */
-export function memberDnsNames(place: Place, members: readonly NamedMember[]): readonly string[] {
+export function memberDnsNames(
+  scope: ClusterDnsScope,
+  members: readonly NamedMember[],
+): readonly string[] {
   const names = members
     .filter(({ kind }) => kind === 'data')
-    .map(({ name }) => memberServiceHost(place, name));
+    .map(({ name }) => memberServiceHost(scope, name));
   const bytes = names.reduce((sum, name) => sum + name.length, 0);
   return bytes > MAX_MEMBER_NAMES_BYTES ? [] : names;
 }
 
 /** Returns the DNS names of a member's certificate for peer and admin connections. */
-export function peerDnsNames(place: Place, member: Pick<NamedMember, 'name'>): readonly string[] {
-  return [podName(member.name), memberHost(place, member.name)];
+export function peerDnsNames(
+  scope: ClusterDnsScope,
+  member: Pick<NamedMember, 'name'>,
+): readonly string[] {
+  return [podName(member.name), memberHost(scope, member.name)];
 }
 
 /** Paths inside the container. */
 export const PATHS = {
   entry: '/holdfast/src/node/main.ts',
-  courierEntry: '/holdfast/src/backup/main.ts',
+  backupJobEntry: '/holdfast/src/backup/main.ts',
   data: '/data',
   clientTls: '/tls/client',
   peerTls: '/tls/peer',
   encryption: '/encryption',
   temporary: '/tmp',
   /** Mounts of a backup job: its task and certificate, the backup volume, and the CA of the object store. */
-  errand: '/errand',
+  task: '/errand',
   backups: '/backups',
   storeCa: '/tls/store',
   /** The parent of the same mounts for the source location of a copy. */

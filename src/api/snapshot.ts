@@ -1,6 +1,12 @@
 /** Declares the Snapshot resource, which describes a backup of a whole cluster that is stored outside the cluster. */
-import { backupPlace, isPlace, onePlaceRule, someBackupPlace } from './backups.ts';
-import { conditions, moment, objectName, observedGeneration, USER_NAME } from './schema/blocks.ts';
+import { backupLocation, hasLocation, oneLocationRule, optionalBackupLocation } from './backups.ts';
+import {
+  conditions,
+  timestamp,
+  objectName,
+  observedGeneration,
+  USER_NAME,
+} from './schema/blocks.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
 import {
@@ -27,7 +33,7 @@ export const snapshotSpec = object('The desired state of the Snapshot.', {
   copyOf: objectName(
     'The Snapshot whose backup is copied to the location in backups. Set it instead of clusterName. Cannot be changed.',
   ),
-  backups: backupPlace(
+  backups: backupLocation(
     'The location to store the backup in. Defaults to spec.backups of the cluster.',
   ),
   deletionPolicy: defaulted(
@@ -76,7 +82,7 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
     'final',
   ]),
   clusterName: text('The cluster that was backed up.', { maxLength: USER_NAME.maxLength }),
-  backups: someBackupPlace,
+  backups: optionalBackupLocation,
   place: text('The location of the backup in human-readable form.', { maxLength: 1024 }),
   manifest: text(
     'The path of the manifest, which lists all files of the backup. Use it in restoreFrom.manifest to restore anywhere.',
@@ -99,13 +105,13 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
     minimum: 0,
     maximum: 100,
   }),
-  startedAt: moment(
+  startedAt: timestamp(
     'The time when the backup started. A completed copy shows the time of the original backup.',
   ),
-  completedAt: moment(
+  completedAt: timestamp(
     'The time when the backup completed. A copy shows the time of the original backup.',
   ),
-  verifiedAt: moment('The time of the last successful verification.'),
+  verifiedAt: timestamp('The time of the last successful verification.'),
   conditions,
 });
 
@@ -128,7 +134,7 @@ export const snapshotRules: readonly Rule<SnapshotSpec>[] = [
     message: 'copyOf cannot be changed',
     check: (self, old) => self.copyOf === old.copyOf,
   }),
-  onePlaceRule('P2', 'backups'),
+  oneLocationRule('P2', 'backups'),
   rule({
     id: 'P3',
     name: 'OneOrigin',
@@ -143,6 +149,6 @@ export const snapshotRules: readonly Rule<SnapshotSpec>[] = [
     field: 'backups',
     cel: `${orEmpty('self', ['copyOf'])} == '' || (has(self.backups) && (has(self.backups.volumeClaim) || has(self.backups.s3)))`,
     message: 'a copy requires a destination: set backups.volumeClaim or backups.s3',
-    check: (self) => self.copyOf === '' || isPlace(self.backups),
+    check: (self) => self.copyOf === '' || hasLocation(self.backups),
   }),
 ];

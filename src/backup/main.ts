@@ -7,7 +7,7 @@ import type { Report, Task } from './catalog/task.ts';
 import { run } from './job/run-task.ts';
 
 /** Kubernetes reads a container's termination message from this file. */
-const LAST_WORDS = '/dev/termination-log';
+const TERMINATION_LOG = '/dev/termination-log';
 
 const [path] = process.argv.slice(2);
 if (path === undefined) {
@@ -20,5 +20,5 @@ const done = await run(task, (report) => {
   last = report;
   process.stdout.write(`${JSON.stringify(report)}\n`);
 });
-if (existsSync(LAST_WORDS)) writeFileSync(LAST_WORDS, `${JSON.stringify(last)}\n`);
+if (existsSync(TERMINATION_LOG)) writeFileSync(TERMINATION_LOG, `${JSON.stringify(last)}\n`);
 process.exitCode = done ? 0 : 1;

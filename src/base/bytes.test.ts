@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ByteReader, ByteWriter, latin1, passingBytes } from './bytes.ts';
+import { ByteReader, ByteWriter, latin1, scratchLatin1 } from './bytes.ts';
 import { viewOf } from './copy.ts';
 
 test('LEB128 integers round-trip across buffer growth', () => {
@@ -53,6 +53,6 @@ test('a writer frees a large buffer immediately when it grows or is cleared, and
 
 test('the scratch array starts with the bytes of the string, for any string length', () => {
   for (const string of ['\xff\0key', 'k', 'x'.repeat(256), 'y'.repeat(257)]) {
-    expect(latin1(passingBytes(string), 0, string.length)).toBe(string);
+    expect(latin1(scratchLatin1(string), 0, string.length)).toBe(string);
   }
 });

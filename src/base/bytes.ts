@@ -20,7 +20,7 @@ export function text(bytes: Uint8Array, start = 0, end = bytes.length): string {
 }
 
 /** The maximum string length of V8. The longest Redis key (512 MiB) is 24 bytes longer. */
-const LONGEST_STRING = 2 ** 29 - 24;
+const MAX_STRING_LENGTH = 2 ** 29 - 24;
 
 /** Up to this length, building a string character by character is faster, although V8 copies it at each step. */
 const SHORT_STRING = 12;
@@ -36,7 +36,7 @@ export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string
     for (let at = start; at < last; at++) short += String.fromCharCode(bytes[at]);
     return short;
   }
-  const last = Math.min(end, start + LONGEST_STRING);
+  const last = Math.min(end, start + MAX_STRING_LENGTH);
   let out = '';
   for (let at = start; at < last; at += 4096) {
     out += String.fromCharCode.apply(
@@ -52,11 +52,11 @@ export function fromLatin1(string: string): Uint8Array {
   return putLatin1(new Uint8Array(string.length), string);
 }
 
-const passing = new Uint8Array(256);
+const scratch = new Uint8Array(256);
 
 /** Like {@link fromLatin1}, but returns a scratch array that may be longer and that the next call overwrites. */
-export function passingBytes(string: string): Uint8Array {
-  return string.length > passing.length ? fromLatin1(string) : putLatin1(passing, string);
+export function scratchLatin1(string: string): Uint8Array {
+  return string.length > scratch.length ? fromLatin1(string) : putLatin1(scratch, string);
 }
 
 function putLatin1(out: Uint8Array, string: string): Uint8Array {
@@ -106,10 +106,10 @@ export function hex(bytes: Uint8Array): string {
 }
 
 /** A buffer above this size is freed when it is cleared. */
-const KEPT_BYTES = 8 * 1024 * 1024;
+const MAX_RETAINED_BYTES = 8 * 1024 * 1024;
 
 /** The maximum size in bytes of a LEB128 integer. */
-const LONGEST_LEB128 = 8;
+const MAX_LEB128_BYTES = 8;
 
 /**
  * Frees the memory of a large array immediately, because an idle process may not collect garbage for hours. The array
@@ -117,7 +117,7 @@ const LONGEST_LEB128 = 8;
  * because detaching the first buffer makes every typed-array access slightly slower.
  */
 export function discardLarge(bytes: ArrayBufferView<ArrayBuffer>): void {
-  if (bytes.byteLength > KEPT_BYTES) bytes.buffer.transfer(0);
+  if (bytes.byteLength > MAX_RETAINED_BYTES) bytes.buffer.transfer(0);
 }
 
 /**
@@ -219,7 +219,7 @@ export class ByteWriter {
 
   /** Writes an integer from 0 to 2^53 - 1 as LEB128: seven bits per byte, least significant first. */
   leb128(value: number): void {
-    this.reserve(LONGEST_LEB128);
+    this.reserve(MAX_LEB128_BYTES);
     this.length = writeLeb(this.bytes, this.length, value);
   }
 
@@ -227,7 +227,7 @@ export class ByteWriter {
   shortBlock(source: DataView, start: number, end: number): void {
     const count = end - start;
     // Most blocks are short, so reserve space for the length and the bytes in one call.
-    this.reserve(LONGEST_LEB128 + count);
+    this.reserve(MAX_LEB128_BYTES + count);
     if (count < 0x80) this.bytes[this.length++] = count;
     else this.leb128(count);
     copyBytes(this.#view, this.length, source, start, count);
@@ -237,7 +237,7 @@ export class ByteWriter {
   /** Writes a tag byte followed by a {@link shortBlock}. */
   taggedBlock(tag: number, source: DataView, start: number, end: number): void {
     const count = end - start;
-    this.reserve(1 + LONGEST_LEB128 + count);
+    this.reserve(1 + MAX_LEB128_BYTES + count);
     const { bytes } = this;
     let at = this.length;
     bytes[at++] = tag;
@@ -270,7 +270,7 @@ export class ByteWriter {
   /** Discards the written bytes, and frees the buffer if it has grown very large. */
   clear(): void {
     this.length = 0;
-    if (this.bytes.length <= KEPT_BYTES) return;
+    if (this.bytes.length <= MAX_RETAINED_BYTES) return;
     discardLarge(this.bytes);
     this.bytes = new Uint8Array(256);
     this.#view = new DataView(this.bytes.buffer);
@@ -339,7 +339,7 @@ export class ByteReader {
   leb128(): number {
     let value = 0;
     let scale = 1;
-    for (let left = LONGEST_LEB128; left > 0; left--) {
+    for (let left = MAX_LEB128_BYTES; left > 0; left--) {
       const byte = this.uint8();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;

@@ -80,16 +80,16 @@ export function tailOf(view: DataView, start: number, count: number): number {
 /**
  * Larger arrays are not cached. Each holds a single request or value of up to 512 MiB, which must not outlive its use.
  */
-const LARGEST_REMEMBERED_BYTES = 16 * 1024 * 1024;
+const MAX_CACHED_ARRAY_BYTES = 16 * 1024 * 1024;
 
 /** The size of the view cache: enough for the socket buffer, a script's memory and scratch buffers. A power of two. */
-const REMEMBERED = 8;
+const VIEW_CACHE_SIZE = 8;
 /** Every Nth array found by a search is promoted to the fast path. This usually selects a frequently used array. */
-const FAVOUR_EVERY = 61;
+const PROMOTE_EVERY = 61;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_VIEW: DataView = new DataView(NO_BYTES.buffer);
-const arrays = Array.from({ length: REMEMBERED }, () => NO_BYTES);
+const arrays = Array.from({ length: VIEW_CACHE_SIZE }, () => NO_BYTES);
 const views = arrays.map(() => NO_VIEW);
 /** Stored as object fields, because compiled code checks a module-level variable at each use. */
 const known = {
@@ -109,23 +109,23 @@ export function viewOf(bytes: Uint8Array): DataView {
 
 function searchView(bytes: Uint8Array): DataView {
   let at = 0;
-  while (at < REMEMBERED && arrays[at] !== bytes) at++;
-  if (at === REMEMBERED) return makeView(bytes);
-  if (++known.searches === FAVOUR_EVERY) favour(at);
+  while (at < VIEW_CACHE_SIZE && arrays[at] !== bytes) at++;
+  if (at === VIEW_CACHE_SIZE) return makeView(bytes);
+  if (++known.searches === PROMOTE_EVERY) promote(at);
   return views[at];
 }
 
 function makeView(bytes: Uint8Array): DataView {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (bytes.byteLength > LARGEST_REMEMBERED_BYTES) return view;
-  known.newest = (known.newest + 1) & (REMEMBERED - 1);
+  if (bytes.byteLength > MAX_CACHED_ARRAY_BYTES) return view;
+  known.newest = (known.newest + 1) & (VIEW_CACHE_SIZE - 1);
   arrays[known.newest] = bytes;
   views[known.newest] = view;
-  favour(known.newest);
+  promote(known.newest);
   return view;
 }
 
-function favour(at: number): void {
+function promote(at: number): void {
   known.searches = 0;
   known.second = known.first;
   known.secondView = known.firstView;

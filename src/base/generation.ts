@@ -24,8 +24,8 @@ export function firstTermOf(generation: number): number {
   return generation * TERMS;
 }
 
-/** Returns the generation that follows the one of `term`, for a recovery requested at `orderedMs` (Unix time). */
-export function generationAfter(term: number, orderedMs: number): number {
-  const byTime = Math.floor((orderedMs - BEGIN_MS) / UNIT_MS);
+/** Returns the generation that follows the one of `term`, for a recovery requested at `requestedMs` (Unix time). */
+export function generationAfter(term: number, requestedMs: number): number {
+  const byTime = Math.floor((requestedMs - BEGIN_MS) / UNIT_MS);
   return Math.max(generationOf(term) + 1, byTime);
 }

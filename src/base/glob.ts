@@ -17,10 +17,10 @@ const BACKSLASH = 0x5c;
 const DASH = 0x2d;
 
 /** A pattern does not match if it has text after more than this many `*`. */
-const MOST_STARS = 1000;
+const MAX_STARS = 1000;
 
 /** Bytes of the pattern that backtracking may read again, for each byte of the text. */
-const MOST_RETRIED_BYTES = 128;
+const MAX_RETRIED_BYTES = 128;
 
 /** The command runner turns this into an error reply. */
 export class PatternTooCostlyError extends Error {
@@ -58,12 +58,12 @@ export function tryGlob(
   let starAt = -1;
   let starFrom = 0;
   let stars = 0;
-  let budget = MOST_RETRIED_BYTES * (textEnd - textStart) + (patternEnd - patternStart);
+  let budget = MAX_RETRIED_BYTES * (textEnd - textStart) + (patternEnd - patternStart);
   while (from < textEnd) {
     if (at < patternEnd && pattern[at] === STAR) {
       while (at < patternEnd && pattern[at] === STAR) at++;
       if (at === patternEnd) return true;
-      if (++stars > MOST_STARS) return false;
+      if (++stars > MAX_STARS) return false;
       starAt = at;
       starFrom = from;
       continue;

@@ -10,7 +10,7 @@ export class LebReader {
 
   read(): number {
     const byte = this.bytes[this.at++];
-    return byte < 0x80 ? byte : this.#readOn(byte & 0x7f);
+    return byte < 0x80 ? byte : this.#readRest(byte & 0x7f);
   }
 
   /** Skips a length-prefixed byte string. */
@@ -19,7 +19,7 @@ export class LebReader {
     this.at += length;
   }
 
-  #readOn(low: number): number {
+  #readRest(low: number): number {
     let value = low;
     for (let scale = 0x80; ; scale *= 0x80) {
       const byte = this.bytes[this.at++];

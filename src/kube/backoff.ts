@@ -4,18 +4,18 @@
 export type Random = () => number;
 
 /**
- * Exponential backoff that doubles from `firstMs` up to `mostMs`. Each delay is random between 50% and 100% of that
+ * Exponential backoff that doubles from `firstMs` up to `maxMs`. Each delay is random between 50% and 100% of that
  * value. Reset it on success.
  */
 export class Backoff {
   readonly #firstMs: number;
-  readonly #mostMs: number;
+  readonly #maxMs: number;
   readonly #random: Random;
   #failures = 0;
 
-  constructor(firstMs: number, mostMs: number, random: Random = Math.random) {
+  constructor(firstMs: number, maxMs: number, random: Random = Math.random) {
     this.#firstMs = firstMs;
-    this.#mostMs = mostMs;
+    this.#maxMs = maxMs;
     this.#random = random;
   }
 
@@ -26,7 +26,7 @@ export class Backoff {
 
   /** The next wait in milliseconds, at least `atLeastMs` (a server's Retry-After). */
   nextMs(atLeastMs = 0): number {
-    const ceiling = Math.min(this.#mostMs, this.#firstMs * 2 ** Math.min(this.#failures, 30));
+    const ceiling = Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(this.#failures, 30));
     this.#failures++;
     return Math.max(atLeastMs, Math.round(ceiling * (0.5 + 0.5 * this.#random())));
   }

@@ -44,7 +44,7 @@ beforeEach(async () => {
       cacheMissed: () => undefined,
     },
     firstBackoffMs: 5,
-    mostBackoffMs: 20,
+    maxBackoffMs: 20,
   });
   reflector.onChange((change, object) => changes.push(`${change} ${object.metadata.name}`));
 });

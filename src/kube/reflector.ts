@@ -52,7 +52,7 @@ export interface ReflectorOptions {
   /** The interval of full relists, which recover from lost events. */
   readonly relistMs?: number;
   readonly firstBackoffMs?: number;
-  readonly mostBackoffMs?: number;
+  readonly maxBackoffMs?: number;
   readonly random?: Random;
 }
 
@@ -117,7 +117,7 @@ export class Reflector {
     const { log, observer } = this.#options;
     const backoff = new Backoff(
       this.#options.firstBackoffMs ?? 800,
-      this.#options.mostBackoffMs ?? 30_000,
+      this.#options.maxBackoffMs ?? 30_000,
       this.#random,
     );
     let resourceVersion = '';
@@ -202,7 +202,7 @@ export class Reflector {
         onLine: (line) => {
           if (signal.aborted || failure !== null) return;
           this.#lastContactMs = performance.now();
-          const outcome = this.#take(line);
+          const outcome = this.#handleEvent(line);
           if (typeof outcome === 'string') {
             if (outcome !== '') resourceVersion = outcome;
           } else {
@@ -221,7 +221,7 @@ export class Reflector {
   }
 
   /** Handles one watch event. Returns its resourceVersion, or the error that ends this watch. */
-  #take(line: string): string | Error {
+  #handleEvent(line: string): string | Error {
     let event: { type?: string; object?: KubeObject & { code?: number; message?: string } };
     try {
       event = JSON.parse(line) as typeof event;
@@ -249,15 +249,15 @@ export class Reflector {
   #put(received: KubeObject): void {
     const object = trimmed(received);
     const before = this.cache.set(object);
-    this.#tell('set', object, before);
+    this.#notify('set', object, before);
   }
 
   #remove(key: string): void {
     const before = this.cache.remove(key);
-    if (before !== undefined) this.#tell('removed', before, before);
+    if (before !== undefined) this.#notify('removed', before, before);
   }
 
-  #tell(change: 'set' | 'removed', object: KubeObject, before: KubeObject | undefined): void {
+  #notify(change: 'set' | 'removed', object: KubeObject, before: KubeObject | undefined): void {
     for (const listener of this.#listeners) {
       try {
         listener(change, object, before);

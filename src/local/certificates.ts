@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import {
-  courierUri,
+  backupJobUri,
   createCa,
   issue,
   type IssueRequest,
@@ -53,14 +53,14 @@ export async function ensureCertificates(
     usages: ['client'],
     nowMs,
   });
-  await ensureLeaf(files.courierTls, 'tls', {
+  await ensureLeaf(files.backupJobTls, 'tls', {
     ca: peerCa,
     commonName: 'holdfast courier',
-    uris: [courierUri(clusterId)],
+    uris: [backupJobUri(clusterId)],
     usages: ['client'],
     nowMs,
   });
-  writeIfChanged(join(files.courierTls, 'ca.crt'), peerCa.certificate);
+  writeIfChanged(join(files.backupJobTls, 'ca.crt'), peerCa.certificate);
   for (const name of request.members) {
     const directory = files.member(name).peerTls;
     const names = {

@@ -355,9 +355,9 @@ test(
       numReplicasPerShard: 0,
     });
     const [definition] = defineClusters(parseManifests('test', spec));
-    const { promise: told, resolve: tell } = Promise.withResolvers<string>();
+    const { promise: reported, resolve: report } = Promise.withResolvers<string>();
     const onEvent = (event: ClusterEvent): void => {
-      if (event.type === 'blocked') tell(event.message);
+      if (event.type === 'blocked') report(event.message);
     };
     const first = new LocalCluster({ definition, directory, basePort: 0, onEvent });
     cleanUp.push(() => first.stop());
@@ -370,8 +370,8 @@ test(
     }
     const record = join(directory, 'shop', 'shard-0002', 'identity.json');
     const way = `stop the cluster and delete ${record}`;
-    expect(await told).toContain(`every member of shard 0002 has an empty disk`);
-    expect(await told).toContain(way);
+    expect(await reported).toContain(`every member of shard 0002 has an empty disk`);
+    expect(await reported).toContain(way);
     await first.stop();
     rmSync(record);
     const second = cluster(spec);

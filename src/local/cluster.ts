@@ -9,7 +9,7 @@ import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
 import type { Options } from '#node/config/options.ts';
 import type { NodeClient } from '#admin-client/client.ts';
 import type {
-  HandOverResult,
+  SwitchoverResult,
   KeyspaceDigest,
   MemberStatus,
   UserSetting,
@@ -27,7 +27,7 @@ import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { type LocalMember, Processes, type RunningMember } from './processes.ts';
 import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
-import { NOBODY_ASKED, rosterFor } from './member-list.ts';
+import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
 import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './snapshots.ts';
 import { type ClusterState, LiveState, loadState } from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';
@@ -35,7 +35,7 @@ import type { ProcessEvent } from './supervisor.ts';
 export type { LocalMember } from './processes.ts';
 
 /** Reconcile intervals: while the cluster is not ready, while shards or members change, and in the steady state. */
-const LOOK_AGAIN_MS = 50;
+const POLL_INTERVAL_MS = 50;
 const CHANGING_MS = 200;
 const WATCH_MS = 500;
 const FIRST_SHARD = '0001';
@@ -67,7 +67,7 @@ export interface LocalClusterOptions {
    * Forms a new cluster from a backup: {@link LocalCluster.start} waits until the caller has uploaded an initial
    * snapshot to every member. Ignored for an existing cluster.
    */
-  readonly beginsWithSeed?: boolean;
+  readonly beginsWithInitialSnapshot?: boolean;
   /**
    * Uploads a backup to the members of an unformed cluster. If absent, the cluster starts empty. Not called for an
    * existing cluster.
@@ -119,7 +119,7 @@ export class LocalCluster {
   #renewal: NodeJS.Timeout | null = null;
   #watch: NodeJS.Timeout | null = null;
   /** The latest reconcile. Each reconcile finishes before the next one starts. */
-  #looking: Promise<unknown> = Promise.resolve();
+  #reconciling: Promise<unknown> = Promise.resolve();
   #stopping = false;
   /** The last reported reason why the cluster needs an administrator. */
   #blocked = '';
@@ -194,12 +194,12 @@ export class LocalCluster {
     const { nodeOptions = {}, onEvent, basePort = null, beside = [] } = this.#options;
     const definition = this.#decideMode();
     const { spec, encryptionKey } = definition;
-    const roster = rosterFor(definition, this.#files, NOBODY_ASKED);
+    const memberList = memberListFor(definition, this.#files, NOTHING_OBSERVED);
     // The first reconcile cleans up the members of shards that were removed or never formed.
-    const names = new Set(roster.shards.map(({ name }) => name));
-    const members = roster.members.filter(({ shard }) => names.has(shard));
-    const wish = { basePort, beside, defaultPort: spec.port };
-    const known = await loadState(this.#files, members, wish, spec.storage.adoptClusterId);
+    const names = new Set(memberList.shards.map(({ name }) => name));
+    const members = memberList.members.filter(({ shard }) => names.has(shard));
+    const desiredPorts = { basePort, beside, defaultPort: spec.port };
+    const known = await loadState(this.#files, members, desiredPorts, spec.storage.adoptClusterId);
     const { engineVersion, clusterMode, durability } = spec;
     const serving = { engineVersion, clusterMode, durability };
     const state = new LiveState(this.#files, { ...known, serving });
@@ -213,14 +213,14 @@ export class LocalCluster {
       onEvent: (event) => onEvent?.(event),
     });
     await this.#run(members);
-    const isBrought = await this.#bringContent(known);
+    const isUploaded = await this.#bringContent(known);
     this.#reconciler = new Reconciler({
       definition,
       files: this.#files,
       state,
       members: this.#processes.all,
       hostFor: this.#options.hostFor ?? (() => LOOPBACK),
-      beginsWithSeed: isBrought || (this.#options.beginsWithSeed ?? false),
+      beginsWithInitialSnapshot: isUploaded || (this.#options.beginsWithInitialSnapshot ?? false),
       onEvent: (event) => onEvent?.(event),
     });
     this.#renewal = setInterval(() => {
@@ -230,7 +230,7 @@ export class LocalCluster {
     }, RENEWAL_CHECK_MS);
     this.#renewal.unref();
     await this.ready();
-    if (this.clusterMode && readRecords(this.#files).length === 1) await this.#lookForHiddenKeys();
+    if (this.clusterMode && readRecords(this.#files).length === 1) await this.#checkHiddenKeys();
     this.#watchLater();
   }
 
@@ -239,7 +239,7 @@ export class LocalCluster {
    * describe the result. Call it after {@link start}; an earlier change may still be in progress.
    */
   follow(wanted: ClusterDefinition): Promise<readonly string[]> {
-    return this.#inTurn(() => {
+    return this.#serialized(() => {
       const { definition, lines } = liveChange(this.#definition, wanted);
       this.#definition = definition;
       this.#processes?.follow(definition);
@@ -284,7 +284,7 @@ export class LocalCluster {
         })),
       });
     }
-    const tlsDir = this.#files.courierTls;
+    const tlsDir = this.#files.backupJobTls;
     await bringContent({ name, namespace, clusterId, shards, tlsDir });
     return true;
   }
@@ -299,12 +299,12 @@ export class LocalCluster {
       } catch (error) {
         if (performance.now() > deadlineMs) throw error;
       }
-      await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
     }
   }
 
   /** Warns about keys in databases 1 to 15, which remain if the cluster previously ran in standalone mode. */
-  async #lookForHiddenKeys(): Promise<void> {
+  async #checkHiddenKeys(): Promise<void> {
     const primary = await this.primaryOf(FIRST_SHARD);
     const { furtherKeys = 0 } = primary === null ? {} : await this.statusOf(primary);
     if (furtherKeys === 0) return;
@@ -331,7 +331,7 @@ export class LocalCluster {
     if (this.#renewal !== null) clearInterval(this.#renewal);
     if (this.#watch !== null) clearTimeout(this.#watch);
     await this.#processes?.stop();
-    await this.#looking;
+    await this.#reconciling;
     this.#processes?.close();
   }
 
@@ -365,11 +365,11 @@ export class LocalCluster {
   }
 
   /** Starts a switchover to a member that the primary chooses. Resolves when another member is the leader. */
-  async handOver(shard: string): Promise<HandOverResult> {
+  async switchover(shard: string): Promise<SwitchoverResult> {
     const primary = await this.#findPrimary(shard);
     if (primary === undefined) throw new Error(`shard ${shard} has no primary now`);
     const { configIndex, term } = primary.status;
-    return await this.#member(primary.name).client.handOver({ configIndex, term });
+    return await this.#member(primary.name).client.switchover({ configIndex, term });
   }
 
   async #findPrimary(shard: string): Promise<Primary | undefined> {
@@ -384,21 +384,21 @@ export class LocalCluster {
     const { readyWithinMs = READY_WITHIN_MS, onEvent } = this.#options;
     const deadlineMs = performance.now() + readyWithinMs;
     for (;;) {
-      const waiting = (await this.#look()).missing.join('; ');
+      const waiting = (await this.#reconcile()).missing.join('; ');
       if (waiting === '' || this.#stopping) return;
       onEvent?.({ type: 'waiting', why: waiting });
       if (performance.now() > deadlineMs) {
         const message = `not ready after ${readyWithinMs} ms: ${waiting}; see ${this.#files.root}/*/node.log`;
         throw new LocalClusterError('NOT_READY', message);
       }
-      await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
     }
   }
 
   /** Resolves when shards and members match the manifest, or when the change was refused and reported. */
   async settled(): Promise<void> {
     for (;;) {
-      const { missing, changing } = await this.#look();
+      const { missing, changing } = await this.#reconcile();
       if (missing.length + changing.length === 0 || this.#stopping) return;
       await new Promise((resolve) => setTimeout(resolve, CHANGING_MS));
     }
@@ -415,7 +415,7 @@ export class LocalCluster {
     let progress: Progress = SETTLED;
     let blocked = '';
     try {
-      progress = await this.#look();
+      progress = await this.#reconcile();
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       progress = { missing: [message], changing: [] };
@@ -428,41 +428,41 @@ export class LocalCluster {
     const waiting = [...missing, ...changing].join('; ');
     if (waiting !== '') onEvent?.({ type: 'waiting', why: waiting });
     const calmMs = changing.length > 0 ? CHANGING_MS : WATCH_MS;
-    this.#watchLater(missing.length > 0 ? LOOK_AGAIN_MS : calmMs);
+    this.#watchLater(missing.length > 0 ? POLL_INTERVAL_MS : calmMs);
   }
 
   /** Runs one reconcile step for every shard and returns the remaining work. */
-  #look(): Promise<Progress> {
-    return this.#inTurn(() => this.#lookNow());
+  #reconcile(): Promise<Progress> {
+    return this.#serialized(() => this.#reconcileNow());
   }
 
-  #inTurn<T>(step: () => T | Promise<T>): Promise<T> {
-    const done = this.#looking.then(step);
-    this.#looking = done.catch(() => undefined);
+  #serialized<T>(step: () => T | Promise<T>): Promise<T> {
+    const done = this.#reconciling.then(step);
+    this.#reconciling = done.catch(() => undefined);
     return done;
   }
 
-  async #lookNow(): Promise<Progress> {
+  async #reconcileNow(): Promise<Progress> {
     const [reconciler, processes] = [this.#reconciler, this.#processes];
     if (this.#stopping || reconciler === null || processes === null) return SETTLED;
     const { onEvent } = this.#options;
     await this.#replaceLostFiles(processes);
     try {
-      const look = await reconciler.look();
-      if (look.refused !== '' && look.refused !== this.#refused) {
-        onEvent?.({ type: 'refused', message: look.refused });
+      const observed = await reconciler.observeCluster();
+      if (observed.refused !== '' && observed.refused !== this.#refused) {
+        onEvent?.({ type: 'refused', message: observed.refused });
       }
-      this.#refused = look.refused;
-      await this.#run(look.members);
-      const progress = await reconciler.advance(look);
-      for (const { name } of look.departed) {
+      this.#refused = observed.refused;
+      await this.#run(observed.members);
+      const progress = await reconciler.advance(observed);
+      for (const { name } of observed.departed) {
         if (this.#stopping) return SETTLED;
         const data = await processes.dismiss(name);
         this.#state?.dismiss(name);
         onEvent?.({ type: 'gone', name, data });
       }
       const { missing, changing } = progress;
-      if (changing.length + look.departed.length > 0) this.#isChanging = true;
+      if (changing.length + observed.departed.length > 0) this.#isChanging = true;
       else if (this.#isChanging && missing.length === 0) {
         this.#isChanging = false;
         onEvent?.({ type: 'settled' });
@@ -479,7 +479,7 @@ export class LocalCluster {
     const hasCertificate = (name: string): boolean =>
       existsSync(join(this.#files.member(name).peerTls, 'tls.crt'));
     if (![...processes.all.keys()].every(hasCertificate)) await this.#ensureCertificates();
-    for (const name of processes.endThoseWithoutDisk()) {
+    for (const name of processes.killMembersWithoutDisk()) {
       this.#options.onEvent?.({ type: 'disk-gone', name });
     }
   }

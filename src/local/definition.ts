@@ -16,8 +16,12 @@ import type { UserSetting } from '#admin-client/wire.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { pairProblem } from '#operator/pki/inspect.ts';
 import { dataResources, logResources } from '#operator/resources/memory.ts';
-import { passwordOddity, passwordProblem } from '#operator/resources/password.ts';
-import { type AclFacts, type AdmittedUser, decideSettings } from '#operator/topology/settings.ts';
+import { passwordWarning, passwordProblem } from '#operator/resources/password.ts';
+import {
+  type ObservedAcl,
+  type AdmittedUser,
+  decideSettings,
+} from '#operator/topology/settings.ts';
 import type { GivenCertificate } from './certificates.ts';
 import { ManifestError, type Manifests } from './manifest/manifest.ts';
 import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './snapshots.ts';
@@ -26,7 +30,7 @@ export interface ClusterDefinition {
   readonly name: string;
   readonly namespace: string;
   readonly spec: MemoryClusterSpec;
-  readonly acl: AclFacts;
+  readonly acl: ObservedAcl;
   /** All users, enabled or not. */
   readonly users: readonly UserSetting[];
   /** The certificate of spec.tls.secretName; null to generate one. */
@@ -38,7 +42,7 @@ export interface ClusterDefinition {
   /** Fields that are set but have no effect. */
   readonly inactive: readonly string[];
   /** Warnings about values that are valid but probably unintended. */
-  readonly oddities: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Returns all clusters of the manifests, in order. Throws {@link ManifestError}. */
@@ -95,7 +99,7 @@ function define(
       ...inactiveParameters(spec.parameters),
       ...snapshots.flatMap(({ name, inactive }) => inactive.map((field) => `${field} of ${name}`)),
     ],
-    oddities: users.flatMap(({ name }) => odditiesOf(manifests.users.get(name), manifests)),
+    warnings: users.flatMap(({ name }) => passwordWarnings(manifests.users.get(name), manifests)),
   };
 }
 
@@ -112,11 +116,11 @@ function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
 }
 
 /** Returns warnings about stray characters in a user's passwords. */
-function odditiesOf(user: User | undefined, { secrets }: Manifests): string[] {
+function passwordWarnings(user: User | undefined, { secrets }: Manifests): string[] {
   const references = user?.spec.authenticationMode.passwords ?? [];
   return references.flatMap(({ name, key }) => {
     const password = secrets.get(name)?.data.get(key);
-    const oddity = password === undefined ? null : passwordOddity(password);
+    const oddity = password === undefined ? null : passwordWarning(password);
     return oddity === null ? [] : [`Secret ${name}, key ${key}: ${oddity}`];
   });
 }
@@ -126,7 +130,7 @@ function aclOf(
   manifests: Manifests,
   problem: (field: string, text: string) => void,
   problems: string[],
-): AclFacts {
+): ObservedAcl {
   if (aclName === OPEN_ACCESS) return { state: 'open' };
   const acl = manifests.acls.get(aclName);
   if (acl === undefined) {

@@ -40,8 +40,8 @@ export const clusterFiles = (directory: string, cluster: string) => {
     state: join(root, 'state.json'),
     caForClients: join(root, 'ca.crt'),
     pki: join(root, 'pki'),
-    courierTls: join(root, 'courier'),
-    errand: (snapshot: string) => {
+    backupJobTls: join(root, 'courier'),
+    backupJob: (snapshot: string) => {
       const home = join(root, 'courier', snapshot);
       return {
         task: join(home, 'task.json'),

@@ -28,9 +28,9 @@ test.for([
 });
 
 test('a standalone cluster gets no more shards until it restarts', () => {
-  const plain = shop({ clusterMode: false });
-  const { definition, lines } = liveChange(plain, shop({ numShards: 2 }));
-  expect(definition).toEqual(plain);
+  const standalone = shop({ clusterMode: false });
+  const { definition, lines } = liveChange(standalone, shop({ numShards: 2 }));
+  expect(definition).toEqual(standalone);
   expect(lines.join()).toMatch(/^restart required for: .*numShards/);
 });
 

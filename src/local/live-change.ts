@@ -38,25 +38,25 @@ export function liveChange(running: ClusterDefinition, wanted: ClusterDefinition
     ...listed('applying changes to', followed),
     ...listed('restart required for', left),
     ...listed('ignored fields', inactive),
-    ...wanted.oddities.filter((oddity) => !running.oddities.includes(oddity)),
+    ...wanted.warnings.filter((oddity) => !running.warnings.includes(oddity)),
   ];
   return { definition, lines: lines.length > 0 ? lines : ['no changes in the manifest'] };
 }
 
 function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): ClusterDefinition {
   const { spec: was } = running;
-  const { spec: wish, acl, users, inactive, oddities } = wanted;
+  const { spec: desired, acl, users, inactive, warnings } = wanted;
   const spec = {
     ...was,
     // Members in standalone mode would not redirect clients to other shards.
-    numShards: was.clusterMode ? wish.numShards : was.numShards,
-    numReplicasPerShard: wish.numReplicasPerShard,
-    transactionLog: { ...was.transactionLog, copies: wish.transactionLog.copies },
-    storage: { ...was.storage, reclaimPolicy: wish.storage.reclaimPolicy },
-    aclName: wish.aclName,
-    parameters: wish.parameters,
+    numShards: was.clusterMode ? desired.numShards : was.numShards,
+    numReplicasPerShard: desired.numReplicasPerShard,
+    transactionLog: { ...was.transactionLog, copies: desired.transactionLog.copies },
+    storage: { ...was.storage, reclaimPolicy: desired.storage.reclaimPolicy },
+    aclName: desired.aclName,
+    parameters: desired.parameters,
   };
-  return { ...running, spec, acl, users, inactive, oddities };
+  return { ...running, spec, acl, users, inactive, warnings };
 }
 
 function listed(what: string, names: readonly string[]): readonly string[] {

@@ -6,10 +6,10 @@ import { parseMemberName } from '#operator/topology/members.ts';
 import { type ClusterFiles, readJson } from './files.ts';
 import { LOOPBACK } from './ports.ts';
 import { readRecords } from './records.ts';
-import type { ClusterState, ServingFacts } from './state.ts';
+import type { ClusterState, ServingConfig } from './state.ts';
 
 /** The cluster to back up. */
-export type BackupSource = ServingFacts & Pick<BackupTask, 'cluster'>;
+export type BackupSource = ServingConfig & Pick<BackupTask, 'cluster'>;
 
 /** Returns null if the cluster does not exist or was never formed. */
 export function sourceOf(
@@ -33,5 +33,8 @@ export function sourceOf(
     }),
   );
   const { clusterId, serving } = state;
-  return { ...serving, cluster: { name, namespace, clusterId, shards, tlsDir: files.courierTls } };
+  return {
+    ...serving,
+    cluster: { name, namespace, clusterId, shards, tlsDir: files.backupJobTls },
+  };
 }

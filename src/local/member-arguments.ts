@@ -40,7 +40,7 @@ const MALLOC = {
 };
 
 /** Local mode stops all members at once, so there is no switchover target and no client to redirect. */
-const QUICK_FAREWELL: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 100 };
+const QUICK_SHUTDOWN: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 100 };
 
 export interface MemberCommand {
   readonly command: string;
@@ -92,7 +92,7 @@ export function memberCommand(
     adminHost: LOOPBACK,
     adminPort: member.ports.admin,
     advertiseHost: LOOPBACK,
-    ...QUICK_FAREWELL,
+    ...QUICK_SHUTDOWN,
     peerTlsDir: paths.peerTls,
     ...(asPod.encryptionKeyFile === undefined ? {} : { encryptionKeyFile: files.encryptionKey }),
     ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),

@@ -8,21 +8,21 @@ import {
 } from '#operator/topology/members.ts';
 import {
   decideShards,
-  type ShapeFacts,
+  type ObservedShape,
   type ShardsDecision,
 } from '#operator/topology/shard-count.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
 import { existingMembers, readShardRecords } from './records.ts';
 
-export interface Roster extends ShardsDecision {
+export interface MemberList extends ShardsDecision {
   /** Includes members that are being removed. */
   readonly members: readonly Member[];
   /** Shards that were formed and have not been removed. */
   readonly formed: ReadonlySet<string>;
 }
 
-export interface RosterFacts extends Pick<ShapeFacts, 'going' | 'hindrance'> {
+export interface ObservedMembers extends Pick<ObservedShape, 'going' | 'blocker'> {
   /** The running members. */
   readonly running: readonly Member[];
   /** Returns null if the member does not respond. */
@@ -30,18 +30,18 @@ export interface RosterFacts extends Pick<ShapeFacts, 'going' | 'hindrance'> {
 }
 
 /** The observed state before any member was polled. With it, no change starts and all existing members are kept. */
-export const NOBODY_ASKED: RosterFacts = {
+export const NOTHING_OBSERVED: ObservedMembers = {
   running: [],
   going: [],
-  hindrance: '',
+  blocker: '',
   statusOf: () => null,
 };
 
-export function rosterFor(
+export function memberListFor(
   { name, spec }: ClusterDefinition,
   files: ClusterFiles,
-  { running, statusOf, going, hindrance }: RosterFacts,
-): Roster {
+  { running, statusOf, going, blocker }: ObservedMembers,
+): MemberList {
   const known = new Set(running.map((member) => member.name));
   const found = existingMembers(files, name).filter((member) => !known.has(member.name));
   const existing = [...running, ...found];
@@ -50,7 +50,7 @@ export function rosterFor(
     records,
     members: existing.map((member) => ({ ...member, status: statusOf(member.name) })),
     going,
-    hindrance,
+    blocker,
   });
   const counts = memberCounts(spec);
   const wanted = shards.flatMap((shard) => shardMembers(name, shard.name, counts));

@@ -19,7 +19,7 @@ export interface MemberPorts {
 
 export const LOOPBACK = '127.0.0.1';
 /** The number of ports for each member, not counting its client and Sentinel ports. */
-const HIDDEN_PORTS = 4;
+const INTERNAL_PORTS = 4;
 export const HIGHEST_PORT = 65_535;
 /** Below the ephemeral ports of Linux and macOS, so that an outgoing connection takes none of them. */
 const ANY_BASE = { from: 10_000, count: 18_000 };
@@ -75,19 +75,19 @@ export function portsOf(members: readonly MemberPorts[]): number[] {
 
 async function portsFrom(kinds: Kinds, base: number): Promise<MemberPorts[]> {
   const clients = kinds.filter((kind) => kind === 'data').length;
-  const wanted = clients * 2 + kinds.length * HIDDEN_PORTS;
-  const noRoom = (): PortError => {
+  const wanted = clients * 2 + kinds.length * INTERNAL_PORTS;
+  const tooFewPorts = (): PortError => {
     const highest = HIGHEST_PORT + 1 - wanted;
     const message = `the ${kinds.length} members need ${wanted} free ports starting at ${base}; the base port can be ${highest} at most`;
     return new PortError('NO_ROOM', base, message);
   };
-  if (base + wanted > HIGHEST_PORT + 1) throw noRoom();
+  if (base + wanted > HIGHEST_PORT + 1) throw tooFewPorts();
   for (let port = base; port < base + clients; port++) {
     if (!(await isFree(port))) throw await taken(port, wanted);
   }
   let next = base + clients;
   const hidden = async (): Promise<number> => {
-    while (!(await isFree(next))) if (++next > HIGHEST_PORT) throw noRoom();
+    while (!(await isFree(next))) if (++next > HIGHEST_PORT) throw tooFewPorts();
     return next++;
   };
   const chosen: MemberPorts[] = [];

@@ -105,7 +105,7 @@ export class Processes {
     const isLost =
       wasFormed(files, name) && readRecord(files, parseMemberName(name)?.shard ?? '') === undefined;
     const isKept = definition.spec.storage.reclaimPolicy === 'Retain' || isLost;
-    if (isKept && existsSync(data)) return setAside(data);
+    if (isKept && existsSync(data)) return archiveData(data);
     if (!isKept) removeMember(files.member(name));
     return '';
   }
@@ -115,7 +115,7 @@ export class Processes {
    * fail at an arbitrary later time. Leftover files are archived, because they would prevent a start with an empty
    * disk.
    */
-  endThoseWithoutDisk(): readonly string[] {
+  killMembersWithoutDisk(): readonly string[] {
     const gone: string[] = [];
     for (const [name, { process }] of this.#running) {
       const hasIdentity = hasDisk(this.#options.files, name);
@@ -125,7 +125,7 @@ export class Processes {
       } else if (!hasIdentity && process.kill('SIGKILL')) {
         this.#seen.delete(name);
         const { data } = this.#options.files.member(name);
-        if (existsSync(data)) setAside(data);
+        if (existsSync(data)) archiveData(data);
         gone.push(name);
       }
     }
@@ -158,7 +158,7 @@ function removeMember({
 }
 
 /** Renames the data folder to the next free `data.N` and returns the new path. */
-function setAside(data: string): string {
+function archiveData(data: string): string {
   let number = 1;
   while (existsSync(`${data}.${number}`)) number++;
   renameSync(data, `${data}.${number}`);

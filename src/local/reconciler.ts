@@ -12,7 +12,7 @@ import { surveySlots } from '#admin-client/slot-survey.ts';
 import type { PeerHint, Settings } from '#admin-client/wire.ts';
 import { countSlots } from '#operator/topology/balance.ts';
 import { divide } from '#operator/topology/slot-assignment.ts';
-import { commonSeed, type FormationStep } from '#operator/topology/formation.ts';
+import { commonInitialSnapshot, type FormationStep } from '#operator/topology/formation.ts';
 import { viewShards } from '#operator/topology/initial-slots.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { ownersOf, planResharding } from '#operator/topology/resharding.ts';
@@ -33,7 +33,7 @@ import { LOOPBACK } from './ports.ts';
 import type { LocalMember } from './processes.ts';
 import { markShard, readRecord } from './records.ts';
 import { describeLoss, Recovery } from './recovery.ts';
-import { type Roster, rosterFor } from './member-list.ts';
+import { type MemberList, memberListFor } from './member-list.ts';
 import type { LiveState } from './state.ts';
 
 export interface ReconciledMember {
@@ -76,13 +76,13 @@ export interface ReconcilerOptions {
   /** Returns the host at which member `from` reaches member `to`. */
   readonly hostFor: (from: string, to: string) => string;
   /** True if shards are formed from initial snapshots, which the caller uploads to their members. */
-  readonly beginsWithSeed: boolean;
+  readonly beginsWithInitialSnapshot: boolean;
   readonly onEvent: (event: ReconcilerEvent) => void;
 }
 
 /** The observed state from one poll of all members. */
-export interface Look {
-  readonly roster: Roster;
+export interface ObservedCluster {
+  readonly memberList: MemberList;
   readonly shards: readonly ShardView[];
   /** The members that should be running. */
   readonly members: readonly Member[];
@@ -134,11 +134,11 @@ export class Reconciler {
       cluster: definition.name,
       files,
       client: (name) => this.#client(name),
-      tell: (message) => onEvent({ type: 'recovery', message }),
+      report: (message) => onEvent({ type: 'recovery', message }),
     });
   }
 
-  /** Changes the definition. Do not call it between {@link look} and its {@link advance}. */
+  /** Changes the definition. Do not call it between {@link observeCluster} and its {@link advance}. */
   follow(definition: ClusterDefinition): void {
     this.#options = { ...this.#options, definition };
   }
@@ -162,31 +162,33 @@ export class Reconciler {
   }
 
   /** Observes all members without changing anything. */
-  async look(): Promise<Look> {
+  async observeCluster(): Promise<ObservedCluster> {
     const { definition, files, state } = this.#options;
     const running = await this.observe();
     const seen = new Map(running.map((member) => [member.name, member]));
-    const hindrance = hiddenKeys(running);
-    const roster = rosterFor(definition, files, {
+    const blocker = hiddenKeys(running);
+    const memberList = memberListFor(definition, files, {
       running,
       statusOf: (name) => seen.get(name)?.status ?? null,
       going: state.now.leaving ?? [],
-      hindrance,
+      blocker,
     });
-    const members = roster.members.map((member): SeenMember => {
+    const members = memberList.members.map((member): SeenMember => {
       const known = seen.get(member.name);
       const { status = null, peerPort = 0 } = known ?? {};
       return { ...member, status, host: LOOPBACK, peerPort };
     });
-    const shards = this.#view(roster.shards, members);
-    const departed = departedMembers(roster.members, shards, (shard) => roster.formed.has(shard));
-    const { refusal } = roster;
-    const isFinal = refusal?.reason === 'DataTooLarge' || hindrance !== '';
+    const shards = this.#view(memberList.shards, members);
+    const departed = departedMembers(memberList.members, shards, (shard) =>
+      memberList.formed.has(shard),
+    );
+    const { refusal } = memberList;
+    const isFinal = refusal?.reason === 'DataTooLarge' || blocker !== '';
     return {
-      roster,
+      memberList,
       shards,
       refused: isFinal ? (refusal?.message ?? '') : '',
-      members: roster.members.filter((member) => !departed.includes(member)),
+      members: memberList.members.filter((member) => !departed.includes(member)),
       departed,
     };
   }
@@ -195,7 +197,7 @@ export class Reconciler {
    * Performs one step for each shard. Throws {@link BlockedError} for a blocked shard after the others have taken their
    * step.
    */
-  async advance({ roster, shards, refused }: Look): Promise<Progress> {
+  async advance({ memberList, shards, refused }: ObservedCluster): Promise<Progress> {
     const settings = this.#settingsOf(shards);
     const isWhole = hasAllSlots(shards);
     for (const { name, primary } of shards) {
@@ -218,7 +220,7 @@ export class Reconciler {
     }
     if (!isWhole && missing.length === 0) missing.push('not all slots are served yet');
     changing.push(...(await this.#reshard(shards, settings)));
-    if (roster.refusal !== null && refused === '') changing.push(roster.refusal.message);
+    if (memberList.refusal !== null && refused === '') changing.push(memberList.refusal.message);
     return { missing, changing };
   }
 
@@ -238,7 +240,7 @@ export class Reconciler {
     const { files, state, onEvent } = this.#options;
     const { division = null } = state.now;
     const plan = planResharding(shards, revision, '', division);
-    const { goals, slotsToGo, empty, trouble, toDivide } = plan;
+    const { goals, slotsToGo, empty, blocker: trouble, toDivide } = plan;
     const doing = trouble === '' ? [] : [trouble];
     if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
       this.#slotsToGo = slotsToGo;
@@ -251,7 +253,7 @@ export class Reconciler {
       for (const { name, primary } of shards) {
         const to = goals.get(name);
         if (primary === undefined) continue;
-        if (to !== undefined) await this.#client(primary.name).putMoves({ to });
+        if (to !== undefined) await this.#client(primary.name).putMigrations({ to });
         else if (empty.includes(name)) {
           // Record the removal first, because the shard permanently stops accepting slots after this request.
           markShard(files, name, 'retiring');
@@ -278,14 +280,18 @@ export class Reconciler {
     const { definition, files, state } = this.#options;
     const ofShard = Map.groupBy(members, ({ shard }) => shard);
     const records = new Map(planned.map(({ name }) => [name, readRecord(files, name)]));
-    const seeds = new Map(planned.map(({ name }) => [name, commonSeed(ofShard.get(name) ?? [])]));
+    const initialSnapshots = new Map(
+      planned.map(({ name }) => [name, commonInitialSnapshot(ofShard.get(name) ?? [])]),
+    );
     // Form no shard from a backup until every shard has its initial snapshot.
-    const isWhole = planned.every(({ name }) => seeds.get(name) !== null || records.get(name));
+    const isWhole = planned.every(
+      ({ name }) => initialSnapshots.get(name) !== null || records.get(name),
+    );
     const now = new Date().toISOString();
     const view = (shard: PlannedShard, grants?: readonly SlotRange[] | null): ShardView => {
       const { name, slots, leaving } = shard;
-      const hasSeed = this.#options.beginsWithSeed && slots !== null;
-      const facts = {
+      const needsInitialSnapshot = this.#options.beginsWithInitialSnapshot && slots !== null;
+      const observed = {
         shard: name,
         members: ofShard.get(name) ?? [],
         leaving,
@@ -294,13 +300,15 @@ export class Reconciler {
         slots: slots ?? ALL_SLOTS,
         ...(grants === undefined ? {} : { grants }),
         adoptClusterId: definition.spec.storage.adoptClusterId,
-        ...(hasSeed ? { seed: isWhole ? (seeds.get(name) ?? null) : null } : {}),
+        ...(needsInitialSnapshot
+          ? { seed: isWhole ? (initialSnapshots.get(name) ?? null) : null }
+          : {}),
         remedies: {
           removeDisks: `delete ${files.member(`${definition.name}-${name}-*`).data}`,
           beginEmpty: `stop the cluster and delete ${files.identity(name)}`,
         },
       };
-      return viewShard(facts, now);
+      return viewShard(observed, now);
     };
     return viewShards(planned, {
       isFormed: (shard) => records.get(shard) !== undefined,
@@ -319,7 +327,7 @@ export class Reconciler {
     const { formation } = shard;
     try {
       if (formation.step !== 'formed') return await this.#form(shard, formation);
-      return (await this.#changeMembership(shard)) ?? (await this.#equip(shard, settings));
+      return (await this.#changeMembership(shard)) ?? (await this.#configure(shard, settings));
     } catch (error) {
       // The member did not respond, or the request was stale. The next reconcile retries.
       if (error instanceof NodeClientError) return error.message;
@@ -334,7 +342,7 @@ export class Reconciler {
     const { files, onEvent } = this.#options;
     switch (step.step) {
       case 'wait':
-        await this.#introduce(members);
+        await this.#sendPeers(members);
         return step.why;
       case 'blocked':
         return step.message;
@@ -371,7 +379,7 @@ export class Reconciler {
       }
       case 'set-aside': {
         const { member, memberId, reason, configIndex, term } = next;
-        await this.#client(member).setAside({ memberId, reason, configIndex, term });
+        await this.#client(member).archiveData({ memberId, reason, configIndex, term });
         const code = members.find(({ name }) => name === member)?.status?.damage?.code;
         const keptIn = join(this.#options.files.member(member).data, `removed-${memberId}`);
         if (code === undefined)
@@ -389,7 +397,7 @@ export class Reconciler {
       }
       case 'hand-over': {
         const { leader, member, memberId: target, configIndex, term } = next;
-        await this.#client(leader).handOver({ configIndex, term, target });
+        await this.#client(leader).switchover({ configIndex, term, target });
         return `${leader} is switching over to ${member} before it is removed`;
       }
       default:
@@ -398,14 +406,14 @@ export class Reconciler {
   }
 
   /** Sends a formed shard its settings and peer addresses. Returns the reason why it is not ready, or null. */
-  async #equip(shard: ShardView, settings: Settings): Promise<string | null> {
+  async #configure(shard: ShardView, settings: Settings): Promise<string | null> {
     const { members, primary, membership } = shard;
     const { definition } = this.#options;
     if (primary !== undefined && lacksSettings(primary.status, settings)) {
       await this.#client(primary.name).putSettings(settings);
       return 'is applying users and parameters';
     }
-    await this.#introduce(members);
+    await this.#sendPeers(members);
     if (primary === undefined)
       return describeLoss(definition.name, this.#options.files, shard) ?? 'has no primary yet';
     for (const { name, kind, status } of members) {
@@ -438,7 +446,7 @@ export class Reconciler {
    * Sends each member the addresses of the others: at every start, because ports may have changed, and whenever the
    * hints change.
    */
-  async #introduce(observed: readonly SeenMember[]): Promise<void> {
+  async #sendPeers(observed: readonly SeenMember[]): Promise<void> {
     for (const { name, status } of observed) {
       if (status?.formed !== true || status.damage) continue;
       const hints = [...this.#options.members.values()].map(({ member }) =>
@@ -466,8 +474,12 @@ export class Reconciler {
 }
 
 /** Limits progress reports, so that not every migrated slice prints a line. */
-function isNews(slotsToGo: number, told: number): boolean {
-  return slotsToGo > told || told - slotsToGo >= SLOT_COUNT / 8 || (slotsToGo === 0 && told > 0);
+function isNews(slotsToGo: number, reported: number): boolean {
+  return (
+    slotsToGo > reported ||
+    reported - slotsToGo >= SLOT_COUNT / 8 ||
+    (slotsToGo === 0 && reported > 0)
+  );
 }
 
 /** True if the shards that have a primary own all slots. */

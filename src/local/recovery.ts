@@ -3,23 +3,23 @@
  * request. The request is stored in a file, so it can be made while the cluster is running or stopped.
  */
 import { rmSync } from 'node:fs';
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { NodeClient } from '#admin-client/client.ts';
-import { isRefusedForGood, NodeClientError } from '#admin-client/errors.ts';
+import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#operator/topology/recovery.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
 import { hasDisk } from './processes.ts';
 
 /** How long members may take to return before a lost majority is reported. */
-const TOLD_AFTER_MS = 10_000;
+const REPORT_AFTER_MS = 10_000;
 
 /**
  * Requests that a shard continue with its surviving member. The process that runs the cluster, now or next, carries it
  * out. Returns false if the cluster does not exist.
  * @param argument as in `planRecovery`
  */
-export function orderRecovery(directory: string, cluster: string, argument: string): boolean {
+export function requestRecovery(directory: string, cluster: string, argument: string): boolean {
   const files = clusterFiles(directory, cluster);
   if (readText(files.state) === null) return false;
   writeFile(files.recovery, argument);
@@ -47,7 +47,7 @@ export function describeLoss(
     .filter((name) => hasDisk(files, name));
   if (returning.length > 0) {
     return (
-      `has no majority while it waits for ${andMore(returning)}, whose data is still there. A member that is stuck is ` +
+      `has no majority while it waits for ${truncatedList(returning)}, whose data is still there. A member that is stuck is ` +
       `restarted automatically. If one does not come back, see ${files.member(returning[0]).log}`
     );
   }
@@ -62,7 +62,7 @@ export interface RecoveryOptions {
   readonly cluster: string;
   readonly files: ClusterFiles;
   readonly client: (member: string) => NodeClient;
-  readonly tell: (message: string) => void;
+  readonly report: (message: string) => void;
 }
 
 export class Recovery {
@@ -79,7 +79,7 @@ export class Recovery {
     shards: readonly ShardView[],
     before: readonly { readonly name: string; readonly slots: readonly string[] }[],
   ): Promise<void> {
-    const { files, tell } = this.#options;
+    const { files, report } = this.#options;
     for (const shard of shards) this.#watch(shard);
     const argument = readText(files.recovery)?.trim();
     if (argument === undefined) return;
@@ -89,20 +89,20 @@ export class Recovery {
     if ('member' in plan) {
       try {
         await this.#options.client(plan.member).recover({ ...plan.request, orderedMs: Date.now() });
-        tell(`${plan.member} continues alone, and the other members will rejoin it`);
+        report(`${plan.member} continues alone, and the other members will rejoin it`);
       } catch (error) {
         // If the member did not respond, the next reconcile retries.
         if (!(error instanceof NodeClientError)) throw error;
-        if (!isRefusedForGood(error)) return;
+        if (!isPermanentRefusal(error)) return;
         refused = error.message;
       }
     }
     rmSync(files.recovery, { force: true });
-    if (refused !== '') tell(`the recovery request ${argument} is refused: ${refused}`);
+    if (refused !== '') report(`the recovery request ${argument} is refused: ${refused}`);
   }
 
   #watch(shard: ShardView): void {
-    const { cluster, files, tell } = this.#options;
+    const { cluster, files, report } = this.#options;
     const { name } = shard;
     const why = describeLoss(cluster, files, shard);
     if (why === null) {
@@ -111,9 +111,9 @@ export class Recovery {
     }
     const loss = this.#lost.get(name) ?? { sinceMs: performance.now(), reported: '' };
     this.#lost.set(name, loss);
-    if (performance.now() - loss.sinceMs <= TOLD_AFTER_MS || why === loss.reported) return;
+    if (performance.now() - loss.sinceMs <= REPORT_AFTER_MS || why === loss.reported) return;
     // The advice changes if a disk turns out to be lost. It is repeated no faster than it was first given.
     this.#lost.set(name, { sinceMs: performance.now(), reported: why });
-    tell(`shard ${name} ${why}`);
+    report(`shard ${name} ${why}`);
   }
 }

@@ -87,7 +87,7 @@ function run(text: string, basePort: number) {
       writeFileSync(`${file}~`, next);
       renameSync(`${file}~`, file);
     },
-    async says(words: string): Promise<void> {
+    async waitForOutput(words: string): Promise<void> {
       for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
         if (line.value.includes(words)) return;
       }
@@ -142,13 +142,13 @@ test('adding and removing shards and replicas loses no acknowledged increment', 
 }, async () => {
   const [{ client: basePort }] = await choosePorts(['data', 'data', 'data'], 0);
   const local = run(manifest(1, 0), basePort);
-  await local.says('Running until');
+  await local.waitForOutput('Running until');
   const counter = count(basePort);
   local.save(manifest(3, 0).slice(0, -9));
-  await local.says('all goes on as it was');
+  await local.waitForOutput('all goes on as it was');
   local.save(manifest(3, 0));
-  await local.says('shop: applying changes to: numShards');
-  await local.says('have yet to go to other shards');
+  await local.waitForOutput('shop: applying changes to: numShards');
+  await local.waitForOutput('have yet to go to other shards');
   await local.kill();
 
   let moving = Promise.withResolvers<void>();

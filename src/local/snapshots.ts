@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { BackupTask, Report, StorePlace } from '#backup/catalog/task.ts';
-import { type BackupPlace, isPlace } from '#api/backups.ts';
+import type { BackupTask, Report, StoreLocation } from '#backup/catalog/task.ts';
+import { type BackupLocation, hasLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { accessTo } from '#operator/resources/backup-location.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
@@ -17,7 +17,7 @@ import { BACKUP_MAIN, EXIT_WITH_PARENT } from './programs.ts';
 
 export interface SnapshotDefinition {
   readonly name: string;
-  readonly backups: BackupPlace;
+  readonly backups: BackupLocation;
   /** The bucket's credentials. If empty, those in this process's environment apply. */
   readonly keys: Readonly<Record<string, string>>;
   /** File contents; '' for none. */
@@ -57,8 +57,8 @@ function define(
 ): SnapshotDefinition {
   const problem = (text: string): void => void problems.push(`Snapshot/${name}: ${text}`);
   const ofCluster = clusters.get(spec.clusterName)?.spec.backups ?? spec.backups;
-  const backups = isPlace(spec.backups) ? spec.backups : ofCluster;
-  if (!isPlace(backups))
+  const backups = hasLocation(spec.backups) ? spec.backups : ofCluster;
+  if (!hasLocation(backups))
     problem('no backup location: set spec.backups on the Snapshot or the MemoryCluster');
   const valueOf = (secretName: string, key: string): string => {
     if (secretName === '') return '';
@@ -103,22 +103,26 @@ export async function makeSnapshot(
   files: ClusterFiles,
 ): Promise<SnapshotEnd> {
   const { name, encryptionKey, storeCa } = snapshot;
-  const errand = files.errand(name);
-  if (encryptionKey !== '') writeFile(errand.encryptionKey, encryptionKey, 0o600);
-  if (storeCa !== '') writeFile(errand.storeCa, storeCa);
+  const jobFiles = files.backupJob(name);
+  if (encryptionKey !== '') writeFile(jobFiles.encryptionKey, encryptionKey, 0o600);
+  if (storeCa !== '') writeFile(jobFiles.storeCa, storeCa);
   const task: BackupTask = {
     ...source,
     task: 'backup',
     backup: name,
     source: 'manual',
-    store: storeOf(snapshot, directory, errand.storeCa),
-    encryptionKeyFile: encryptionKey === '' ? '' : errand.encryptionKey,
+    store: storeOf(snapshot, directory, jobFiles.storeCa),
+    encryptionKeyFile: encryptionKey === '' ? '' : jobFiles.encryptionKey,
   };
-  writeFile(errand.task, `${JSON.stringify(task, null, 2)}\n`);
-  const child = spawn(process.execPath, ['--import', EXIT_WITH_PARENT, BACKUP_MAIN, errand.task], {
-    env: { ...process.env, ...snapshot.keys },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
+  writeFile(jobFiles.task, `${JSON.stringify(task, null, 2)}\n`);
+  const child = spawn(
+    process.execPath,
+    ['--import', EXIT_WITH_PARENT, BACKUP_MAIN, jobFiles.task],
+    {
+      env: { ...process.env, ...snapshot.keys },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    },
+  );
   let end: SnapshotEnd = {
     type: 'failed',
     code: 'Failed',
@@ -135,7 +139,7 @@ function storeOf(
   { backups, storeCa }: SnapshotDefinition,
   directory: string,
   caFile: string,
-): StorePlace {
+): StoreLocation {
   const { store } = accessTo(backups);
   if (store.kind === 's3') return storeCa === '' ? store : { ...store, caFile };
   const { name = '', path = '' } = backups.volumeClaim ?? {};

@@ -95,17 +95,17 @@ test('a second cluster gets ports after the first one, and keeps or moves them a
   const first = await loadState(shop, members(0), anywhere);
   const beside = Object.values(first.ports);
   const next = (portsOf(beside).at(-1) ?? 0) + 1;
-  const wish = { basePort: null, beside, defaultPort: 6379 };
-  const second = await loadState(other, members(0), wish);
+  const desired = { basePort: null, beside, defaultPort: 6379 };
+  const second = await loadState(other, members(0), desired);
   expect(second.ports['shop-0001-001'].client).toBe(next);
   saveState(other, second);
-  expect(await loadState(other, members(0), wish)).toEqual(second);
-  expect(await loadState(other, members(0), { ...wish, basePort: next })).toEqual(second);
-  const moved = await loadState(other, members(0), { ...wish, basePort: next + 100 });
+  expect(await loadState(other, members(0), desired)).toEqual(second);
+  expect(await loadState(other, members(0), { ...desired, basePort: next })).toEqual(second);
+  const moved = await loadState(other, members(0), { ...desired, basePort: next + 100 });
   expect(moved.ports['shop-0001-001'].client).toBe(next + 100);
   // This cluster had the same ports as the first one when it ran alone.
   saveState(other, first);
-  const clear = portsOf(Object.values((await loadState(other, members(0), wish)).ports));
+  const clear = portsOf(Object.values((await loadState(other, members(0), desired)).ports));
   expect(clear.filter((port) => portsOf(beside).includes(port))).toEqual([]);
 });
 

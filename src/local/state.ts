@@ -7,7 +7,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { BackupTask } from '#backup/catalog/task.ts';
 import type { Settings } from '#admin-client/wire.ts';
-import type { Division } from '#operator/topology/slot-assignment.ts';
+import type { SlotAssignment } from '#operator/topology/slot-assignment.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError, readJson, writeFile } from './files.ts';
 import {
@@ -27,23 +27,23 @@ export interface ClusterState {
   /** Null until the first settings are computed. */
   readonly settings: Settings | null;
   /** Manifest fields from the last start, which a backup records. Absent in folders of 0.1.0. */
-  readonly serving?: ServingFacts;
+  readonly serving?: ServingConfig;
   /** True once all slots have been served. From then on, they may migrate. */
   readonly served?: boolean;
   /** The target assignment of slots to shards, if it was computed from slot sizes. */
-  readonly division?: Division;
+  readonly division?: SlotAssignment;
   /** Names of the shards that are being emptied. */
   readonly leaving?: readonly string[];
 }
 
-export type ServingFacts = Pick<BackupTask, 'engineVersion' | 'clusterMode' | 'durability'>;
+export type ServingConfig = Pick<BackupTask, 'engineVersion' | 'clusterMode' | 'durability'>;
 
 /** The state as stored in the file. Version 0.1.0 stored only the revision and a hash of the settings. */
-interface KeptState extends Omit<ClusterState, 'settings'> {
+interface StoredState extends Omit<ClusterState, 'settings'> {
   readonly settings: Partial<Settings> & Pick<Settings, 'revision'>;
 }
 
-export interface PortWish {
+export interface DesiredPorts {
   /**
    * Client port of the first data member. Null keeps the previous port; 0 keeps it too, or else picks any free port.
    */
@@ -58,13 +58,13 @@ export interface PortWish {
 export async function loadState(
   files: ClusterFiles,
   members: readonly Member[],
-  wish: PortWish,
+  desired: DesiredPorts,
   adoptClusterId = '',
 ): Promise<ClusterState> {
-  const before = readJson(files.state) as KeptState | null;
+  const before = readJson(files.state) as StoredState | null;
   const known = members.map(({ name }) => before?.ports[name]);
   const beside = portsBeside(files);
-  const ports = await portsFor(members, known, wish, beside);
+  const ports = await portsFor(members, known, desired, beside);
   return {
     ...before,
     clusterId: clusterIdOf(files, members, before, adoptClusterId),
@@ -80,7 +80,7 @@ export async function loadState(
 function clusterIdOf(
   files: ClusterFiles,
   members: readonly Member[],
-  before: KeptState | null,
+  before: StoredState | null,
   adoptClusterId: string,
 ): string {
   const [record] = readRecords(files);
@@ -95,7 +95,7 @@ function clusterIdOf(
 async function portsFor(
   members: readonly Member[],
   known: readonly (MemberPorts | undefined)[],
-  { basePort, beside, defaultPort }: PortWish,
+  { basePort, beside, defaultPort }: DesiredPorts,
   ofOthers: readonly number[],
 ): Promise<MemberPorts[]> {
   const kinds = members.map(({ kind }) => kind);

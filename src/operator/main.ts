@@ -9,8 +9,8 @@ import type { Server } from 'node:http';
 import { hostname } from 'node:os';
 import { parseArgs } from 'node:util';
 import { pino } from 'pino';
-import type { BackupPlace } from '#api/backups.ts';
-import { parseDefaultPlace } from '#api/default-location.ts';
+import type { BackupLocation } from '#api/backups.ts';
+import { parseDefaultLocation } from '#api/default-location.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
 import { errorMessage } from '#kube/errors.ts';
@@ -63,7 +63,7 @@ const operator = new HoldfastOperator({
     nodeTypes: JSON.parse(values['node-types']) as NodeTypes,
     userId: userIdOf(values['run-as-user']),
     goneNodeMs: secondsOf(values['gone-node-seconds']) * 1000,
-    backups: placeOf(values.backups),
+    backups: locationOf(values.backups),
     hasAdmissionPolicy: values['admission-policy'],
   },
   election:
@@ -122,12 +122,12 @@ function secondsOf(value: string): number {
   return Number(value);
 }
 
-function placeOf(value: string): BackupPlace | null {
+function locationOf(value: string): BackupLocation | null {
   let reason: string;
   try {
-    const place = parseDefaultPlace(JSON.parse(value));
-    if (place.ok) return place.value;
-    reason = describeErrors(place.errors);
+    const location = parseDefaultLocation(JSON.parse(value));
+    if (location.ok) return location.value;
+    reason = describeErrors(location.errors);
   } catch (error) {
     reason = errorMessage(error);
   }

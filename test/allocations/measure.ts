@@ -62,8 +62,8 @@ function measure({
   const session = new RealSession(sink, new Host([{ ...OPEN_USER, accessString }]));
   const prepared = concat(before.map((words) => request(...words)));
   session.feed(prepared, 0, prepared.length);
-  const bouts = Array.from({ length: PIPELINE }, (_, bout) =>
-    concat(Array.from({ length: PIPELINE }, (_, i) => request(...command(bout * PIPELINE + i)))),
+  const chunks = Array.from({ length: PIPELINE }, (_, chunk) =>
+    concat(Array.from({ length: PIPELINE }, (_, i) => request(...command(chunk * PIPELINE + i)))),
   );
   let best = Infinity;
   for (let round = 0; round < WARM_ROUNDS + ROUNDS; round++) {
@@ -71,8 +71,8 @@ function measure({
     const bytesBefore = sink.bytes;
     const start = usedBytes();
     for (let done = 0; done < COMMANDS_EACH; done += PIPELINE) {
-      const bout = bouts[(done / PIPELINE) % PIPELINE];
-      session.feed(bout, 0, bout.length);
+      const chunk = chunks[(done / PIPELINE) % PIPELINE];
+      session.feed(chunk, 0, chunk.length);
     }
     const each = (usedBytes() - start) / COMMANDS_EACH;
     invariant(sink.bytes > bytesBefore, 'replies came');

@@ -15,13 +15,13 @@ function merged<T>(parts: readonly (Readonly<Record<string, T>> | undefined)[]):
 const timed = merged(families.map((family) => family.timed));
 const unordered = merged(families.map((family) => family.unordered));
 const reduced = merged(families.map((family) => family.reduced));
-const walks = merged(families.map((family) => family.walks));
+const scans = merged(families.map((family) => family.scans));
 const random = new Set(families.flatMap((family) => family.random ?? []));
 const doubles = new Set(families.flatMap((family) => family.doubles ?? []));
 export const REPLAYS = merged(families.map((family) => family.replays));
 
 /** The part of a reply that must be equal. */
-export function normalise(line: Line, reply: string): ReplyValue {
+export function normalize(line: Line, reply: string): ReplyValue {
   const name = line[0].toUpperCase();
   // An error may echo the request, and Holdfast echoes only valid UTF-8, so compare up to the first non-ASCII byte.
   if (reply.startsWith('-')) return reply.replace(/[\x80-\xff].*/s, '');
@@ -34,8 +34,9 @@ export function normalise(line: Line, reply: string): ReplyValue {
   const type = reply.slice(0, 1);
   const together = unordered.get(name);
   if (together !== undefined) return [type, sorted(value, together)];
-  const walked = walks.get(name);
-  if (walked !== undefined && Array.isArray(value)) return [value[0], sorted(value[1], walked)];
+  const scanGroupSize = scans.get(name);
+  if (scanGroupSize !== undefined && Array.isArray(value))
+    return [value[0], sorted(value[1], scanGroupSize)];
   if (random.has(name)) return [type, shape(value)];
   const unit = timed.get(name);
   if (unit !== undefined) {
@@ -92,6 +93,6 @@ export function timesAgree(line: Line, ours: string, theirs: string): boolean {
 }
 
 /** Returns whether the reply is an unfinished scan, whose elements depend on the hash table's layout. */
-export function isPartOfWalk(line: Line, reply: string): boolean {
-  return walks.has(line[0].toUpperCase()) && /^\*2\r\n\$\d+\r\n[1-9]/.test(reply);
+export function isUnfinishedScan(line: Line, reply: string): boolean {
+  return scans.has(line[0].toUpperCase()) && /^\*2\r\n\$\d+\r\n[1-9]/.test(reply);
 }

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Draw, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
-import { openPlainPair } from './standalone-pair.ts';
+import { openStandalonePair } from './standalone-pair.ts';
 import { RedisConnection, type RedisServer, startReplicated } from './redis-server.ts';
 import { compareReplies } from './replies.ts';
 import { SideBySide } from './side-by-side.ts';
@@ -54,7 +54,7 @@ const EVAL = [
 const withoutTimes = (reply: string): string => reply.replaceAll(/avg_ttl=\d+|\$\d+\r\n# Key/g, '');
 
 test('edge cases of the database commands get the same replies as on Redis', async () => {
-  const { redis, run } = await openPlainPair(server, 2);
+  const { redis, run } = await openStandalonePair(server, 2);
   for (const line of [...EDGES, ...EVAL, ['SELECT', '9'], ...EVAL, ['RESET']]) {
     const ours = withoutTimes(run(line));
     expect([line, ours]).toEqual([line, withoutTimes(await redis.call(...line))]);
@@ -77,9 +77,9 @@ function drawSwitch(draw: Draw): string[] {
 
 for (const [at, family] of Object.keys(FAMILIES).entries()) {
   test(`${family} on several databases`, async () => {
-    const { host, redis, run } = await openPlainPair(server, at % 2 === 0 ? 3 : 2);
-    const told = { oracle: 'redis-server', seed: 9000 + at } as const;
-    const random = new Prng(told.seed);
+    const { host, redis, run } = await openStandalonePair(server, at % 2 === 0 ? 3 : 2);
+    const context = { oracle: 'redis-server', seed: 9000 + at } as const;
+    const random = new Prng(context.seed);
     for (let sent = 0; sent < 1000; sent += 100) {
       host.nowMs = Date.now();
       const draw = new Draw(random, host.nowMs);
@@ -88,7 +88,7 @@ for (const [at, family] of Object.keys(FAMILIES).entries()) {
       );
       // Redis returns elements in any order if their BY keys are missing.
       const comparable = lines.filter((line) => !line.includes('w_*'));
-      await compareReplies(told, redis, comparable, run);
+      await compareReplies(context, redis, comparable, run);
     }
     redis.close();
   });
@@ -125,7 +125,7 @@ test.each(Object.entries(SCENARIOS))('%s', async (_, lines) => {
 });
 
 test('CLIENT INFO and MONITOR show the selected database', async () => {
-  const { host, redis, run } = await openPlainPair(server, 2);
+  const { host, redis, run } = await openStandalonePair(server, 2);
   const monitor = host.connect();
   const theirs = await RedisConnection.open(server.port);
   const shown: string[] = [];

@@ -8,7 +8,7 @@ import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { VALUE_TYPES } from '#node/keyspace/record.ts';
 import { drawSamples } from '#node/rdb/testing/forms.ts';
-import { normalise } from './compare.ts';
+import { normalize } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
 import { Draw, KEYS, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
@@ -53,7 +53,7 @@ async function expectSame(
   for (const [i, line] of lines.entries()) {
     const ours = engine.feed(fromLatin1(request(line)));
     if (isKnownDifference(oracle, line, ours, theirs[i])) continue;
-    expect([line, normalise(line, ours)]).toEqual([line, normalise(line, theirs[i])]);
+    expect([line, normalize(line, ours)]).toEqual([line, normalize(line, theirs[i])]);
   }
 }
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
-import { normalise } from './compare.ts';
+import { normalize } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
 import { Draw, type Line } from './draw.ts';
 import { drawFunctionLine } from './families/functions.ts';
@@ -38,7 +38,7 @@ function inOrder(value: ReplyValue): ReplyValue {
 }
 
 function shown(line: Line, reply: string): ReplyValue {
-  const value = normalise(line, reply);
+  const value = normalize(line, reply);
   return line[0] === 'FUNCTION' ? inOrder(value) : value;
 }
 

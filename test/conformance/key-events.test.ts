@@ -40,11 +40,11 @@ class Listener {
   static async open(connection: RedisConnection): Promise<Listener> {
     const listener = new Listener();
     await connection.call('PSUBSCRIBE', '__keyevent@0__:*', MARK);
-    connection.onPush = (reply) => listener.#hear(reply);
+    connection.onPush = (reply) => listener.#receive(reply);
     return listener;
   }
 
-  #hear(reply: string): void {
+  #receive(reply: string): void {
     const message = parseReply(reply);
     if (!Array.isArray(message)) return;
     this.#messages.push(
@@ -99,8 +99,8 @@ async function compareEvents(oracle: OracleName, family: string, seed: number): 
   const engine = new Engine();
   const { events } = engine.keyspace;
   events.flags = parseEventClasses('AEnm') ?? 0;
-  let told: string[] = [];
-  events.taker = (event, bytes, start, end) => told.push(`${event} ${latin1(bytes, start, end)}`);
+  let raised: string[] = [];
+  events.taker = (event, bytes, start, end) => raised.push(`${event} ${latin1(bytes, start, end)}`);
   const differences = new Map<string, object>();
   const random = new Prng(seed);
   for (let sent = 0; sent < 1000; sent += 100) {
@@ -112,11 +112,11 @@ async function compareEvents(oracle: OracleName, family: string, seed: number): 
     const failed: boolean[] = [];
     for (let i = 0; i < 100; i++) {
       const line = drawLine(draw, FAMILIES[family]);
-      told = [];
+      raised = [];
       const reply = engine.feed(fromLatin1(request(line)));
       engine.keyspace.effects.clear();
       const replay = REPLAYS.get(line[0].toUpperCase())?.(line, parseReply(reply));
-      ours.push(told);
+      ours.push(raised);
       failed.push(reply.startsWith('-'));
       lines.push(replay?.line ?? line);
       replayed.push(replay?.line ?? null);

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openPlainPair } from './standalone-pair.ts';
+import { openStandalonePair } from './standalone-pair.ts';
 import { startReplicated } from './redis-server.ts';
 
 const FILE = join(import.meta.dirname, '../../../shared/prototypes/scripting/compare/cases.txt');
@@ -35,7 +35,7 @@ test.skipIf(!existsSync(FILE)).each([2, 3] as const)(
     // settings.
     const server = await startReplicated('redis-server', null);
     onTestFinished(() => server.stop());
-    const { redis, run } = await openPlainPair(server, protocol);
+    const { redis, run } = await openStandalonePair(server, protocol);
     onTestFinished(() => redis.close());
     const differences: object[] = [];
     let compared = 0;

@@ -16,16 +16,16 @@ afterEach(() => {
 });
 
 /** Creates a fake server executable that only prints its version, and returns its path. */
-function plant(place: string, name: string, version: string): string {
-  const program = join(folder, place, name);
-  mkdirSync(join(folder, place), { recursive: true });
+function plant(subfolder: string, name: string, version: string): string {
+  const program = join(folder, subfolder, name);
+  mkdirSync(join(folder, subfolder), { recursive: true });
   writeFileSync(program, `#!/bin/sh\necho '${version} sha=00000000:0 bits=64'\n`);
   chmodSync(program, 0o755);
   return program;
 }
 
-const path = (...places: string[]): string =>
-  places.map((place) => join(folder, place)).join(delimiter);
+const path = (...subfolders: string[]): string =>
+  subfolders.map((subfolder) => join(folder, subfolder)).join(delimiter);
 
 test('a server of an unsupported version is skipped, even if it is first on PATH', () => {
   plant('new', 'valkey-server', 'Valkey server v=9.1.2');

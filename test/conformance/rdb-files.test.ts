@@ -169,7 +169,7 @@ function expectEncodings(driver: Driver, described: ReadonlyMap<string, string>)
   }
 }
 
-async function thereAndBack(oracle: OracleName, version: RdbVersion): Promise<void> {
+async function roundTrip(oracle: OracleName, version: RdbVersion): Promise<void> {
   const server = await startReplicated(oracle, null);
   try {
     const connection = await RedisConnection.open(server.port);
@@ -198,6 +198,6 @@ for (const oracle of ORACLES) {
   test(
     `the data of ${oracle} survives an RDB import into Holdfast and an export back`,
     { timeout: 120_000 },
-    () => thereAndBack(oracle, version),
+    () => roundTrip(oracle, version),
   );
 }

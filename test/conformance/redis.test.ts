@@ -106,7 +106,7 @@ for (const oracle of ORACLES) {
 }
 
 /** Runs a full scan and returns its sorted elements. `step` returns the reply for a cursor. */
-async function walk(step: (cursor: string) => Promise<string> | string): Promise<string[]> {
+async function scanAll(step: (cursor: string) => Promise<string> | string): Promise<string[]> {
   const found: string[] = [];
   let cursor = '0';
   do {
@@ -139,18 +139,20 @@ test('full scans with SCAN, HSCAN, SSCAN and ZSCAN return the same keys, fields,
     ['TYPE', 'nosuch'],
   ];
   for (const options of optionLists) {
-    const ours = await walk((cursor) => engine.call('SCAN', cursor, ...options));
-    const theirs = await walk((cursor) => redis.call('SCAN', cursor, ...options));
+    const ours = await scanAll((cursor) => engine.call('SCAN', cursor, ...options));
+    const theirs = await scanAll((cursor) => redis.call('SCAN', cursor, ...options));
     expect(ours).toEqual(theirs);
     if (options.includes('TYPE')) continue;
-    const ourFields = await walk((cursor) => engine.call('HSCAN', 'large', cursor, ...options));
-    const theirFields = await walk((cursor) => redis.call('HSCAN', 'large', cursor, ...options));
+    const ourFields = await scanAll((cursor) => engine.call('HSCAN', 'large', cursor, ...options));
+    const theirFields = await scanAll((cursor) => redis.call('HSCAN', 'large', cursor, ...options));
     expect(ourFields).toEqual(theirFields);
-    const ourMembers = await walk((cursor) => engine.call('SSCAN', 'many', cursor, ...options));
-    const theirMembers = await walk((cursor) => redis.call('SSCAN', 'many', cursor, ...options));
+    const ourMembers = await scanAll((cursor) => engine.call('SSCAN', 'many', cursor, ...options));
+    const theirMembers = await scanAll((cursor) => redis.call('SSCAN', 'many', cursor, ...options));
     expect(ourMembers).toEqual(theirMembers);
-    const ourScores = await walk((cursor) => engine.call('ZSCAN', 'scored', cursor, ...options));
-    const theirScores = await walk((cursor) => redis.call('ZSCAN', 'scored', cursor, ...options));
+    const ourScores = await scanAll((cursor) => engine.call('ZSCAN', 'scored', cursor, ...options));
+    const theirScores = await scanAll((cursor) =>
+      redis.call('ZSCAN', 'scored', cursor, ...options),
+    );
     expect(ourScores).toEqual(theirScores);
   }
   redis.close();

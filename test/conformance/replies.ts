@@ -1,6 +1,6 @@
 /** Runs the same commands on a real server and on Holdfast, and compares each reply. */
 import { expect } from 'vitest';
-import { isPartOfWalk, normalise, REPLAYS, timesAgree } from './compare.ts';
+import { isUnfinishedScan, normalize, REPLAYS, timesAgree } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
 import type { Line } from './draw.ts';
 import type { OracleName } from './oracles.ts';
@@ -8,14 +8,14 @@ import type { RedisConnection } from './redis-server.ts';
 import { parseReply } from './reply-parser.ts';
 
 /** The context that a failure report includes besides the commands. */
-export interface Told {
+export interface FailureContext {
   readonly oracle: OracleName;
   readonly seed: number;
 }
 
 /** Runs the commands on both servers and compares the replies. `run` returns Holdfast's reply to one command. */
 export async function compareReplies(
-  told: Told,
+  context: FailureContext,
   redis: RedisConnection,
   lines: readonly Line[],
   run: (line: Line) => string,
@@ -33,13 +33,13 @@ export async function compareReplies(
   const theirs = await redis.pipeline(sent);
   for (const [i, line] of lines.entries()) {
     if (timesAgree(line, ours[i], theirs[i])) continue;
-    if (isPartOfWalk(line, ours[i]) || isPartOfWalk(line, theirs[i])) continue;
-    if (isKnownDifference(told.oracle, line, ours[i], theirs[i])) continue;
-    const seen = { ...told, before: lines.slice(Math.max(0, i - 3), i), line: sent[i] };
+    if (isUnfinishedScan(line, ours[i]) || isUnfinishedScan(line, theirs[i])) continue;
+    if (isKnownDifference(context.oracle, line, ours[i], theirs[i])) continue;
+    const seen = { ...context, before: lines.slice(Math.max(0, i - 3), i), line: sent[i] };
     const reply = expected[i] ?? ours[i];
-    expect({ ...seen, reply: normalise(sent[i], reply) }).toEqual({
+    expect({ ...seen, reply: normalize(sent[i], reply) }).toEqual({
       ...seen,
-      reply: normalise(sent[i], theirs[i]),
+      reply: normalize(sent[i], theirs[i]),
     });
   }
 }

@@ -34,7 +34,7 @@ async function restoredKeys(source: string): Promise<number> {
   const slots = [[0, 16383]] as const;
   const shard = { clusterId: 'id', name: '0001', slots, voters: [], emit: () => undefined };
   const reshape = new Reshape([shard], content.heads);
-  await content.pour(reshape, () => Promise.resolve());
+  await content.streamInto(reshape, () => Promise.resolve());
   return reshape.finish()[0].records;
 }
 

@@ -46,13 +46,13 @@ beforeAll(async () => {
   };
   const sentinel = new Sentinel({
     name: 'shop',
-    facts: {
+    server: {
       engine: { name: 'redis', version: '7.0.15', redisVersion: '7.0.15' },
       self: memberId,
       port: oracle.port,
     },
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
-    patienceMs: 1000,
+    primaryWaitMs: 1000,
     maxSubscriptionBytes: 1_000_000,
     clientMemory: new ClientMemory(() => ({
       clientBytes: Infinity,

@@ -232,8 +232,8 @@ test('transactions: random commands over three connections', async () => {
     // Redis stops queuing commands once a watched key has changed. Holdfast detects the change in EXEC, after the slot
     // check.
     const late = /^(\*-1|-EXECABORT)/.test(theirs) && ours.startsWith('-CROSSSLOT');
-    const told = { seed, history: history.slice(-25), ours };
-    expect(told).toEqual({ ...told, ours: late ? ours : theirs });
+    const context = { seed, history: history.slice(-25), ours };
+    expect(context).toEqual({ ...context, ours: late ? ours : theirs });
   }
 });
 

@@ -7,7 +7,7 @@ import { TestHost } from '#node/session/testing/host.ts';
 import type { Line } from './draw.ts';
 import { RedisConnection, type RedisServer, request } from './redis-server.ts';
 
-export interface PlainPair {
+export interface StandalonePair {
   readonly host: TestHost;
   readonly redis: RedisConnection;
   /** Runs a command on Holdfast and returns the reply. */
@@ -15,7 +15,10 @@ export interface PlainPair {
 }
 
 /** Opens the pair with both servers empty. */
-export async function openPlainPair(server: RedisServer, protocol: 2 | 3): Promise<PlainPair> {
+export async function openStandalonePair(
+  server: RedisServer,
+  protocol: 2 | 3,
+): Promise<StandalonePair> {
   const redis = await RedisConnection.open(server.port);
   await redis.call('FLUSHALL');
   await redis.call('HELLO', String(protocol));

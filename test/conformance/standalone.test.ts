@@ -7,7 +7,7 @@ import { Prng } from '#base/prng.ts';
 import { OPEN_USER } from '#node/session/testing/host.ts';
 import { Draw, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
-import { openPlainPair, type PlainPair } from './standalone-pair.ts';
+import { openStandalonePair, type StandalonePair } from './standalone-pair.ts';
 import { type RedisServer, startReplicated } from './redis-server.ts';
 import { compareReplies } from './replies.ts';
 
@@ -23,21 +23,21 @@ afterAll(async () => {
 
 const LINES = 1500;
 
-const connect = (protocol: 2 | 3): Promise<PlainPair> => openPlainPair(server, protocol);
+const connect = (protocol: 2 | 3): Promise<StandalonePair> => openStandalonePair(server, protocol);
 
 for (const [at, family] of Object.keys(FAMILIES).entries()) {
   test(`${family} on keys of several slots`, async () => {
     const protocol = at % 2 === 0 ? 2 : 3;
     const { host, redis, run } = await connect(protocol);
-    const told = { oracle: 'redis-server', seed: 7000 + at } as const;
-    const random = new Prng(told.seed);
+    const context = { oracle: 'redis-server', seed: 7000 + at } as const;
+    const random = new Prng(context.seed);
     for (let sent = 0; sent < LINES; sent += 100) {
       host.nowMs = Date.now();
       const draw = new Draw(random, host.nowMs);
       const lines = Array.from({ length: 100 }, () =>
         drawLine(draw, FAMILIES[family]).map((word) => word.replaceAll('{t}', '')),
       );
-      await compareReplies(told, redis, lines.filter(isComparable), run);
+      await compareReplies(context, redis, lines.filter(isComparable), run);
     }
     redis.close();
   });
@@ -69,8 +69,8 @@ function drawLookedUp(draw: Draw): string[][] {
 
 test('SORT with BY and GET patterns matches Redis', async () => {
   const { redis, run } = await connect(2);
-  const told = { oracle: 'redis-server', seed: 31 } as const;
-  const draw = new Draw(new Prng(told.seed), Date.now());
+  const context = { oracle: 'redis-server', seed: 31 } as const;
+  const draw = new Draw(new Prng(context.seed), Date.now());
   const pattern = (): string =>
     draw.of(['w:*', '*:name', 'h:*->w', 'h:*->', 'h:*->none', 'w:*->w', '#', 'none', '*', 'w:**']);
   for (let round = 0; round < 60; round++) {
@@ -103,7 +103,7 @@ test('SORT with BY and GET patterns matches Redis', async () => {
         lines.push(...['d', 'w:3', 'h:4'].map((stored) => ['LRANGE', stored, '0', '-1']));
       }
     }
-    await compareReplies(told, redis, lines, run);
+    await compareReplies(context, redis, lines, run);
   }
   redis.close();
 });

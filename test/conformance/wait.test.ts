@@ -39,7 +39,7 @@ class Ours {
     const { replies } = this.#client;
     const before = replies.length;
     this.#client.command(...words);
-    this.#shard.world.runWhile(() => replies.length > before, 10_000);
+    this.#shard.world.runUntilDone(() => replies.length > before, 10_000);
     return encode(replies[before]);
   }
 }

@@ -30,9 +30,9 @@ const seed = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 console.log(`seed ${seed}`);
 const random = new Prng(seed);
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-courier-'));
-const place = join(folder, 'backups');
-mkdirSync(place);
-const access: Access = { store: { kind: 'folder', path: place }, encryptionKeyFile: '' };
+const location = join(folder, 'backups');
+mkdirSync(location);
+const access: Access = { store: { kind: 'folder', path: location }, encryptionKeyFile: '' };
 afterAll(() => rmSync(folder, { recursive: true }));
 
 // A replica writes its own snapshot file. Log members fetch theirs later, and the backup job would wait for that.
@@ -56,36 +56,36 @@ async function lastReport(task: Task): Promise<Report> {
 }
 
 /** Lists every file in the backup location with its size, including incomplete files. */
-function lying(): string {
-  const names = readdirSync(place, { recursive: true }).map(String);
-  const sizeOf = (name: string) => statSync(join(place, name), { throwIfNoEntry: false })?.size;
+function listFiles(): string {
+  const names = readdirSync(location, { recursive: true }).map(String);
+  const sizeOf = (name: string) => statSync(join(location, name), { throwIfNoEntry: false })?.size;
   return names.map((name) => `${name} ${sizeOf(name)}`).join();
 }
 
 /**
- * Runs a backup job as a child process and kills it after `mostSeen` observed changes. A change is a new or larger file
+ * Runs a backup job as a child process and kills it after `maxChanges` observed changes. A change is a new or larger file
  * in the backup location, or more output from the job.
  */
-async function runCourier(task: Task, mostSeen: number) {
+async function runBackupJob(task: Task, maxChanges: number) {
   const file = join(folder, 'task.json');
   writeFileSync(file, JSON.stringify(task));
-  let before = lying();
-  const courier = spawn(process.execPath, [BACKUP_MAIN, file], {
+  let before = listFiles();
+  const backupJob = spawn(process.execPath, [BACKUP_MAIN, file], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  const ended = once(courier, 'close');
-  let said = '';
-  courier.stdout.on('data', (text) => (said += text));
+  const ended = once(backupJob, 'close');
+  let output = '';
+  backupJob.stdout.on('data', (text) => (output += text));
   let seen = 0;
-  while (seen < mostSeen && courier.exitCode === null) {
+  while (seen < maxChanges && backupJob.exitCode === null) {
     await sleep(1);
-    const now = lying() + said;
+    const now = listFiles() + output;
     if (now !== before) seen++;
     before = now;
   }
-  courier.kill('SIGKILL');
+  backupJob.kill('SIGKILL');
   await ended;
-  return { seen, wasKilled: courier.signalCode === 'SIGKILL' };
+  return { seen, wasKilled: backupJob.signalCode === 'SIGKILL' };
 }
 
 test(`if a backup job is killed, the next job completes the backup (seed ${seed})`, async () => {
@@ -93,27 +93,27 @@ test(`if a backup job is killed, the next job completes the backup (seed ${seed}
   const client = new Redis({ port });
   for (let i = 0; i < KEYS; i++) await client.set(`key${i}`, 'x'.repeat(random.below(100_000)));
   client.disconnect();
-  const whole = await runCourier(backupTask('whole'), Infinity);
+  const whole = await runBackupJob(backupTask('whole'), Infinity);
   expect(await lastReport(backupTask('whole'))).toMatchObject({ type: 'backup' });
   let killed = 0;
-  const verdicts: (string | Report)[][] = [];
+  const results: (string | Report)[][] = [];
   for (let round = 0; round < ROUNDS; round++) {
     const task = backupTask(`round-${round}`);
     // The rounds spread the kill from the job's start, before any change is observed, to its end.
     const moment = ((round + random.below(1000) / 1000) / ROUNDS) * (whole.seen + 1);
-    if ((await runCourier(task, Math.floor(moment))).wasKilled) killed++;
+    if ((await runBackupJob(task, Math.floor(moment))).wasKilled) killed++;
     const object = `kept/${task.cluster.clusterId}/${task.backup}.json`;
     // A backup whose manifest exists must be intact, even before a later job repairs anything.
-    const isThere = existsSync(join(place, object));
+    const isThere = existsSync(join(location, object));
     if (isThere || round % 5 === 0) {
       const { type } = await lastReport(task);
       const verify = { ...access, task: 'verify', manifest: object } as const;
-      verdicts.push([type, await lastReport(verify)]);
+      results.push([type, await lastReport(verify)]);
     }
   }
-  expect(verdicts.length).toBeGreaterThanOrEqual(ROUNDS / 5);
-  for (const verdict of verdicts) {
-    expect(verdict).toMatchObject(['backup', { type: 'verified', records: KEYS }]);
+  expect(results.length).toBeGreaterThanOrEqual(ROUNDS / 5);
+  for (const result of results) {
+    expect(result).toMatchObject(['backup', { type: 'verified', records: KEYS }]);
   }
   expect(killed).toBeGreaterThan(0);
 }, 300_000);
@@ -124,7 +124,7 @@ test(`verification detects a flipped bit at any offset (seed ${seed})`, async ()
     { type: 'list' }
   >;
   const { object, manifest } = found.backups.find((one) => one.manifest.backup === 'whole') ?? {};
-  const path = join(place, manifest?.parts[0].object ?? '');
+  const path = join(location, manifest?.parts[0].object ?? '');
   const whole = readFileSync(path);
   for (let round = 0; round < ROUNDS; round++) {
     const damaged = Buffer.from(whole);
@@ -134,5 +134,5 @@ test(`verification detects a flipped bit at any offset (seed ${seed})`, async ()
     expect(report).toMatchObject({ type: 'failed', code: 'Damaged' });
   }
   writeFileSync(path, whole);
-  expect(readdirSync(place)).toEqual(['kept']);
+  expect(readdirSync(location)).toEqual(['kept']);
 });

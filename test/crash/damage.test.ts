@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import { orderRecovery } from '#local/recovery.ts';
+import { requestRecovery } from '#local/recovery.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1
@@ -17,7 +17,7 @@ metadata: {name: shop}
 spec: {clusterMode: false, numReplicasPerShard: 1, aclName: open-access, tlsEnabled: false}
 `;
 const KEYS = 200;
-const PATIENCE = { timeout: 60_000, interval: 100 };
+const POLLING = { timeout: 60_000, interval: 100 };
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-damage-'));
 const events: ClusterEvent[] = [];
@@ -93,7 +93,7 @@ async function rebuilt(member: string, oldId: string): Promise<void> {
     .poll(async () => {
       const status = await statusOf(member);
       return status?.ready === true && status.voters.length === 3 && !status.voters.includes(oldId);
-    }, PATIENCE)
+    }, POLLING)
     .toBe(true);
 }
 
@@ -141,7 +141,7 @@ test('without a healthy majority damaged data is left untouched, until the major
   const before = segmentsDigest(join(dataOf(one), 'log'));
   const waiting = (): string => events.findLast((event) => event.type === 'waiting')?.why ?? '';
   await expect
-    .poll(waiting, PATIENCE)
+    .poll(waiting, POLLING)
     .toMatch(/damaged data on \S+ \(LOG_CORRUPT\).*\(LOG_CORRUPT\).*holdfast recover/);
   expect(await cluster.statusOf(one)).toMatchObject({
     memberId,
@@ -169,8 +169,8 @@ test('the recovery that is advised for a damaged majority works', async () => {
     const why = events.findLast((event) => event.type === 'waiting')?.why ?? '';
     return /LOG_CORRUPT.*LOG_CORRUPT.*holdfast recover shop (\S+)/.exec(why)?.[1];
   };
-  await expect.poll(advised, PATIENCE).toBeDefined();
-  expect(orderRecovery(directory, 'shop', advised() ?? '')).toBe(true);
+  await expect.poll(advised, POLLING).toBeDefined();
+  expect(requestRecovery(directory, 'shop', advised() ?? '')).toBe(true);
   for (const [i, member] of damaged.entries()) {
     await rebuilt(member, oldIds[i]);
     expect((await cluster.statusOf(member)).keys).toBe(KEYS);
@@ -188,9 +188,11 @@ test('stuck members are restarted, and recovery is not advised while their data 
   await expect(client.call('DEBUG', 'SLEEP', 3600)).rejects.toThrow('Connection is closed');
   const stuck = (): string[] =>
     events.flatMap((event) => (event.type === 'stuck' ? [event.name] : []));
-  await expect.poll(() => stuck().toSorted(), PATIENCE).toEqual([busy, frozen].toSorted());
+  await expect.poll(() => stuck().toSorted(), POLLING).toEqual([busy, frozen].toSorted());
   await cluster.ready();
-  const said = events.flatMap((event) => (event.type === 'waiting' ? [event.why] : [])).join('\n');
-  expect(said).toContain('whose data is still there');
-  expect(said).not.toContain('holdfast recover');
+  const reasons = events
+    .flatMap((event) => (event.type === 'waiting' ? [event.why] : []))
+    .join('\n');
+  expect(reasons).toContain('whose data is still there');
+  expect(reasons).not.toContain('holdfast recover');
 }, 120_000);

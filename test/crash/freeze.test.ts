@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { freeze } from './freeze.ts';
-import { describeVerdict } from './trial.ts';
+import { describeResult } from './trial.ts';
 
 /** A few by default; set `CRASH_ROUNDS=50` for a thorough run. */
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 3);
@@ -10,7 +10,7 @@ test(`frozen members serve no stale reads and lose no writes when they resume (s
   timeout: 120_000 + ROUNDS * 30_000,
 }, async () => {
   const report = await freeze({ rounds: ROUNDS, seed: SEED, lastsMs: 1500 });
-  console.log([`seed ${SEED}`, ...report.lines, ...describeVerdict(report)].join('\n'));
+  console.log([`seed ${SEED}`, ...report.lines, ...describeResult(report)].join('\n'));
   expect(report.violations).toEqual([]);
   expect(new Set(Object.values(report.digests)).size).toBe(1);
 });

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
 import { longestGapMs } from './rounds.ts';
-import { SHARD, trial, type Trial, type Verdict, WRITTEN_WITHIN_MS } from './trial.ts';
+import { SHARD, trial, type Trial, type TrialResult, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
 
 /** A lease has expired this long after its primary was frozen. */
@@ -14,7 +14,7 @@ const LEASE_OVER_MS = 800;
 export type Frozen = 'primary' | 'replica' | 'log' | 'majority' | 'all';
 const KINDS: readonly Frozen[] = ['primary', 'replica', 'majority', 'primary', 'log', 'all'];
 
-export interface FaultReport extends Verdict {
+export interface FaultReport extends TrialResult {
   readonly lines: readonly string[];
 }
 
@@ -28,7 +28,7 @@ export interface FaultOptions {
 export async function freeze(options: FaultOptions): Promise<FaultReport> {
   const random = new Prng(options.seed);
   const setting = { seed: options.seed, commandTimeoutMs: 500 };
-  const { result, ...verdict } = await trial(setting, async (trialled) => {
+  const { result, ...outcome } = await trial(setting, async (trialled) => {
     const watch = new Watch(trialled.cluster.endpoints, trialled.ledger, options.seed);
     const lines: string[] = [];
     try {
@@ -42,7 +42,7 @@ export async function freeze(options: FaultOptions): Promise<FaultReport> {
     }
     return lines;
   });
-  return { lines: result, ...verdict };
+  return { lines: result, ...outcome };
 }
 
 /**

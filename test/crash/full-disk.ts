@@ -42,7 +42,7 @@ export async function fillDisks(options: FaultOptions): Promise<FaultReport> {
       for (const disk of disks.values()) disk.unmount();
     },
   };
-  const { result, ...verdict } = await trial(setting, async (trialled) => {
+  const { result, ...outcome } = await trial(setting, async (trialled) => {
     const lines: string[] = [];
     for (let round = 0; round < options.rounds; round++) {
       await delay(200 + random.below(300));
@@ -51,7 +51,7 @@ export async function fillDisks(options: FaultOptions): Promise<FaultReport> {
     }
     return lines;
   });
-  return { lines: result, ...verdict };
+  return { lines: result, ...outcome };
 }
 
 async function fillOnce(
@@ -75,7 +75,7 @@ async function fillOnce(
   }
   const members = cluster.members().filter(({ name }) => chosen.includes(name));
   await until(`${kind}: members report no free space`, async () =>
-    (await Promise.all(members.map(roomOf))).every((bytes) => bytes === 0),
+    (await Promise.all(members.map(freeSpaceOf))).every((bytes) => bytes === 0),
   );
   if (!hasMajority) {
     await until(`${kind}: a write is refused`, () => refusals(load) > refusedBefore);
@@ -118,7 +118,7 @@ function refusals(load: Trial['load']): number {
 }
 
 /** Returns the member's last measurement of the bytes that its log can grow before writes are refused. */
-async function roomOf({ ports }: LocalMember): Promise<number> {
+async function freeSpaceOf({ ports }: LocalMember): Promise<number> {
   // Filling a disk blocks this process, so it would not notice that a keep-alive connection was closed.
   const headers = { connection: 'close' };
   const answer = await fetch(`http://127.0.0.1:${ports.metrics}/metrics`, { headers });

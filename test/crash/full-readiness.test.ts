@@ -8,7 +8,7 @@ import { makeCluster } from './trial.ts';
 
 const MIB = 1024 * 1024;
 const MEMBERS = ['crash-0001-001', 'crash-0001-l01', 'crash-0001-l02'];
-const PATIENCE = { timeout: 60_000, interval: 10 };
+const POLLING = { timeout: 60_000, interval: 10 };
 
 test.runIf(whyNoSmallDisks() === null)(
   'with full disks only the primary passes the readiness probe, and no member reports ready to the operator',
@@ -27,7 +27,7 @@ test.runIf(whyNoSmallDisks() === null)(
       rmSync(directory, { recursive: true, force: true });
     });
     await cluster.start();
-    const standings = (): Promise<string[]> =>
+    const readiness = (): Promise<string[]> =>
       Promise.all(
         cluster.members().map(async ({ name, ports }) => {
           const { ready } = await cluster.statusOf(name);
@@ -40,13 +40,13 @@ test.runIf(whyNoSmallDisks() === null)(
     for (const disk of disks) disk.fill(0);
     const full = ['false, ok', 'false, the disk is full', 'false, the disk is full'];
     const write = (): Promise<string> => writer.set('large', Buffer.alloc(MIB / 8)).catch(String);
-    await expect.poll(write, PATIENCE).toMatch(/OOM/);
-    await expect.poll(standings, PATIENCE).toEqual(full);
+    await expect.poll(write, POLLING).toMatch(/OOM/);
+    await expect.poll(readiness, POLLING).toEqual(full);
 
     const newcomer = openIoredis(cluster);
     expect(await newcomer.get('kept')).toBe('value');
     expect(await newcomer.del('large')).toBe(1);
     for (const disk of disks) disk.free();
-    await expect.poll(standings, PATIENCE).toEqual(MEMBERS.map(() => 'true, ok'));
+    await expect.poll(readiness, POLLING).toEqual(MEMBERS.map(() => 'true, ok'));
   },
 );

@@ -157,13 +157,16 @@ test('a member recovers from a kill after each step of forming a shard', async (
   expect(await unformed.ask('POST', '/v1/bootstrap', JSON.stringify(record))).toEqual({});
   await expectPrimary(unformed);
   await unformed.kill();
-  const goesOn = async (name: string, ...done: (keyof typeof steps)[]): Promise<void> => {
+  const expectRecovery = async (name: string, ...done: (keyof typeof steps)[]): Promise<void> => {
     const member = await after(name, ...done);
     await expectPrimary(member);
     await member.kill();
     expect(contains(join(parent, name), SECRET)).toBe(false);
   };
-  await Promise.all([goesOn('record', 'log', 'record'), goesOn('file', 'log', 'record', 'file')]);
+  await Promise.all([
+    expectRecovery('record', 'log', 'record'),
+    expectRecovery('file', 'log', 'record', 'file'),
+  ]);
 
   cpSync(join(parent, 'held'), join(parent, 'lost'), { recursive: true });
   rmSync(join(parent, 'lost', 'seed'), { recursive: true });

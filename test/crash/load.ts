@@ -15,7 +15,7 @@ const PAIRS = 4;
 /** The longest time that a command may be in flight while all members are running. */
 const ANSWERED_WITHIN_MS = 30_000;
 /** The interval for checking whether a client has stopped reconnecting. */
-export const LOOK_MS = 1000;
+export const REVIVE_INTERVAL_MS = 1000;
 /** The ioredis error message for a command that times out. */
 const TIMED_OUT = 'Command timed out';
 
@@ -46,7 +46,7 @@ type Client = Cluster | Redis;
 const LATE = Symbol('late');
 
 /** The command that one loop has in flight. */
-interface UnderWay {
+interface InFlight {
   readonly client: number;
   command: string;
   /** In ms of the monotonic clock. */
@@ -66,7 +66,7 @@ export class Load {
   readonly #errors = new Map<string, number>();
   #running = false;
   #loops: Promise<void>[] = [];
-  readonly #underWay = new Set<UnderWay>();
+  readonly #inFlight = new Set<InFlight>();
   readonly #revivals: NodeJS.Timeout;
   #unique = 0;
 
@@ -74,9 +74,9 @@ export class Load {
     this.#options = options;
     this.#ledger = options.ledger;
     this.#clients = Array.from({ length: options.clients }, (_, at) =>
-      options.plain === true ? plainClient(options, at) : clusterClient(options),
+      options.plain === true ? standaloneClient(options, at) : clusterClient(options),
     );
-    this.#revivals = setInterval(() => this.#revive(), LOOK_MS);
+    this.#revivals = setInterval(() => this.#revive(), REVIVE_INTERVAL_MS);
   }
 
   start(): void {
@@ -120,9 +120,9 @@ export class Load {
   /** Resolves when all commands that are now in flight have completed. */
   async turn(): Promise<void> {
     const sinceMs = performance.now();
-    const isOlder = (command: UnderWay): boolean => command.sinceMs < sinceMs;
+    const isOlder = (command: InFlight): boolean => command.sinceMs < sinceMs;
     const untilOver = async (): Promise<void> => {
-      while (this.#running && [...this.#underWay].some(isOlder)) await delay(5);
+      while (this.#running && [...this.#inFlight].some(isOlder)) await delay(5);
     };
     await this.#inTime('commands in flight', untilOver());
   }
@@ -175,7 +175,7 @@ export class Load {
 
   #describeWaiting(what: string): string {
     const nowMs = performance.now();
-    const commands = [...this.#underWay].map(
+    const commands = [...this.#inFlight].map(
       ({ client, command, sinceMs }) =>
         `  client ${client}: ${command} for ${Math.round(nowMs - sinceMs)} ms`,
     );
@@ -187,12 +187,12 @@ export class Load {
 
   async #loop(at: number, random: Prng): Promise<void> {
     const client = this.#clients[at];
-    const underWay: UnderWay = { client: at, command: '', sinceMs: 0 };
-    this.#underWay.add(underWay);
+    const inFlight: InFlight = { client: at, command: '', sinceMs: 0 };
+    this.#inFlight.add(inFlight);
     while (this.#running) {
       const [command, run] = this.#nextCommand(client, at, random);
-      underWay.command = command;
-      underWay.sinceMs = performance.now();
+      inFlight.command = command;
+      inFlight.sinceMs = performance.now();
       try {
         await run();
       } catch (error) {
@@ -203,7 +203,7 @@ export class Load {
         await delay(10);
       }
     }
-    this.#underWay.delete(underWay);
+    this.#inFlight.delete(inFlight);
   }
 
   /** Returns a description of a random command, and a function that sends it and records the outcome. */
@@ -326,7 +326,7 @@ export function revive(client: Cluster): void {
 }
 
 /** Creates a client of one member. It reconnects indefinitely. */
-function plainClient(options: LoadOptions, at: number): Redis {
+function standaloneClient(options: LoadOptions, at: number): Redis {
   const { endpoints, ca, commandTimeoutMs = null } = options;
   const client = new Redis({
     ...endpoints[at % endpoints.length],

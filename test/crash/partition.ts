@@ -35,10 +35,10 @@ export async function partition(options: FaultOptions): Promise<FaultReport> {
     seed: options.seed,
     commandTimeoutMs: 500,
     hostFor: (from: string, to: string) => network.hostFor(from, to),
-    started: (cluster: LocalCluster) => takeToNetwork(cluster, network),
+    started: (cluster: LocalCluster) => routeThroughProxies(cluster, network),
   };
   try {
-    const { result, ...verdict } = await trial(setting, async (trialled) => {
+    const { result, ...outcome } = await trial(setting, async (trialled) => {
       const { cluster, ledger } = trialled;
       const watch = new Watch(cluster.endpoints, ledger, options.seed);
       const lines: string[] = [];
@@ -53,7 +53,7 @@ export async function partition(options: FaultOptions): Promise<FaultReport> {
       }
       return lines;
     });
-    return { lines: result, ...verdict };
+    return { lines: result, ...outcome };
   } finally {
     network.close();
   }
@@ -63,7 +63,7 @@ export async function partition(options: FaultOptions): Promise<FaultReport> {
  * Routes all links through the proxies. The members first connected directly, so this restarts them one at a time. They
  * then use the proxy addresses that they were given.
  */
-async function takeToNetwork(cluster: LocalCluster, network: Network): Promise<void> {
+async function routeThroughProxies(cluster: LocalCluster, network: Network): Promise<void> {
   const members = cluster.members();
   await network.listen(members);
   await cluster.ready();

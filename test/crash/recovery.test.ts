@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import { orderRecovery } from '#local/recovery.ts';
+import { requestRecovery } from '#local/recovery.ts';
 
 const WRITES = 500;
 const SHOP = `
@@ -20,9 +20,9 @@ metadata: {name: shop}
 spec: {tlsEnabled: false}
 `;
 
-async function until<T>(look: () => Promise<T | null> | T | null): Promise<T> {
+async function until<T>(poll: () => Promise<T | null> | T | null): Promise<T> {
   for (;;) {
-    const found = await Promise.resolve(look()).catch(() => null);
+    const found = await Promise.resolve(poll()).catch(() => null);
     if (found !== null) return found;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -53,18 +53,18 @@ test('a shard recovers with its one remaining disk, and refuses a lost disk that
     const kept = join(directory, 'kept');
     renameSync(dataOf(primary), kept);
     rmSync(dataOf('shop-0001-l01'), { recursive: true, force: true });
-    const told = await until(
+    const advice = await until(
       () => messages().find((text) => text.includes('recover shop')) ?? null,
     );
-    expect(told).toContain('of 3 voters there is only');
-    const [, wrong, argument] = /recover shop ((0001\/[^:]+:)\d+)/.exec(told) ?? [];
+    expect(advice).toContain('of 3 voters there is only');
+    const [, wrong, argument] = /recover shop ((0001\/[^:]+:)\d+)/.exec(advice) ?? [];
     expect(wrong).toContain(survivor);
 
-    expect(orderRecovery(directory, 'shop', `${argument}1`)).toBe(true);
+    expect(requestRecovery(directory, 'shop', `${argument}1`)).toBe(true);
     await until(() => messages().find((text) => text.includes('is refused')) ?? null);
     expect(await shop.primaryOf('0001')).toBeNull();
 
-    expect(orderRecovery(directory, 'shop', wrong)).toBe(true);
+    expect(requestRecovery(directory, 'shop', wrong)).toBe(true);
     await shop.ready();
     for (let i = 0; i < WRITES; i++) expect(await client.get(`key:${i}`)).toBe(String(i));
     expect(await client.set('after', 'all')).toBe('OK');

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import type { AcknowledgementTimes, Load } from './load.ts';
-import { describeVerdict, SHARD, trial, type Verdict, WRITTEN_WITHIN_MS } from './trial.ts';
+import { describeResult, SHARD, trial, type TrialResult, WRITTEN_WITHIN_MS } from './trial.ts';
 
 export interface CrashOptions {
   readonly rounds: number;
@@ -26,7 +26,7 @@ export interface CrashOptions {
  */
 export type Casualty = 'primary' | 'others' | 'majority';
 
-export interface CrashReport extends Verdict {
+export interface CrashReport extends TrialResult {
   readonly seed: number;
   readonly rounds: number;
   readonly kills: number;
@@ -38,10 +38,10 @@ export interface CrashReport extends Verdict {
 
 export async function crash(options: CrashOptions): Promise<CrashReport> {
   const { seed, rounds } = options;
-  const { result, ...verdict } = await trial(options, ({ cluster, load }) =>
+  const { result, ...outcome } = await trial(options, ({ cluster, load }) =>
     runRounds(cluster, load, options),
   );
-  return { seed, rounds, ...result, ...verdict };
+  return { seed, rounds, ...result, ...outcome };
 }
 
 type Tally = Pick<CrashReport, 'kills' | 'refusedWriteMs'>;
@@ -108,7 +108,7 @@ export function describeReport(report: CrashReport): string {
     `no write was acknowledged, when the round killed the primary: ${percentiles(refusedWriteMs.primary)}`,
     `  other members, no majority: ${percentiles(refusedWriteMs.others)}`,
     `  a majority: ${percentiles(refusedWriteMs.majority)}`,
-    ...describeVerdict(report),
+    ...describeResult(report),
   ].join('\n');
 }
 

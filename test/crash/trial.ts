@@ -55,7 +55,7 @@ export interface Trial {
   readonly dataOf: (name: string) => string;
 }
 
-export interface Verdict {
+export interface TrialResult {
   readonly acknowledgedWrites: number;
   readonly reads: number;
   readonly digestIndex: number;
@@ -91,7 +91,7 @@ export function makeCluster(directory: string, options: ShardOptions = {}): Loca
 export async function trial<T>(
   options: TrialOptions,
   body: (trial: Trial) => Promise<T>,
-): Promise<Verdict & { readonly result: T }> {
+): Promise<TrialResult & { readonly result: T }> {
   const { seed, commandTimeoutMs = null, plain = false } = options;
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-crash-'));
   const dataOf = (name: string): string => join(directory, CLUSTER, name, 'data');
@@ -135,7 +135,7 @@ export async function trial<T>(
 async function settle(
   cluster: LocalCluster,
   ledger: Ledger,
-): Promise<Pick<Verdict, 'digestIndex' | 'digests'>> {
+): Promise<Pick<TrialResult, 'digestIndex' | 'digests'>> {
   const names = cluster.members().flatMap(({ name, kind }) => (kind === 'data' ? [name] : []));
   const deadlineMs = performance.now() + QUIET_WITHIN_MS;
   for (;;) {
@@ -171,16 +171,16 @@ async function digestOf(
 }
 
 /** Formats the result as lines of text. */
-export function describeVerdict(verdict: Verdict): string[] {
-  const { digests, violations } = verdict;
+export function describeResult(result: TrialResult): string[] {
+  const { digests, violations } = result;
   const lines = [
-    `${verdict.acknowledgedWrites} acknowledged writes, ${verdict.reads} reads of the primary`,
-    `digests at index ${verdict.digestIndex}: ${Object.values(digests).join(' ')}`,
-    ...verdict.clientErrors.slice(0, 8).map(([text, count]) => `  ${count} × ${text}`),
+    `${result.acknowledgedWrites} acknowledged writes, ${result.reads} reads of the primary`,
+    `digests at index ${result.digestIndex}: ${Object.values(digests).join(' ')}`,
+    ...result.clientErrors.slice(0, 8).map(([text, count]) => `  ${count} × ${text}`),
   ];
   if (violations.length === 0) lines.push('nothing lost, nothing backwards, no divergence');
   else {
-    lines.push(`${violations.length} VIOLATIONS (files kept in ${verdict.directory}):`);
+    lines.push(`${violations.length} VIOLATIONS (files kept in ${result.directory}):`);
     lines.push(...violations.slice(0, 20).map((text) => `  ${text}`));
   }
   return lines;

@@ -17,7 +17,7 @@ const READ_EVERY_MS = 20;
 const WRITE_EVERY_MS = 4;
 const AGAIN_AFTER_MS = 50;
 /** No more requests are sent while this many are waiting for a reply. */
-const MOST_WAITING = 2000;
+const MAX_WAITING = 2000;
 
 interface Request {
   readonly key: string;
@@ -79,7 +79,7 @@ class Watcher {
   }
 
   #ask(socket: Socket): void {
-    if (this.#waiting.length >= MOST_WAITING) return;
+    if (this.#waiting.length >= MAX_WAITING) return;
     const random = this.#random;
     const key = random === null ? `watched:${this.#number}` : `counter:${random.below(COUNTERS)}`;
     this.#waiting.push({ key, floor: this.#ledger.floor(key), sentMs: performance.now() });

@@ -10,7 +10,7 @@ import { parse } from 'yaml';
 import { CONDITIONS } from '#api/conditions/page.ts';
 import { CATEGORY, type KindDefinition, KINDS } from '#api/kinds.ts';
 import type { Node } from '#api/schema/schema.ts';
-import { WORKING } from '#operator/controllers/memorycluster/commands.ts';
+import { IMPLEMENTED_COMMANDS } from '#operator/controllers/memorycluster/commands.ts';
 import {
   clientServiceName,
   LABELS,
@@ -193,7 +193,7 @@ function ofOurs(
   const [, path = ''] = /^jsonpath=\{(.+)\}$/.exec(output) ?? [];
   const types = [...path.matchAll(/@\.type=="(\w+)"/g)].map(([, type]) => type);
   const annotations = words.filter((word) => word.includes('='));
-  const commands: Faults = WORKING.map((name) => `holdfast.dev/${name}`);
+  const commands: Faults = IMPLEMENTED_COMMANDS.map((name) => `holdfast.dev/${name}`);
   return [
     ...[...types, ...(condition === undefined ? [] : [condition])]
       .filter((type) => !(type in CONDITIONS[kind]))

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Observed, Trouble } from '#operator/controllers/memorycluster/observed.ts';
+import type { Observed, PodFailure } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
@@ -63,9 +63,9 @@ afterEach(async () => {
 
 const REPLICA = 'shop-0001-002';
 const base = serving();
-const trouble = (reason: Trouble['reason'], message: string): Observed => ({
+const trouble = (reason: PodFailure['reason'], message: string): Observed => ({
   ...base,
-  troubles: [{ member: REPLICA, reason, message }],
+  podFailures: [{ member: REPLICA, reason, message }],
 });
 
 function withoutNode(unschedulable: string): Observed {
@@ -88,7 +88,7 @@ const FAULTS: readonly (readonly [string, Observed])[] = [
   ['no node has enough memory for a member', withoutNode('0/3 nodes: 3 Insufficient memory')],
   [
     'a member needs more than its memory limit',
-    trouble('ContainerFailing', 'it ends soon after each start: OOMKilled, exit code 137'),
+    trouble('ContainerFailing', 'the container keeps crashing: OOMKilled, exit code 137'),
   ],
   [
     'a node or a zone is lost',

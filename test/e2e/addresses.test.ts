@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { addressesStay, knownMembers, type Load } from './load.ts';
+import { waitForStableAddresses, knownMembers, type Load } from './load.ts';
 import { eventually } from './shell.ts';
 
 let namespace: Namespace;
@@ -24,7 +24,7 @@ afterAll(async () => {
 });
 
 test('a new client reaches a member at its old address as soon as its pod is ready again', async () => {
-  const before = await addressesStay(load);
+  const before = await waitForStableAddresses(load);
   const member = before.find(({ role }) => role === 'master')?.member ?? '';
   const { metadata, status } = await namespace.get('pod', `${member}-0`);
   await namespace.kubectl('delete', 'pod', `${member}-0`);
@@ -37,7 +37,7 @@ test('a new client reaches a member at its old address as soon as its pod is rea
   expect(address).not.toBe(status?.['podIP']);
   const answers = await load.pod.exec(['node', 'greet.mjs'], load.settings);
   expect(answers).toContain(JSON.stringify({ member, answer: 'PONG' }));
-  const places = (known: typeof before) =>
+  const addresses = (known: typeof before) =>
     known.map(({ member, address }) => `${member} ${address}`).toSorted();
-  expect(places(await knownMembers(load))).toEqual(places(before));
+  expect(addresses(await knownMembers(load))).toEqual(addresses(before));
 });

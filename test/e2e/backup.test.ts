@@ -26,7 +26,7 @@ let pod: ClientPod;
 /** The namespace of the S3 server and of the clusters that are restored from it. */
 let elsewhere: Namespace;
 /** The location of the backup under load: the bucket if an S3 server is available, otherwise the volume. */
-let place: object = BACKUPS;
+let location: object = BACKUPS;
 /**
  * State shared between tests: the digest of the keys written before the load, one key's expiry time, and details of
  * their backup.
@@ -58,7 +58,7 @@ beforeAll(async () => {
     ...onlyUser('founder'),
     memoryCluster('shop', { numShards: SHARDS, aclName: 'app', backups: BACKUPS }),
   );
-  if (NO_BUCKET === null) place = { s3: await startBucket(elsewhere) };
+  if (NO_BUCKET === null) location = { s3: await startBucket(elsewhere) };
   await namespace.ready('shop');
   await namespace.settled('shop');
   const environment = { REDIS_USER: 'founder', PASSWORD };
@@ -137,15 +137,15 @@ test('a backup under load does not disturb clients and contains all previously a
   filled = await python('shop', digestOf(false));
   expiresAtMs = Number(await python('shop', EXPIRY));
   const load = { namespace, pod, settings: { HOST: 'shop' } };
-  const verdicts = await underLoad(load, 'a backup', async () => {
-    const { keys = 0, shards, ...status } = await backUp('under-load', place);
+  const results = await underLoad(load, 'a backup', async () => {
+    const { keys = 0, shards, ...status } = await backUp('under-load', location);
     expect(keys).toBeGreaterThanOrEqual(KEYS * 1.4);
     expect(shards).toHaveLength(SHARDS);
     backedUpKeys = keys;
     ({ manifest } = status);
     backedUpMs = Date.now();
   });
-  for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
+  for (const { violations } of results) expect(violations.slice(0, 5)).toEqual([]);
 });
 
 test('the backup is verified and its Jobs are deleted', async () => {
@@ -189,7 +189,7 @@ test('after the namespace is deleted, a cluster in another namespace restores fr
   skip(NO_BUCKET !== null, NO_BUCKET ?? '');
   await kubectl(['delete', 'namespace', namespace.name, '--wait']);
   const restoredMs = Date.now();
-  const restoreFrom = { backups: place, manifest, expiry: 'shift' };
+  const restoreFrom = { backups: location, manifest, expiry: 'shift' };
   const environment = { REDIS_USER: 'heir', PASSWORD };
   const client = await ClientPod.start(elsewhere, { caConfigMap: '', environment });
   const digests = new Set<string>();

@@ -26,17 +26,17 @@ export class Change {
   }
 
   /** Resolves when the operator has observed the change. The change may already be complete. */
-  async seen(): Promise<void> {
+  async observed(): Promise<void> {
     await eventually(`${this.#what} is observed`, 120_000, () => this.#status());
   }
 
-  async isInForce(): Promise<boolean> {
+  async isApplied(): Promise<boolean> {
     const status = await this.#status();
     return status !== undefined && isAtRest(status);
   }
 
   /** Resolves when the change is applied and every shard is available. */
-  async inForce(): Promise<MemoryClusterStatus> {
+  async applied(): Promise<MemoryClusterStatus> {
     const found = await eventually(`${this.#what} is applied`, 480_000, async () => {
       const status = await this.#status();
       if (status === undefined || isAtRest(status)) return status;
@@ -61,7 +61,7 @@ export async function change(
   cluster: string,
   spec: object,
 ): Promise<MemoryClusterStatus> {
-  return (await Change.begin(namespace, cluster, spec)).inForce();
+  return (await Change.begin(namespace, cluster, spec)).applied();
 }
 
 function isAtRest({ conditions, shards, pendingUpdates }: MemoryClusterStatus): boolean {

@@ -51,10 +51,10 @@ async function nodeOf(member: string): Promise<string> {
 const OF_CONNECTION = /^Error \d+ connecting|connection|socket|timed? ?out|ECONN|EHOST|EPIPE/i;
 
 async function expectNothingLost(what: string, changes: () => Promise<unknown>): Promise<void> {
-  for (const verdict of await underLoad(load, what, changes)) {
-    expect(verdict.violations.slice(0, 5)).toEqual([]);
-    expect(verdict.errors.filter((error) => !OF_CONNECTION.test(error))).toEqual([]);
-    expect(verdict.acknowledged).toBeGreaterThan(100);
+  for (const result of await underLoad(load, what, changes)) {
+    expect(result.violations.slice(0, 5)).toEqual([]);
+    expect(result.errors.filter((error) => !OF_CONNECTION.test(error))).toEqual([]);
+    expect(result.acknowledged).toBeGreaterThan(100);
   }
 }
 
@@ -120,9 +120,9 @@ test("the node type grows while a replica's zone is powered off, and then shrink
   const node = await nodeOf(replica);
   await expectNothingLost('node types, zone without power', async () => {
     const larger = await Change.begin(namespace, 'shop', { nodeType: 'db.t4g.medium' });
-    await larger.seen();
+    await larger.observed();
     await cutPower(node);
-    await larger.inForce();
+    await larger.applied();
     expect(await memoryLimits()).toEqual(['3160Mi', '3160Mi']);
     await change(namespace, 'shop', { nodeType: 'db.t4g.small' });
     expect(await memoryLimits()).toEqual(['1400Mi', '1400Mi']);

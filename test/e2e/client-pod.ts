@@ -100,9 +100,9 @@ export class RunningProgram {
 
   constructor(child: ChildProcess) {
     this.#child = child;
-    let complaints = '';
+    let stderr = '';
     child.stderr?.on('data', (chunk) => {
-      complaints += String(chunk);
+      stderr += String(chunk);
     });
     if (child.stdout !== null) {
       createInterface({ input: child.stdout }).on('line', (line) => this.lines.push(line));
@@ -111,7 +111,7 @@ export class RunningProgram {
       child.on('error', reject);
       child.on('close', (code) => {
         if (code === 0) resolve();
-        else reject(new Error(`the program exited with code ${String(code)}: ${complaints}`));
+        else reject(new Error(`the program exited with code ${String(code)}: ${stderr}`));
       });
     });
     // `stop` reports the failure. This handler prevents an unhandled rejection until then.

@@ -59,8 +59,8 @@ test("the chart's notes create a cluster and write a key", async () => {
 });
 
 test('redis-cli in a member pod runs typed commands', async () => {
-  const look = blockOf('docs/CONNECTING.md', 'kubectl exec');
-  expect(await terminal.paste(look, 'get greeting\n')).toMatch(/^hello$/m);
+  const execLine = blockOf('docs/CONNECTING.md', 'kubectl exec');
+  expect(await terminal.paste(execLine, 'get greeting\n')).toMatch(/^hello$/m);
 });
 
 test('the connection Secret has a primary URI that accepts all writes from a client without cluster support', async () => {

@@ -132,6 +132,6 @@ test('an adopted cluster needs its own final snapshot, and a namespace deletion 
   expect(snapshots.map(({ status }) => status?.['keys'])).toEqual([0, 1]);
 
   const nap = await Change.begin(namespace, 'nap', { ...spec, finalSnapshotName: 'never' });
-  await nap.seen();
+  await nap.observed();
   await kubectl(['delete', 'namespace', namespace.name, '--wait']);
 });

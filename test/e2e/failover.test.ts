@@ -8,7 +8,7 @@ import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { driver } from './choose-driver.ts';
 import type { Node } from './driver.ts';
-import type { Verdict } from './ledger.ts';
+import type { LedgerResult } from './ledger.ts';
 import { knownMembers, type Load, underLoad as runUnderLoad } from './load.ts';
 import { eventually, kubectl } from './shell.ts';
 import { Terms } from './terms.ts';
@@ -77,17 +77,20 @@ async function victim(): Promise<{ readonly pod: string; readonly node: string }
   });
 }
 
-async function underLoad(what: string, fault: () => Promise<void>): Promise<readonly Verdict[]> {
-  const verdicts = await runUnderLoad(load, what, async () => {
+async function underLoad(
+  what: string,
+  fault: () => Promise<void>,
+): Promise<readonly LedgerResult[]> {
+  const results = await runUnderLoad(load, what, async () => {
     await terms.read('shop');
     await fault();
   });
-  for (const verdict of verdicts) acknowledged += verdict.acknowledged;
-  return verdicts;
+  for (const result of results) acknowledged += result.acknowledged;
+  return results;
 }
 
-function expectNothingLost(verdicts: readonly Verdict[]): void {
-  for (const { violations, acknowledged } of verdicts) {
+function expectNothingLost(results: readonly LedgerResult[]): void {
+  for (const { violations, acknowledged } of results) {
     expect(violations.slice(0, 5)).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
   }

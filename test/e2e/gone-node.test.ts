@@ -56,7 +56,7 @@ test('a member whose node is gone gets a new volume on another one', async () =>
   const pod = await ClientPod.start(namespace, clients);
   const load = { namespace, pod, settings: { HOST: 'shop' } };
   try {
-    const verdicts = await underLoad(load, 'node gone', async () => {
+    const results = await underLoad(load, 'node gone', async () => {
       const startedMs = performance.now();
       await cluster.stopNode(node);
       await kubectl(['delete', 'node', node]);
@@ -65,7 +65,7 @@ test('a member whose node is gone gets a new volume on another one', async () =>
       await isReplaced(primary, lost?.memberId);
       console.log(`e2e: recovered ${Math.round(performance.now() - startedMs)} ms after the loss`);
     });
-    for (const { violations, acknowledged } of verdicts) {
+    for (const { violations, acknowledged } of results) {
       expect(violations.slice(0, 5)).toEqual([]);
       expect(acknowledged).toBeGreaterThan(100);
     }

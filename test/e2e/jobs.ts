@@ -44,7 +44,7 @@ export async function withJobs(
     });
   }
   await change();
-  const judged = running.map(async ({ library, program }) => {
+  const evaluated = running.map(async ({ library, program }) => {
     const lanes = (await program.stop()).slice(1).map((line) => JSON.parse(line) as Lane);
     const count = (list: keyof Lane): number => lanes.flatMap((lane) => lane[list].flat()).length;
     const missed = lanes.flatMap(missedMessages).length;
@@ -59,7 +59,7 @@ export async function withJobs(
     expect.soft(lanes.flatMap(lateMessages).slice(0, 5)).toEqual([]);
     return missed;
   });
-  return (await Promise.all(judged)).reduce((a, b) => a + b);
+  return (await Promise.all(evaluated)).reduce((a, b) => a + b);
 }
 
 /**
@@ -82,13 +82,13 @@ function lostJobs({ added, taken, waiting, done }: Lane): readonly string[] {
  * Returns each subscription's acknowledged messages in order of first arrival. Unacknowledged messages may arrive at
  * any time, so they are ignored.
  */
-function heardOf({ published, subscriptions }: Lane): readonly (readonly number[])[] {
+function receivedMessages({ published, subscriptions }: Lane): readonly (readonly number[])[] {
   const acknowledged = new Set(published);
   return subscriptions.map((all) => [...new Set(all)].filter((n) => acknowledged.has(n)));
 }
 
 function lateMessages(lane: Lane): readonly string[] {
-  return heardOf(lane).flatMap((heard) =>
+  return receivedMessages(lane).flatMap((heard) =>
     heard
       .filter((n, at) => at > 0 && n < heard[at - 1])
       .map((n) => `message ${n} arrived out of order`),
@@ -97,7 +97,7 @@ function lateMessages(lane: Lane): readonly string[] {
 
 /** Returns the acknowledged messages that a subscription missed between the first and last that it received. */
 function missedMessages(lane: Lane): readonly number[] {
-  return heardOf(lane).flatMap((heard) => {
+  return receivedMessages(lane).flatMap((heard) => {
     const [first, last] = [Math.min(...heard), Math.max(...heard)];
     return lane.published.filter((n) => first < n && n < last && !heard.includes(n));
   });

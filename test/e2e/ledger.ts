@@ -1,7 +1,7 @@
 /** Checks the ledger, the record of writes and reads that a test client prints, for lost writes and stale reads. */
 import { Registers } from '../history/registers.ts';
 
-export interface Verdict {
+export interface LedgerResult {
   readonly acknowledged: number;
   readonly unknown: number;
   readonly reads: number;
@@ -41,7 +41,7 @@ function parse(text: string): Line {
 }
 
 /** Evaluates the ledger of one program. All timestamps must come from the same clock. */
-export function judgeLedger(lines: readonly string[]): Verdict {
+export function evaluateLedger(lines: readonly string[]): LedgerResult {
   const registers = new Registers();
   const acks = new Map<string, number[]>();
   const errors = new Set<string>();

@@ -1,8 +1,8 @@
 /** Injects a fault under load. Writers record every acknowledged write during the fault and for a while afterward. */
 import type { ClientPod, RunningProgram } from './client-pod.ts';
 import type { Namespace } from './cluster.ts';
-import { judgeLedger } from './ledger.ts';
-import type { Verdict } from './ledger.ts';
+import { evaluateLedger } from './ledger.ts';
+import type { LedgerResult } from './ledger.ts';
 import { eventually, sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
@@ -19,7 +19,7 @@ export interface Load {
   /** The clients' connection settings, as environment variables. */
   readonly settings: Readonly<Record<string, string>>;
   /** True for standalone mode, in which clients do not discover members and connect only through the Service. */
-  readonly plain?: boolean;
+  readonly standalone?: boolean;
 }
 
 /** The result of probe.mjs for one shard. */
@@ -45,7 +45,7 @@ export async function knownMembers({ pod, settings }: Load): Promise<readonly Kn
 }
 
 /** Waits until every member is advertised at its Service's address, which does not change when the pod is recreated. */
-export async function addressesStay(load: Load): Promise<readonly KnownMember[]> {
+export async function waitForStableAddresses(load: Load): Promise<readonly KnownMember[]> {
   return eventually('members are advertised at stable addresses', 120_000, async () => {
     const services = await load.namespace.list('services');
     const addresses = new Map(
@@ -63,10 +63,10 @@ export async function underLoad(
   load: Load,
   what: string,
   fault: () => Promise<unknown>,
-): Promise<readonly Verdict[]> {
-  const { pod, plain = false } = load;
-  const settings = { ...load.settings, ...(plain ? { PLAIN: '1' } : {}) };
-  if (!plain) await addressesStay(load);
+): Promise<readonly LedgerResult[]> {
+  const { pod, standalone = false } = load;
+  const settings = { ...load.settings, ...(standalone ? { PLAIN: '1' } : {}) };
+  if (!standalone) await waitForStableAddresses(load);
   const run = `${what}-${Date.now()}`;
   const js = pod.start(['node', 'ledger.mjs'], { ...settings, PREFIX: `js-${run}`, WORKERS: '6' });
   const py = pod.start(['python3', 'ledger.py'], {
@@ -75,7 +75,7 @@ export async function underLoad(
     WORKERS: '3',
   });
   // Skip the probe in the full-size tests, which change most of the members and slots that it discovers at startup.
-  const probe = plain || IS_FULL ? null : pod.start(['node', 'probe.mjs'], settings);
+  const probe = standalone || IS_FULL ? null : pod.start(['node', 'probe.mjs'], settings);
   const programs: readonly RunningProgram[] = [js, py];
   for (const program of programs) {
     await eventually('writes are acknowledged', 60_000, async () =>
@@ -97,18 +97,18 @@ export async function underLoad(
     const longest = Math.max(...served.map(({ refusedMs }) => refusedMs));
     console.log(`e2e: ${what}: longest time in which a shard acknowledged no write: ${longest} ms`);
   }
-  const verdicts: Verdict[] = [];
+  const results: LedgerResult[] = [];
   for (const program of programs) {
-    const verdict = judgeLedger(await program.stop());
-    const { acknowledged, unknown, reads, refusedWriteMs, violations, errors } = verdict;
+    const result = evaluateLedger(await program.stop());
+    const { acknowledged, unknown, reads, refusedWriteMs, violations, errors } = result;
     console.log(
       `e2e: ${what}, ${program === js ? 'ioredis' : 'redis-py'}: ${acknowledged} acknowledged, ${unknown} unknown, ` +
         `${reads} reads, writes of a shard refused for at most ${refusedWriteMs} ms, ${violations.length} violations`,
       ...errors.slice(0, 4),
     );
-    verdicts.push(verdict);
+    results.push(result);
   }
-  return verdicts;
+  return results;
 }
 
 function acknowledgedBy(programs: readonly RunningProgram[]): number {

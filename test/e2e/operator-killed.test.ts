@@ -91,12 +91,12 @@ describe.runIf(IS_FULL)('killing the operator', () => {
         async () => (await holder()) || undefined,
       );
       await sleep(random.below(MOST_LIFE_MS));
-      if (await change.isInForce()) break;
+      if (await change.isApplied()) break;
       const [{ status }] = await Promise.all([namespace.cluster('shop'), kill(pod)]);
       const doing = status.conditions.find(({ type }) => type === 'Reconciling');
       console.log(`e2e: kill ${kills + 1}: ${doing?.message ?? 'no Reconciling condition yet'}`);
     }
-    await change.inForce();
+    await change.applied();
     await expectShards(namespace, 'shop', numShards);
   }
 
@@ -104,12 +104,12 @@ describe.runIf(IS_FULL)('killing the operator', () => {
     const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
     const load = { namespace, pod, settings: { HOST: 'shop', PACE_MS: '100' } };
     const isDone = (): boolean => kills === KILLS;
-    const verdicts = await underLoad(load, 'operator killed', async () => {
+    const results = await underLoad(load, 'operator killed', async () => {
       while (!isDone()) {
         await reshard(5);
         await reshard(3);
       }
     });
-    for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
+    for (const { violations } of results) expect(violations.slice(0, 5)).toEqual([]);
   });
 });

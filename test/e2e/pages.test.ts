@@ -88,8 +88,8 @@ test("kubectl plugin: install the package and show the cluster's status", async 
 });
 
 test('kubectl plugin: connect to a cluster, also as a named user', async () => {
-  const [look, asUser] = blockOf('docs/KUBECTL.md', 'holdfast connect').split(/\n(.*)/s);
-  expect(await terminal.paste(look, 'get greeting\n')).toMatch(/^hello$/m);
+  const [interactive, asUser] = blockOf('docs/KUBECTL.md', 'holdfast connect').split(/\n(.*)/s);
+  expect(await terminal.paste(interactive, 'get greeting\n')).toMatch(/^hello$/m);
   await namespace.apply(
     secret('app-password', { password: 'app-password-0123456789' }),
     user('app-user', 'on ~* &* +@all', ['app-password']),
@@ -134,7 +134,7 @@ test("operations: replace a member's volume manually", async () => {
 test('operations: recover a shard that lost its majority from the surviving member', async () => {
   const lose = blockOf('docs/OPERATING.md', 'shop-0001-002-0 --force');
   const read = blockOf('docs/OPERATING.md', 'QuorumHealthy');
-  const order = blockOf('docs/OPERATING.md', 'unsafe-recover');
+  const recover = blockOf('docs/OPERATING.md', 'unsafe-recover');
   await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
     // Delete both at once. Otherwise the first member is replaced before the second is lost.
     await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
@@ -142,7 +142,7 @@ test('operations: recover a shard that lost its majority from the surviving memb
       const message = await terminal.paste(read);
       return /unsafe-recover=0001\/shop-0001-001:(\d+)@1/.exec(message)?.[1];
     });
-    await terminal.paste(withReal(order, { 1234: entry }));
+    await terminal.paste(withReal(recover, { 1234: entry }));
   });
   const { commands } = (await namespace.cluster('shop')).status;
   expect(commands).toContainEqual(

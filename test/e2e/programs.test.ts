@@ -18,7 +18,7 @@ interface Round {
 }
 
 /** The program's last line, without its lists of violations. */
-interface Verdict {
+interface WorkloadResult {
   /** The number of publisher and subscriber pairs whose connections never broke. They must miss no message. */
   readonly news: { readonly whole: number };
   readonly stream: { readonly takenOver: number };
@@ -48,7 +48,7 @@ beforeAll(async () => {
 afterAll(() => namespace.drop());
 
 /** Waits for `ROUNDS` rounds with a primary other than `lost`, and returns that primary. */
-function everybodyGetsOn(program: RunningProgram, lost = ''): Promise<string> {
+function waitForProgress(program: RunningProgram, lost = ''): Promise<string> {
   return eventually('all clients make progress', 120_000, async () => {
     const primaries = program.lines
       .map((line) => (JSON.parse(line) as Round).primary)
@@ -61,23 +61,23 @@ test('a queue, Pub/Sub, a stream and a client-side cache keep working through a 
   const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
   const program = pod.start(['python3', 'programs.py'], settings);
   try {
-    const lost = await everybodyGetsOn(program);
+    const lost = await waitForProgress(program);
     const name = `${lost.split('.', 1)[0]}-0`;
     await namespace.kubectl('delete', 'pod', name, '--grace-period=0', '--force', '--wait=false');
-    await everybodyGetsOn(program, lost);
+    await waitForProgress(program, lost);
   } finally {
     await program.stop();
     console.log(`e2e: programs: ${program.lines.at(-1)?.slice(0, 5000)}`);
   }
-  const verdict = JSON.parse(program.lines.at(-1) ?? '') as Verdict;
-  expect(verdict).toMatchObject({
+  const result = JSON.parse(program.lines.at(-1) ?? '') as WorkloadResult;
+  expect(result).toMatchObject({
     queue: { lost: [], twice: [] },
     news: { missed: [], disordered: [] },
     stream: { undone: [], pending: [], again: [] },
   });
-  expect(verdict.cache.behindMs).toBeLessThan(100);
+  expect(result.cache.behindMs).toBeLessThan(100);
   // Check that the run exercised each behavior.
-  expect(verdict.news.whole).toBeGreaterThan(0);
-  expect(verdict.stream.takenOver).toBeGreaterThan(0);
-  expect(verdict.cache.remembered).toBeGreaterThan(ROUNDS);
+  expect(result.news.whole).toBeGreaterThan(0);
+  expect(result.stream.takenOver).toBeGreaterThan(0);
+  expect(result.cache.remembered).toBeGreaterThan(ROUNDS);
 });

@@ -32,7 +32,7 @@ afterAll(async () => {
 /** Scales the replicas, and checks that exactly the `expected` members remain and are all voters. */
 async function replicas(count: number, expected: readonly string[]): Promise<void> {
   await namespace.kubectl('scale', 'memorycluster', 'shop', `--replicas=${count}`);
-  const { shards } = await new Change(namespace, 'shop', `${count} replicas`).inForce();
+  const { shards } = await new Change(namespace, 'shop', `${count} replicas`).applied();
   const [{ members }] = shards;
   expect(members.map(({ name }) => name).toSorted()).toEqual(expected.toSorted());
   expect(members.filter(({ voter }) => !voter)).toEqual([]);
@@ -65,9 +65,9 @@ test('scaling from 1 to 2, 0 and 1 replicas under load loses no write', async ()
       });
     }
     const scale = () => replicas(count, expected);
-    for (const verdict of await underLoad(load, `${count} replicas`, scale)) {
-      expect(verdict.violations.slice(0, 5)).toEqual([]);
-      expect(verdict.acknowledged).toBeGreaterThan(100);
+    for (const result of await underLoad(load, `${count} replicas`, scale)) {
+      expect(result.violations.slice(0, 5)).toEqual([]);
+      expect(result.acknowledged).toBeGreaterThan(100);
     }
   }
   const reasons = await namespace.eventReasons('MemoryCluster', 'shop');
@@ -92,12 +92,12 @@ test('scaling from 1 to 3 and 2 shards loses nothing under pipelines, blocking c
       await expectShards(namespace, 'wide', numShards);
     }
   };
-  const verdicts = await underLoad(load, 'shards', async () => {
+  const results = await underLoad(load, 'shards', async () => {
     const missedMessages = await withJobs(load, 'shards', reshard);
     expect(missedMessages).toBe(0);
   });
-  for (const verdict of verdicts) {
-    expect(verdict.violations.slice(0, 5)).toEqual([]);
-    expect(verdict.acknowledged).toBeGreaterThan(200);
+  for (const result of results) {
+    expect(result.violations.slice(0, 5)).toEqual([]);
+    expect(result.acknowledged).toBeGreaterThan(200);
   }
 });

@@ -74,17 +74,17 @@ test('a memory increase waits for the maintenance window or apply-now, then rest
     resources,
     maintenanceWindow: farWindow(),
   });
-  await larger.seen();
-  const verdicts = await underLoad(load, 'rollout', async () => {
+  await larger.observed();
+  const results = await underLoad(load, 'rollout', async () => {
     expect(await holdfast('status', 'shop')).toMatch(/it opens at .*T10:00:00/);
     expect(await countEvents('RestartingMember')).toBe(0);
     await holdfast('apply-now', 'shop', '--yes');
     await reconciled();
-    const { effective } = await larger.inForce();
+    const { effective } = await larger.applied();
     expect(effective?.resources.limits.memory).toBe('640Mi');
     await namespace.settled('shop');
   });
-  for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
+  for (const { violations } of results) expect(violations.slice(0, 5)).toEqual([]);
   const after = await namespace.list('pods', 'holdfast.dev/cluster=shop');
   const uids = new Map(before.map(({ metadata }) => [metadata.name, metadata.uid]));
   const restarted = after.filter(({ metadata }) => uids.get(metadata.name) !== metadata.uid);
@@ -131,9 +131,9 @@ test.runIf(IS_FULL)(
   'restarting all members and rebuilding the primary ignore the maintenance window and lose no write',
   async () => {
     await change(namespace, 'shop', { maintenanceWindow: farWindow() });
-    const [pods, handOvers] = [await podUids(), await countEvents('PrimaryChanged')];
+    const [pods, switchovers] = [await podUids(), await countEvents('PrimaryChanged')];
     let rebuilt = '';
-    const verdicts = await underLoad(load, 'restart and rebuild', async () => {
+    const results = await underLoad(load, 'restart and rebuild', async () => {
       await restartAll();
       expect(pods.isDisjointFrom(await podUids())).toBe(true);
       const restarts = await countEvents('RestartingMember');
@@ -141,8 +141,8 @@ test.runIf(IS_FULL)(
       expect(await holdfast('rebuild', 'shop', rebuilt, '--yes')).toContain('is back');
       expect(await countEvents('RestartingMember')).toBe(restarts + 1);
     });
-    for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
-    expect(await countEvents('PrimaryChanged')).toBeGreaterThanOrEqual(handOvers + 2);
+    for (const { violations } of results) expect(violations.slice(0, 5)).toEqual([]);
+    expect(await countEvents('PrimaryChanged')).toBeGreaterThanOrEqual(switchovers + 2);
     await eventually('only its new claim is left', 60_000, async () => {
       const claims = await namespace.list('pvc', `holdfast.dev/member=${rebuilt}`);
       expect(claims.map(({ metadata }) => metadata.name)).toEqual([`${rebuilt}-3`]);

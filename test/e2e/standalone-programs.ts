@@ -2,7 +2,7 @@
  * Runs the test/wire applications that have no cluster support in a pod, each configured with only the URL of a
  * standalone-mode cluster. They run concurrently until they are stopped, and then report any lost work.
  */
-import type { Verdict } from '../wire/program.ts';
+import type { ProgramResult } from '../wire/program.ts';
 import type { ClientPod, RunningProgram } from './client-pod.ts';
 import { eventually } from './shell.ts';
 
@@ -35,8 +35,8 @@ const PROGRAMS = [
   { name: "Sidekiq's commands", line: 'node javascript/sidekiq_commands.ts', mayLose: CHANGES },
 ];
 /** The number of further operations that counts as progress. It is small because RQ starts a process for each job. */
-const THINGS = 3;
-const LOOK_MS = 100;
+const MIN_PROGRESS = 3;
+const POLL_MS = 100;
 
 /** A running application and the length of its pauses in output. */
 interface Watched {
@@ -48,15 +48,15 @@ interface Watched {
   longestMs: number;
 }
 
-export interface ProgramVerdict extends Verdict {
+export interface ProgramOutcome extends ProgramResult {
   readonly name: string;
   readonly mayLose: number;
   readonly done: number;
 }
 
-export class PlainPrograms {
+export class StandalonePrograms {
   readonly #watched: readonly Watched[];
-  readonly #looks: NodeJS.Timeout;
+  readonly #pollTimer: NodeJS.Timeout;
 
   /** @param url the cluster's URL. Its certificate is verified with the CA that is mounted in the pod. */
   constructor(pod: ClientPod, url: string) {
@@ -74,10 +74,10 @@ export class PlainPrograms {
       const program = start(line, file);
       return { name, mayLose, program, seen: 0, sinceMs: performance.now(), longestMs: 0 };
     });
-    this.#looks = setInterval(() => this.#look(), LOOK_MS);
+    this.#pollTimer = setInterval(() => this.#poll(), POLL_MS);
   }
 
-  #look(): void {
+  #poll(): void {
     const nowMs = performance.now();
     for (const watched of this.#watched) {
       const { length } = watched.program.lines;
@@ -88,8 +88,8 @@ export class PlainPrograms {
   }
 
   /** Waits until every application has made progress, and prints each one's longest pause since the previous call. */
-  async getOn(what: string): Promise<void> {
-    const wanted = this.#watched.map(({ program }) => program.lines.length + THINGS);
+  async waitForProgress(what: string): Promise<void> {
+    const wanted = this.#watched.map(({ program }) => program.lines.length + MIN_PROGRESS);
     await eventually(`applications make progress: ${what}`, 120_000, async () => {
       const late = this.#watched.filter(({ program }, at) => program.lines.length < wanted[at]);
       if (late.length === 0) return true;
@@ -100,12 +100,12 @@ export class PlainPrograms {
     for (const watched of this.#watched) watched.longestMs = 0;
   }
 
-  async stop(): Promise<readonly ProgramVerdict[]> {
-    clearInterval(this.#looks);
+  async stop(): Promise<readonly ProgramOutcome[]> {
+    clearInterval(this.#pollTimer);
     return Promise.all(
       this.#watched.map(async ({ name, mayLose, program }) => {
         const lines = await program.stop();
-        const { lost, twice } = JSON.parse(lines.at(-1) ?? '') as Verdict;
+        const { lost, twice } = JSON.parse(lines.at(-1) ?? '') as ProgramResult;
         return { name, mayLose, done: lines.length - 1, lost, twice };
       }),
     );

@@ -8,7 +8,7 @@ import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { type Load, underLoad } from './load.ts';
-import { PlainPrograms } from './standalone-programs.ts';
+import { StandalonePrograms } from './standalone-programs.ts';
 import { eventually } from './shell.ts';
 
 const PASSWORD = 'app-user-password-0123456789';
@@ -17,7 +17,7 @@ const SPEC = { clusterMode: false, numShards: 1, numReplicasPerShard: 1, aclName
 const cluster = driver();
 let namespace: Namespace;
 let load: Load;
-let programs: PlainPrograms;
+let programs: StandalonePrograms;
 
 beforeAll(async () => {
   namespace = await Namespace.create('e2e-plain');
@@ -34,9 +34,9 @@ beforeAll(async () => {
   const other = (await cluster.nodes()).find(({ name }) => name !== node);
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: other?.name ?? '' });
   const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
-  load = { namespace, pod, settings, plain: true };
-  programs = new PlainPrograms(pod, `rediss://app-user:${PASSWORD}@shop:6379/4`);
-  await programs.getOn('startup');
+  load = { namespace, pod, settings, standalone: true };
+  programs = new StandalonePrograms(pod, `rediss://app-user:${PASSWORD}@shop:6379/4`);
+  await programs.waitForProgress('startup');
 });
 
 afterEach(async () => {
@@ -62,7 +62,7 @@ async function expectNothingLost(what: string, fault: () => Promise<void>): Prom
   }
   // An application that waits for a reply from a partitioned node may block until the link is restored.
   await cluster.heal();
-  await programs.getOn(what);
+  await programs.waitForProgress(what);
 }
 
 test("the primary's node is cut off from the other two", async () => {

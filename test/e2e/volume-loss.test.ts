@@ -82,8 +82,8 @@ test('the volume of a replica, then of the primary, is lost under load', async (
   const load = { namespace, pod, settings: { HOST: 'shop' } };
   for (const which of ['replica', 'primary'] as const) {
     const seat = (await seats())[which];
-    const verdicts = await underLoad(load, `volume of the ${which}`, () => lose(seat));
-    for (const { violations, acknowledged } of verdicts) {
+    const results = await underLoad(load, `volume of the ${which}`, () => lose(seat));
+    for (const { violations, acknowledged } of results) {
       expect(violations.slice(0, 5)).toEqual([]);
       expect(acknowledged).toBeGreaterThan(100);
     }

@@ -78,23 +78,23 @@ async function reshape(spec: Step[1]): Promise<void> {
   const node = await victim();
   const before = await slots();
   const change = await Change.begin(namespace, 'shop', spec);
-  await change.seen();
+  await change.observed();
   if (IS_FULL && 'numShards' in spec) {
     await eventually('the first slots have moved', 300_000, async () =>
       (await slots()) === before ? undefined : true,
     );
   }
   await cutPower(node);
-  const { shards } = await change.inForce();
+  const { shards } = await change.applied();
   const replicas = shards[0].members.filter(({ kind }) => kind === 'data').length - 1;
   expect({ numShards: shards.length, numReplicasPerShard: replicas }).toMatchObject(spec);
 }
 
 async function expectNothingLost(what: string, change: () => Promise<void>): Promise<void> {
   const fault = IS_FULL ? () => withJobs(load, what, change) : change;
-  for (const verdict of await underLoad(load, what, fault)) {
-    expect(verdict.violations.slice(0, 5)).toEqual([]);
-    expect(verdict.acknowledged).toBeGreaterThan(100);
+  for (const result of await underLoad(load, what, fault)) {
+    expect(result.violations.slice(0, 5)).toEqual([]);
+    expect(result.acknowledged).toBeGreaterThan(100);
   }
 }
 
@@ -106,10 +106,10 @@ test('a zone loses power during an image change, and a volume expansion is reque
   const image = imageByAnotherName();
   await expectNothingLost('image and volumes', async () => {
     const node = await victim();
-    await (await Change.begin(namespace, 'shop', { image })).seen();
+    await (await Change.begin(namespace, 'shop', { image })).observed();
     // An expansion may finish before a node can be stopped, so request it while the node is off.
     const grow = () => Change.begin(namespace, 'shop', { storage: { size: '3Gi' } });
-    const { effective } = await (await withoutPower(node, grow)).inForce();
+    const { effective } = await (await withoutPower(node, grow)).applied();
     expect(effective?.image).toBe(image);
   });
   for (const { metadata, status } of await namespace.list('pvc', '!holdfast.dev/retired')) {

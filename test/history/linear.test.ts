@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { type Answer, CommandModel, type CommandOperation, type KeysState } from './commands.ts';
-import { checkLinearizable, type Verdict } from './linear.ts';
+import { checkLinearizable, type CheckResult } from './linear.ts';
 
 /** The send time, reply time, command and reply. Without a reply, the outcome is unknown. */
 type Row = readonly [start: number, end: number, command: string, answer?: Answer];
@@ -20,7 +20,7 @@ function operation([start, end, command, answer]: Row): CommandOperation {
   };
 }
 
-function verdict(rows: readonly Row[], slackMs = 0): Verdict['kind'] {
+function resultOf(rows: readonly Row[], slackMs = 0): CheckResult['kind'] {
   return checkLinearizable(new CommandModel(slackMs), rows.map(operation), 100_000).kind;
 }
 
@@ -87,7 +87,7 @@ test.each<[string, Row[]]>([
     ],
   ],
 ])('accepts: %s', (_, rows) => {
-  expect(verdict(rows)).toBe('linearizable');
+  expect(resultOf(rows)).toBe('linearizable');
 });
 
 test.each<[string, Row[]]>([
@@ -153,19 +153,19 @@ test.each<[string, Row[]]>([
     ],
   ],
 ])('refuses: %s', (_, rows) => {
-  expect(verdict(rows)).toBe('violated');
+  expect(resultOf(rows)).toBe('violated');
 });
 
 test('a key expires within its possible expiry interval, and does not reappear', () => {
   const set: Row = [10, 12, 'SET k a PX 100', 'OK'];
   const gone: Row = [109, 111, 'GET k', null];
   const there: Row = [111, 113, 'GET k', 'a'];
-  expect(verdict([set, gone])).toBe('linearizable');
-  expect(verdict([set, there])).toBe('linearizable');
-  expect(verdict([set, [100, 105, 'GET k', null]])).toBe('violated');
-  expect(verdict([set, [113, 114, 'GET k', 'a']])).toBe('violated');
-  expect(verdict([set, [113, 114, 'GET k', 'a']], 5)).toBe('linearizable');
-  expect(verdict([set, gone, [112, 113, 'GET k', 'a']])).toBe('violated');
+  expect(resultOf([set, gone])).toBe('linearizable');
+  expect(resultOf([set, there])).toBe('linearizable');
+  expect(resultOf([set, [100, 105, 'GET k', null]])).toBe('violated');
+  expect(resultOf([set, [113, 114, 'GET k', 'a']])).toBe('violated');
+  expect(resultOf([set, [113, 114, 'GET k', 'a']], 5)).toBe('linearizable');
+  expect(resultOf([set, gone, [112, 113, 'GET k', 'a']])).toBe('violated');
 });
 
 test('a transaction with WATCH runs only if the watched value is unchanged', () => {
@@ -173,8 +173,8 @@ test('a transaction with WATCH runs only if the watched value is unchanged', () 
     [1, 2, 'SET k a', 'OK'],
     [3, 8, 'SET k b', 'OK'],
   ];
-  expect(verdict([...rows, [4, 9, 'EXPECT k a; SET k c', ['OK', 'OK']]])).toBe('linearizable');
-  expect(verdict([...rows, [10, 11, 'EXPECT k a; SET k c', ['OK', 'OK']]])).toBe('violated');
+  expect(resultOf([...rows, [4, 9, 'EXPECT k a; SET k c', ['OK', 'OK']]])).toBe('linearizable');
+  expect(resultOf([...rows, [10, 11, 'EXPECT k a; SET k c', ['OK', 'OK']]])).toBe('violated');
 });
 
 test('a history that exceeds the search budget is reported as undecided', () => {
@@ -185,7 +185,7 @@ test('a history that exceeds the search budget is reported as undecided', () => 
 
 test('random histories generated from a sequential execution are accepted', () => {
   for (let seed = 1; seed <= 60; seed++) {
-    const found = checkLinearizable(new CommandModel(0), made(seed), 200_000).kind;
+    const found = checkLinearizable(new CommandModel(0), randomHistory(seed), 200_000).kind;
     expect({ seed, found }).toEqual({ seed, found: 'linearizable' });
   }
 });
@@ -193,7 +193,7 @@ test('random histories generated from a sequential execution are accepted', () =
 test('random histories in which one answer was changed are refused', () => {
   let refused = 0;
   for (let seed = 1; seed <= 60; seed++) {
-    const ops = made(seed);
+    const ops = randomHistory(seed);
     const random = new Prng(seed);
     const at = ops.findIndex(({ answers }, i) => i > 20 && typeof answers?.[0] === 'number');
     const wrong = { ...ops[at], answers: [1000 + random.below(10)] };
@@ -204,7 +204,7 @@ test('random histories in which one answer was changed are refused', () => {
 });
 
 /** Generates a history of four concurrent clients. Each operation takes effect between its start and its end. */
-function made(seed: number): CommandOperation[] {
+function randomHistory(seed: number): CommandOperation[] {
   const random = new Prng(seed);
   const model = new CommandModel(0);
   let state: KeysState = model.initial;

@@ -28,7 +28,7 @@ export interface Model<State extends { readonly text: string }, Op extends Opera
   isIdle(op: Op): boolean;
 }
 
-export type Verdict =
+export type CheckResult =
   | { readonly kind: 'linearizable'; readonly steps: number }
   /** No valid order exists. `longest` is the longest sequence of operations that could be linearized. */
   | { readonly kind: 'violated'; readonly steps: number; readonly longest: readonly number[] }
@@ -58,13 +58,13 @@ interface Choice<State> {
 
 /**
  * Searches for an order of `operations` that the model allows.
- * @param mostSteps the maximum number of calls to the model.
+ * @param maxSteps the maximum number of calls to the model.
  */
 export function checkLinearizable<State extends { readonly text: string }, Op extends Operation>(
   model: Model<State, Op>,
   operations: readonly Op[],
-  mostSteps: number,
-): Verdict {
+  maxSteps: number,
+): CheckResult {
   const head = list(operations);
   const taken = new Taken(operations.length);
   const tried = new Set<string>();
@@ -80,7 +80,7 @@ export function checkLinearizable<State extends { readonly text: string }, Op ex
     if (node !== null && !node.isEnd) {
       let forced = false;
       if (states === null) {
-        if (++steps > mostSteps) return { kind: 'undecided', steps };
+        if (++steps > maxSteps) return { kind: 'undecided', steps };
         const op = operations[node.op];
         states = model.step(state, op);
         at = 0;

@@ -102,7 +102,7 @@ describe.each(boards)('$title', (board) => {
     );
     const endMs = performance.now() + 60_000;
     for (;;) {
-      const answered = await Promise.all(silent.map(({ expr }) => hasFigure(expr)));
+      const answered = await Promise.all(silent.map(({ expr }) => hasValue(expr)));
       silent = silent.filter((_, at) => !answered[at]);
       if (silent.length === 0 || performance.now() > endMs) break;
       await delay(500);
@@ -152,9 +152,9 @@ function chosen(query: string): string {
     .replaceAll('$shard', '.*');
 }
 
-async function hasFigure(query: string): Promise<boolean> {
+async function hasValue(query: string): Promise<boolean> {
   const rows = await prometheus.query(query);
-  return rows.some(({ value: [, figure] }) => figure !== 'NaN');
+  return rows.some(({ value: [, value] }) => value !== 'NaN');
 }
 
 /** Generates reads, writes and errors until the test ends. */

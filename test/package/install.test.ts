@@ -63,8 +63,8 @@ beforeAll(async () => {
   symlinkSync(join(ROOT, 'node_modules'), join(repository, 'node_modules'));
   // Compile the interpreter only once. This leaves a copy in the cache folder.
   await run(ROOT, join(ROOT, 'node_modules/.bin/node'), 'src/node/lua/build.ts');
-  const said = await run(repository, 'npm', 'pack', '--json', '--pack-destination', folder);
-  [packed] = JSON.parse(said.slice(said.indexOf('[\n'))) as [Packed];
+  const output = await run(repository, 'npm', 'pack', '--json', '--pack-destination', folder);
+  [packed] = JSON.parse(output.slice(output.indexOf('[\n'))) as [Packed];
 }, 5 * MINUTES);
 
 afterAll(async () => {
@@ -92,9 +92,9 @@ test('the package runs a cluster from a project folder, installed from a tarball
   const [{ client: port }] = await choosePorts(['data', 'data', 'log'], 0);
   const paste = (line: string): Promise<string> => run(project, 'sh', '-c', line);
   const local = lineOf('README.md', 'npx holdfast local');
-  const said = await paste(`${local} --once --base-port ${port}`);
-  expect(said).toContain('quickstart: ready after');
-  expect(said).toContain(`127.0.0.1:${port}`);
+  const output = await paste(`${local} --once --base-port ${port}`);
+  expect(output).toContain('quickstart: ready after');
+  expect(output).toContain(`127.0.0.1:${port}`);
   expect(existsSync(join(project, '.data/quickstart'))).toBe(true);
   // The package must not write to its own folder, which another user may own.
   expect(readdirSync(installed, { recursive: true })).toEqual(before);

@@ -22,13 +22,13 @@ function stuckShard(
   const limits = { asyncLossBoundMs };
   const shard = new SimShard({ seed, durability: 'async', limits });
   const primary = shard.ready();
-  for (const place of shard.members) place.disk.stuck = place !== primary;
+  for (const node of shard.members) node.disk.stuck = node !== primary;
   return { shard, primary, client: shard.connect(primary) };
 }
 
-function isolate(shard: SimShard, place: SimMember): void {
+function isolate(shard: SimShard, node: SimMember): void {
   shard.network.isolate(
-    place.id,
+    node.id,
     shard.members.map(({ id }) => id),
   );
 }
@@ -45,7 +45,7 @@ test('async: a reply to a write, and a read of it, wait for the lease and not fo
   pass(shard, 1);
   expect(reader.replies).toEqual(['v', 1, 'OK', 'QUEUED', [1]]);
   expect(primary.member?.batches.committedNumber).toBe(0);
-  expect(primary.member?.host.withheldBytes).toBe(0);
+  expect(primary.member?.host.pendingBytes).toBe(0);
 });
 
 test('async: batches are spaced apart unless a client waits for one', () => {
@@ -105,10 +105,8 @@ test('async: W6 holds: lost writes are undone, and the members converge', () => 
   client.command('SET', 'k', 'lost');
   pass(shard, 1);
   expect(client.replies).toEqual(['OK']);
-  shard.world.runWhile(() => shard.primary !== undefined && shard.primary !== first, 5000);
-  const second = shard.members.find(
-    (place) => place !== first && place.member?.state === 'primary',
-  );
+  shard.world.runUntilDone(() => shard.primary !== undefined && shard.primary !== first, 5000);
+  const second = shard.members.find((node) => node !== first && node.member?.state === 'primary');
   if (second === undefined) throw new Error('no other primary');
   const other = shard.connect(second);
   other.command('GET', 'k');
@@ -145,7 +143,7 @@ test('async: W9 holds: entries in flight are limited', () => {
     limits: { maxInFlightBytes: 1 << 16, maxBatchBytes: 1 << 12 },
   });
   const primary = shard.ready();
-  for (const place of shard.members) place.disk.stuck = place !== primary;
+  for (const node of shard.members) node.disk.stuck = node !== primary;
   const client = shard.connect(primary);
   for (let i = 0; i < 200; i++) client.command('SET', `k${i}`, 'x'.repeat(1000));
   pass(shard, 5);
@@ -288,7 +286,7 @@ test('async: the writes lost in a power failure were all acknowledged within the
   for (let seed = 100; seed < 140; seed++) {
     const { shard, primary } = stuckShard(seed);
     const { world } = shard;
-    for (const place of shard.members) place.disk.stuck = false;
+    for (const node of shard.members) node.disk.stuck = false;
     const acknowledgedMs = new Map<string, number>();
     const client = shard.connect(primary);
     const sent: string[] = [];
@@ -300,14 +298,14 @@ test('async: the writes lost in a power failure were all acknowledged within the
     const cutAtMs = stuckAtMs + world.between(0, 3 * BOUND_MS);
     for (let at = 0; world.nowMs < cutAtMs; at++) {
       if (world.nowMs >= stuckAtMs) {
-        for (const place of shard.members) place.disk.stuck = place !== primary;
+        for (const node of shard.members) node.disk.stuck = node !== primary;
       }
       sent.push(`k${at}`);
       client.command('SET', `k${at}`, 'v');
       pass(shard, world.between(0.1, 5));
     }
-    for (const place of shard.members) shard.crash(place);
-    for (const place of shard.members) if (place !== primary) shard.start(place);
+    for (const node of shard.members) shard.crash(node);
+    for (const node of shard.members) if (node !== primary) shard.start(node);
     const reader = shard.connect(shard.ready());
     const lostMs: number[] = [];
     for (const [key, atMs] of acknowledgedMs) {

@@ -1,5 +1,5 @@
 /** Runs simulator seeds with a mutant (a planted bug) until one seed fails. */
-import { MOST_SEEDS, MUTANTS } from './mutants.ts';
+import { MAX_SEEDS, MUTANTS } from './mutants.ts';
 import { patchedSources } from './plant.ts';
 import { runSeeds } from './pool.ts';
 
@@ -18,7 +18,7 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
   try {
     await runSeeds({
       first,
-      seeds: MOST_SEEDS,
+      seeds: MAX_SEEDS,
       jobs,
       mutant,
       moves,
@@ -29,11 +29,11 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
       },
     });
   } catch (error) {
-    return { seeds: MOST_SEEDS, by: brief(String(error)) };
+    return { seeds: MAX_SEEDS, by: brief(String(error)) };
   }
   // The compiler does not see that the callback assigns `caught`.
   const found = caught as { readonly seed: number; readonly by: string } | null;
-  if (found === null) return { seeds: MOST_SEEDS, by: null };
+  if (found === null) return { seeds: MAX_SEEDS, by: null };
   return { seeds: found.seed - first + 1, by: found.by };
 }
 

@@ -41,9 +41,10 @@ export class Checks {
   }
 
   /** Checks a message that a member sends (R7, R11). */
-  leaving(place: SimMember, message: Message): void {
-    this.#rules.leaving(place, message);
-    if (message.type === 'vote' && !message.handOver) this.#standing(place, message.term);
+  leaving(node: SimMember, message: Message): void {
+    this.#rules.onSend(node, message);
+    if (message.type === 'vote' && !message.leadershipTransfer)
+      this.#checkCandidate(node, message.term);
     if (message.type !== 'append') return;
     const reads = this.#shard.formatLevels.get(message.to) ?? 0;
     const known = message.entries.every(({ kind }) => levelOf(kind) <= reads);
@@ -71,33 +72,33 @@ export class Checks {
   }
 
   /** Checks a member after any code ran on it. */
-  look(place: SimMember, member: Member): void {
-    this.#rules.look(place, member.raft);
+  checkMember(node: SimMember, member: Member): void {
+    this.#rules.check(node, member.raft);
   }
 
   /** Fails the run: a member found that its keyspace differs from the primary's at the same entry. */
-  differs(place: SimMember, index: number): void {
-    rule(false, 'R5 equal indexes mean equal keyspaces', () => [place.name, index]);
+  differs(node: SimMember, index: number): void {
+    rule(false, 'R5 equal indexes mean equal keyspaces', () => [node.name, index]);
   }
 
   /** Checks a member that starts to serve as the primary. */
-  serves(place: SimMember, { raft, applier }: Member): void {
+  serves(node: SimMember, { raft, applier }: Member): void {
     const own = raft.termAt(raft.commitIndex) === raft.term;
-    rule(own, 'W5 a primary has committed an entry of its term', () => place.name);
+    rule(own, 'W5 a primary has committed an entry of its term', () => node.name);
     const level = applier.appliedIndex === raft.commitIndex;
-    rule(level, 'W5 a primary has applied all that is committed', () => place.name);
+    rule(level, 'W5 a primary has applied all that is committed', () => node.name);
   }
 
   /** Checks a primary that sends a reply computed from the keyspace. */
-  answering(place: SimMember, member: Member): void {
+  answering(node: SimMember, member: Member): void {
     const { raft } = member;
-    rule(member.state === 'primary', 'W6 nothing leaves after a step-down', () => place.name);
+    rule(member.state === 'primary', 'W6 nothing leaves after a step-down', () => node.name);
     // Replies that were committed before an undetectable suspension may be sent after it.
-    if (place.stoodUnseen) return;
+    if (node.suspendedUndetected) return;
     for (const { member: other, name } of this.#shard.members) {
       if (other === null || other === member || other.raft.role !== 'leader') continue;
       rule(other.raft.term < raft.term, 'W5 nothing leaves once another is elected', () => [
-        place.name,
+        node.name,
         name,
       ]);
     }
@@ -124,20 +125,20 @@ export class Checks {
   }
 
   /** Checks that the log of `raft` contains every committed entry, so that no acknowledged write is lost. */
-  compareCommitted(place: SimMember, raft: Raft): void {
+  compareCommitted(node: SimMember, raft: Raft): void {
     for (let index = firstKnown(raft); index <= this.committed.length; index++) {
       const same = index <= raft.lastIndex && raft.termAt(index) === this.committed[index - 1];
-      rule(same, 'R4 what was committed stays', () => [place.name, index]);
+      rule(same, 'R4 what was committed stays', () => [node.name, index]);
     }
   }
 
   /** Checks R11: a member that could not win an election does not raise the term. */
-  #standing(place: SimMember, term: number): void {
-    const voters = place.member?.raft.membership.voters ?? [];
-    const promises = this.#promises.get(`${place.id}/${term}`);
-    const count = 1 + voters.filter((id) => id !== place.id && promises?.has(id)).length;
+  #checkCandidate(node: SimMember, term: number): void {
+    const voters = node.member?.raft.membership.voters ?? [];
+    const promises = this.#promises.get(`${node.id}/${term}`);
+    const count = 1 + voters.filter((id) => id !== node.id && promises?.has(id)).length;
     // The membership may have changed by one voter since the pre-vote.
     const enough = count >= majorityOf(Math.max(1, voters.length - 1));
-    rule(enough, 'R11 a candidate was promised a majority', () => [place.name, term]);
+    rule(enough, 'R11 a candidate was promised a majority', () => [node.name, term]);
   }
 }

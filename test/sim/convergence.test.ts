@@ -20,7 +20,7 @@ function setUp() {
   const client = shard.connect(primary);
   ask(shard, client, 'SET', 'other', 'intact');
   pass(shard, 500);
-  const replicas = shard.members.filter((place) => place !== primary);
+  const replicas = shard.members.filter((node) => node !== primary);
   return { shard, primary, replicas, client, conflicts };
 }
 

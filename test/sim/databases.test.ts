@@ -33,7 +33,7 @@ test('databases and SWAPDB results survive a failover and a restart from a snaps
   expect(contents(shard, client)).toEqual(['2', '1', '0', null]);
   expect(ask(shard, client, 'DEBUG', 'RELOAD')).toBe('OK');
   expect(contents(shard, client)).toEqual(['2', '1', '0', null]);
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== first);
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== first);
   if (replica === undefined) throw new Error('there is a replica');
   shard.crash(replica);
   expect(replica.disk.snapshots.files.length).toBeGreaterThan(0);

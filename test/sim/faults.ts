@@ -23,7 +23,7 @@ export interface Scene {
   /** False after the fault phase has ended. Scheduled fault actions are then skipped. */
   active: boolean;
   /** Counts an injected fault by name. */
-  did(name: string): void;
+  countFault(name: string): void;
 }
 
 export interface Fault {
@@ -51,10 +51,10 @@ export function pick<T>({ world }: Scene, from: readonly T[]): T | null {
 /** Returns the running leader with the highest term. */
 export function leaderOf(scene: Scene): SimMember | null {
   let newest: SimMember | null = null;
-  for (const place of running(scene)) {
-    const { raft } = place.member ?? {};
+  for (const node of running(scene)) {
+    const { raft } = node.member ?? {};
     if (raft?.role !== 'leader') continue;
-    if (raft.term > (newest?.member?.raft.term ?? 0)) newest = place;
+    if (raft.term > (newest?.member?.raft.term ?? 0)) newest = node;
   }
   return newest;
 }
@@ -68,16 +68,16 @@ export function victim(scene: Scene): SimMember | null {
 // Fault actions.
 
 /** Crashes a member and restarts it after `downMs`, if its disk allows that. */
-export function crash(scene: Scene, place: SimMember, downMs: number, power: boolean): void {
+export function crash(scene: Scene, node: SimMember, downMs: number, power: boolean): void {
   const { shard, world } = scene;
-  if (place.member === null) return;
-  shard.crash(place, power);
-  world.after(downMs, () => startAgain(scene.shard, place));
+  if (node.member === null) return;
+  shard.crash(node, power);
+  world.after(downMs, () => startAgain(scene.shard, node));
 }
 
 /** Starts a member if it is down and neither lost nor retired. */
-export function startAgain(shard: SimShard, place: SimMember): void {
-  if (place.member === null && !place.lost && !place.retired) shard.start(place);
+export function startAgain(shard: SimShard, node: SimMember): void {
+  if (node.member === null && !node.lost && !node.retired) shard.start(node);
 }
 
 /** Calls `run` after `delayMs`, unless the fault phase has ended by then. */
@@ -87,14 +87,14 @@ export function later(scene: Scene, delayMs: number, run: () => void): void {
   });
 }
 
-export function others({ shard }: Scene, place: SimMember): SimMember[] {
-  return shard.members.filter((other) => other !== place && !other.retired);
+export function others({ shard }: Scene, node: SimMember): SimMember[] {
+  return shard.members.filter((other) => other !== node && !other.retired);
 }
 
-export function isolate(scene: Scene, place: SimMember): void {
-  for (const other of others(scene, place)) {
-    scene.shard.network.cut(place.id, other.id);
-    scene.shard.network.cut(other.id, place.id);
+export function isolate(scene: Scene, node: SimMember): void {
+  for (const other of others(scene, node)) {
+    scene.shard.network.cut(node.id, other.id);
+    scene.shard.network.cut(other.id, node.id);
   }
 }
 
@@ -117,10 +117,10 @@ function healBetween(scene: Scene, low: number, high: number): void {
 }
 
 /** Builds a fault that targets a {@link victim}. It returns false if there is nothing to do. */
-function toVictim(strike: (scene: Scene, place: SimMember) => boolean | void): Fault['run'] {
+function toVictim(strike: (scene: Scene, node: SimMember) => boolean | void): Fault['run'] {
   return (scene) => {
-    const place = victim(scene);
-    return place !== null && strike(scene, place) !== false;
+    const node = victim(scene);
+    return node !== null && strike(scene, node) !== false;
   };
 }
 
@@ -136,10 +136,10 @@ export function toLeader(
 
 /** Builds a fault that targets one direction of a link of a {@link victim}. */
 function toLink(strike: (scene: Scene, from: SimMember, to: SimMember) => void): Fault['run'] {
-  return toVictim((scene, place) => {
-    const other = pick(scene, others(scene, place));
+  return toVictim((scene, node) => {
+    const other = pick(scene, others(scene, node));
     if (other === null) return false;
-    const [from, to] = scene.world.random.chance(0.5) ? [place, other] : [other, place];
+    const [from, to] = scene.world.random.chance(0.5) ? [node, other] : [other, node];
     strike(scene, from, to);
     return true;
   });
@@ -151,11 +151,11 @@ export function aroundTimeout({ world, electionMs }: Scene): number {
 }
 
 /** Destroys a member's disk, so that the operator replaces the member. Returns false if that could cost a majority. */
-export function lose(scene: Scene, place: SimMember): boolean {
-  if (!scene.operator.mayLose(place)) return false;
-  place.lost = true;
-  scene.shard.observer.note(place, 'loses its disk');
-  scene.shard.crash(place);
+export function lose(scene: Scene, node: SimMember): boolean {
+  if (!scene.operator.mayLose(node)) return false;
+  node.lost = true;
+  scene.shard.observer.note(node, 'loses its disk');
+  scene.shard.crash(node);
   return true;
 }
 
@@ -164,8 +164,8 @@ const PROCESS_FAULTS: readonly Fault[] = [
   {
     name: 'crash',
     weight: 8,
-    run: toVictim((scene, place) => {
-      crash(scene, place, scene.world.between(2, 400), scene.world.random.chance(0.5));
+    run: toVictim((scene, node) => {
+      crash(scene, node, scene.world.between(2, 400), scene.world.random.chance(0.5));
     }),
   },
   {
@@ -173,8 +173,8 @@ const PROCESS_FAULTS: readonly Fault[] = [
     weight: 2,
     run: (scene) => {
       const downMs = scene.world.between(2, 200);
-      for (const place of running(scene)) {
-        if (scene.world.random.chance(0.7)) crash(scene, place, downMs, true);
+      for (const node of running(scene)) {
+        if (scene.world.random.chance(0.7)) crash(scene, node, downMs, true);
       }
       return true;
     },
@@ -182,29 +182,29 @@ const PROCESS_FAULTS: readonly Fault[] = [
   {
     name: 'pause',
     weight: 6,
-    run: toVictim((scene, place) => {
-      scene.shard.pause(place, aroundTimeout(scene));
+    run: toVictim((scene, node) => {
+      scene.shard.pause(node, aroundTimeout(scene));
     }),
   },
   {
     name: 'command thread stall',
     weight: 3,
-    run: toVictim((scene, place) => {
-      scene.shard.stall(place, scene.world.between(10, scene.electionMs * 4));
+    run: toVictim((scene, node) => {
+      scene.shard.stall(node, scene.world.between(10, scene.electionMs * 4));
     }),
   },
   {
     name: 'suspended machine',
     weight: 4,
-    run: toVictim((scene, place) => {
-      if (place.clockInDoubt) return false;
+    run: toVictim((scene, node) => {
+      if (node.clockInDoubt) return false;
       // Lease-based reads guarantee nothing if the wall clock stops too.
-      const wallStands = scene.shard.options.reads === 'log' && scene.world.random.chance(0.7);
+      const wallStops = scene.shard.options.reads === 'log' && scene.world.random.chance(0.7);
       const pauseMs = scene.world.between(0.02, 3) * scene.electionMs;
-      scene.shard.suspend(place, pauseMs, wallStands);
-      if (!wallStands) return true;
+      scene.shard.suspend(node, pauseMs, wallStops);
+      if (!wallStops) return true;
       // Otherwise the messages that queued up would reveal the suspension when the member resumes.
-      isolate(scene, place);
+      isolate(scene, node);
       healLater(scene, pauseMs + scene.world.between(0, 0.5) * scene.electionMs);
       return true;
     }),
@@ -213,9 +213,9 @@ const PROCESS_FAULTS: readonly Fault[] = [
     name: 'wall clock jump',
     weight: 2,
     run: (scene) => {
-      const place = pick(scene, scene.shard.members);
-      if (!scene.wallJumps || place === null) return false;
-      place.clock.wallOffsetMs += scene.world.between(-10_000, 10_000);
+      const node = pick(scene, scene.shard.members);
+      if (!scene.wallJumps || node === null) return false;
+      node.clock.wallOffsetMs += scene.world.between(-10_000, 10_000);
       return true;
     },
   },
@@ -234,8 +234,8 @@ const NETWORK_FAULTS: readonly Fault[] = [
   {
     name: 'isolation',
     weight: 6,
-    run: toVictim((scene, place) => {
-      isolate(scene, place);
+    run: toVictim((scene, node) => {
+      isolate(scene, node);
       healBetween(scene, 0.2, 5);
     }),
   },
@@ -250,16 +250,16 @@ const NETWORK_FAULTS: readonly Fault[] = [
   {
     name: 'deaf member',
     weight: 2,
-    run: toVictim((scene, place) => {
-      for (const other of others(scene, place)) scene.shard.network.cut(other.id, place.id);
+    run: toVictim((scene, node) => {
+      for (const other of others(scene, node)) scene.shard.network.cut(other.id, node.id);
       healBetween(scene, 0.5, 4);
     }),
   },
   {
     name: 'mute member',
     weight: 2,
-    run: toVictim((scene, place) => {
-      for (const other of others(scene, place)) scene.shard.network.cut(place.id, other.id);
+    run: toVictim((scene, node) => {
+      for (const other of others(scene, node)) scene.shard.network.cut(node.id, other.id);
       healBetween(scene, 0.5, 4);
     }),
   },
@@ -297,47 +297,47 @@ const DISK_FAULTS: readonly Fault[] = [
   {
     name: 'slow disk',
     weight: 3,
-    run: toVictim((scene, place) => {
-      place.disk.syncMs = [5, scene.world.between(10, scene.electionMs)];
+    run: toVictim((scene, node) => {
+      node.disk.syncMs = [5, scene.world.between(10, scene.electionMs)];
       later(scene, scene.world.between(100, 1000), () => {
-        place.disk.syncMs = scene.syncMs;
+        node.disk.syncMs = scene.syncMs;
       });
     }),
   },
   {
     name: 'failed sync',
     weight: 3,
-    run: toVictim((scene, place) => {
-      place.disk.failing = true;
+    run: toVictim((scene, node) => {
+      node.disk.failing = true;
       const { world } = scene;
       // The process restarts with the page cache intact. Or the power fails first, and data that was only in the cache
       // is lost.
       later(scene, world.between(20, 300), () => {
-        if (place.member !== null) place.disk.failing = false;
-        else if (world.random.chance(0.3)) place.disk.crash(true);
-        startAgain(scene.shard, place);
+        if (node.member !== null) node.disk.failing = false;
+        else if (world.random.chance(0.3)) node.disk.crash(true);
+        startAgain(scene.shard, node);
       });
     }),
   },
   {
     name: 'disk that does not return',
     weight: 2,
-    run: toVictim((scene, place) => {
-      place.disk.stuck = true;
+    run: toVictim((scene, node) => {
+      node.disk.stuck = true;
       later(scene, scene.world.between(100, 2000), () => {
-        if (scene.world.random.chance(0.5)) place.disk.stuck = false;
-        else crash(scene, place, 50, true);
+        if (scene.world.random.chance(0.5)) node.disk.stuck = false;
+        else crash(scene, node, 50, true);
       });
     }),
   },
   {
     name: 'full disk',
     weight: 2,
-    run: toVictim((scene, place) => {
+    run: toVictim((scene, node) => {
       // Free space is below the reserve, or zero.
-      place.disk.freeBytes = scene.world.random.chance(0.5) ? 1000 : 0;
+      node.disk.freeBytes = scene.world.random.chance(0.5) ? 1000 : 0;
       later(scene, scene.world.between(50, 800), () => {
-        place.disk.freeBytes = place.disk.totalBytes;
+        node.disk.freeBytes = node.disk.totalBytes;
       });
     }),
   },
@@ -345,16 +345,16 @@ const DISK_FAULTS: readonly Fault[] = [
     name: 'bit flip in a durable record',
     weight: 2,
     run: (scene) => {
-      const place = victim(scene);
-      if (place === null || !scene.operator.mayLose(place)) return false;
-      const { base, lastIndex, unmarkedFrom } = place.disk;
+      const node = victim(scene);
+      if (node === null || !scene.operator.mayLose(node)) return false;
+      const { base, lastIndex, unmarkedFrom } = node.disk;
       // Damage to an unmarked batch is the next fault in this table.
       const marked = (unmarkedFrom === 0 ? lastIndex : unmarkedFrom - 1) - base.index;
       if (marked <= 0) return false;
       // The next start detects the damage, so this disk no longer counts toward a majority.
-      place.damaged = true;
-      place.disk.damage(base.index + 1 + scene.world.random.below(marked));
-      crash(scene, place, scene.world.between(2, 100), scene.world.random.chance(0.5));
+      node.damaged = true;
+      node.disk.damage(base.index + 1 + scene.world.random.below(marked));
+      crash(scene, node, scene.world.between(2, 100), scene.world.random.chance(0.5));
       return true;
     },
   },
@@ -362,12 +362,12 @@ const DISK_FAULTS: readonly Fault[] = [
     name: 'bit flip in the last record',
     weight: 2,
     run: (scene) => {
-      const place = pick(
+      const node = pick(
         scene,
         running(scene).filter((candidate) => mayCut(scene, candidate)),
       );
-      if (place === null) return false;
-      cutLast(scene, place);
+      if (node === null) return false;
+      cutLast(scene, node);
       return true;
     },
   },
@@ -375,19 +375,19 @@ const DISK_FAULTS: readonly Fault[] = [
     name: 'bit flip in a snapshot file',
     weight: 3,
     run: (scene) => {
-      const place = victim(scene);
-      const file = place === null ? null : pick(scene, place.disk.snapshots.files);
-      if (place === null || file === null) return false;
-      const { snapshots, base } = place.disk;
-      const others = snapshots.whole.files.filter(
+      const node = victim(scene);
+      const file = node === null ? null : pick(scene, node.disk.snapshots.files);
+      if (node === null || file === null) return false;
+      const { snapshots, base } = node.disk;
+      const others = snapshots.intact.files.filter(
         ({ index }) => index !== file.index && index >= base.index,
       );
       if (base.index > 0 && others.length === 0) {
-        if (!scene.operator.mayLose(place)) return false;
-        place.damaged = true;
+        if (!scene.operator.mayLose(node)) return false;
+        node.damaged = true;
       }
       snapshots.damage(file.index);
-      if (scene.world.random.chance(0.5)) crash(scene, place, scene.world.between(2, 100), true);
+      if (scene.world.random.chance(0.5)) crash(scene, node, scene.world.between(2, 100), true);
       return true;
     },
   },
@@ -395,32 +395,32 @@ const DISK_FAULTS: readonly Fault[] = [
     name: 'lost disk',
     weight: 2,
     run: (scene) => {
-      const place = victim(scene);
-      return place !== null && lose(scene, place);
+      const node = victim(scene);
+      return node !== null && lose(scene, node);
     },
   },
 ];
 
 /** Damages the last batch and restarts the member, which then truncates that batch. */
-export function cutLast(scene: Scene, place: SimMember): void {
-  place.damaged = true;
-  place.disk.damage(place.disk.lastIndex);
-  crash(scene, place, scene.world.between(2, 100), true);
+export function cutLast(scene: Scene, node: SimMember): void {
+  node.damaged = true;
+  node.disk.damage(node.disk.lastIndex);
+  crash(scene, node, scene.world.between(2, 100), true);
 }
 
 /**
  * Returns true if the member's last batch may be damaged. A batch that is damaged before it is marked is truncated like
  * a torn write (FORMAT.md, the limit of §6). That is safe only if a majority without this member has the batch.
  */
-export function mayCut({ shard, operator }: Scene, place: SimMember): boolean {
-  const from = place.disk.unmarkedFrom;
-  const { lastIndex } = place.disk;
-  if (from === 0 || from > lastIndex || !operator.mayLose(place)) return false;
-  const term = place.disk.termAt(lastIndex);
+export function mayCut({ shard, operator }: Scene, node: SimMember): boolean {
+  const from = node.disk.unmarkedFrom;
+  const { lastIndex } = node.disk;
+  if (from === 0 || from > lastIndex || !operator.mayLose(node)) return false;
+  const term = node.disk.termAt(lastIndex);
   return shard.memberships().every(({ voters }) => {
     const holders = shard.members.filter(
       ({ id, disk, lost }) =>
-        id !== place.id && !lost && voters.includes(id) && disk.termAt(lastIndex) === term,
+        id !== node.id && !lost && voters.includes(id) && disk.termAt(lastIndex) === term,
     );
     return holders.length * 2 > voters.length;
   });
@@ -438,7 +438,7 @@ const OPERATOR_FAULTS: readonly Fault[] = [
       const named = scene.world.random.chance(0.5) ? target.id : '';
       scene.shard.ask(leader, (member) => {
         const { term, configIndex } = member.raft;
-        void member.handOver({ term, configIndex, target: named, timeoutMs: 1000 });
+        void member.switchover({ term, configIndex, target: named, timeoutMs: 1000 });
       });
       return true;
     },
@@ -452,13 +452,13 @@ const OPERATOR_FAULTS: readonly Fault[] = [
     name: 'one member less',
     weight: 2,
     run: (scene) => {
-      const place = pick(scene, scene.operator.members);
-      return place !== null && scene.operator.shrink(place);
+      const node = pick(scene, scene.operator.members);
+      return node !== null && scene.operator.shrink(node);
     },
   },
 ];
 
-export const PLAIN_FAULTS: readonly Fault[] = [
+export const SINGLE_FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
   ...DISK_FAULTS,

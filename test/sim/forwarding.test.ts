@@ -12,7 +12,7 @@ test('standalone commands sent to a replica during a failover wait for the new p
   const primary = shard.ready();
   // Run for longer than such commands may wait.
   world.runUntil(world.nowMs + 2500);
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== primary);
   if (replica === undefined) throw new Error('there is a replica');
   shard.crash(primary);
   const clients = Array.from({ length: 200 }, () => {
@@ -21,7 +21,7 @@ test('standalone commands sent to a replica during a failover wait for the new p
     world.runUntil(world.nowMs + 1);
     return client;
   });
-  world.runWhile(() => clients.every(({ replies }) => replies.length === 1), 2000);
+  world.runUntilDone(() => clients.every(({ replies }) => replies.length === 1), 2000);
   expect(clients.flatMap(({ replies }) => replies)).toEqual(clients.map(() => 'OK'));
 });
 
@@ -49,11 +49,11 @@ test('a standalone client is disconnected without a reply if there is no primary
   const shard = new SimShard({ seed: 3, clusterMode: false, limits: { leaderlessParkMs: 2000 } });
   const { world } = shard;
   const primary = shard.ready();
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== primary);
   if (replica === undefined) throw new Error('there is a replica');
   // Let the replica finish reading its log.
   world.runUntil(world.nowMs + 500);
-  for (const place of shard.members) if (place !== replica) shard.crash(place);
+  for (const node of shard.members) if (node !== replica) shard.crash(node);
   const waiting = shard.connect(replica);
   waiting.command('PING');
   waiting.command('SET', 'k', 'v');

@@ -21,7 +21,7 @@ test('libraries survive failovers, restarts from snapshots and FLUSHALL', () => 
   expect(ask(shard, client, 'DEBUG', 'RELOAD')).toBe('OK');
   expect(ask(shard, client, 'FCALL', 'one', '0')).toBe(1);
   expect(ask(shard, client, 'FUNCTION', 'LOAD', 'REPLACE', library('two', 3))).toBe('two');
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== first);
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== first);
   if (replica === undefined) throw new Error('there is a replica');
   shard.crash(replica);
   expect(replica.disk.snapshots.files.length).toBeGreaterThan(0);
@@ -69,9 +69,9 @@ test('a shard that never had a slot receives the functions with its first slot',
   const first = source.primary;
   if (first === undefined) throw new Error('there is a primary');
   ask(source, source.connect(first), 'FUNCTION', 'LOAD', library('one', 1));
-  first.member?.slotMoves.moves.setGoal([{ shard: target.name, slots: [[0, 16383]] }]);
+  first.member?.slotMigration.migrations.setGoal([{ shard: target.name, slots: [[0, 16383]] }]);
   const hasMoved = (): boolean => first.member?.ownership.ranges.length === 0;
-  expect(cluster.world.runWhile(hasMoved, 10_000)).toBe(true);
+  expect(cluster.world.runUntilDone(hasMoved, 10_000)).toBe(true);
   expect(client.ask('FCALL', 'one', '1', 'key')).toBe(1);
   cluster.pass(500);
   expect(target.divergence()).toEqual([]);

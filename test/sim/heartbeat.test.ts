@@ -15,7 +15,7 @@ const MAX_STALL_MS = 1000;
 const BUSY = { kinds: KINDS, maxStallMs: MAX_STALL_MS, drift: 0.001 };
 
 function followers(shard: SimShard, leader: SimMember): SimMember[] {
-  return shard.members.filter((place) => place !== leader);
+  return shard.members.filter((node) => node !== leader);
 }
 
 test('a primary that is busy for up to maxStallMs stays primary, and answers afterwards', () => {
@@ -66,9 +66,9 @@ test('an iteration that exceeds maxStallMs because of CPU starvation does not ca
   for (let round = 1; round <= 5; round++) {
     client.command('INCR', 'k');
     // The followers also apply the write in long iterations.
-    for (const place of [primary, ...followers(shard, primary)]) {
-      shard.stall(place, 3 * MAX_STALL_MS);
-      shard.pulses?.starve(place.id, 2.5 * MAX_STALL_MS);
+    for (const node of [primary, ...followers(shard, primary)]) {
+      shard.stall(node, 3 * MAX_STALL_MS);
+      shard.heartbeatThreads?.starve(node.id, 2.5 * MAX_STALL_MS);
     }
     pass(shard, 3 * MAX_STALL_MS + 100);
     expect(client.replies.at(-1)).toBe(round);
@@ -93,7 +93,7 @@ test('R6: a busy follower honors the promise of its heartbeat thread when it han
   // Let every member report its current leader.
   pass(shard, 50);
   separate(shard, primary, candidate);
-  hasten(shard);
+  speedUpElections(shard);
   for (let round = 0; round < 5; round++) {
     // Stall the primary too, so that no Raft core heartbeat is queued with the request.
     shard.stall(primary, MAX_STALL_MS - 50);
@@ -139,7 +139,7 @@ test("busy followers keep renewing the primary's lease", () => {
   const client = shard.connect(primary);
   client.command('SET', 'k', 'v');
   pass(shard, 50);
-  for (const place of followers(shard, primary)) shard.stall(place, MAX_STALL_MS);
+  for (const node of followers(shard, primary)) shard.stall(node, MAX_STALL_MS);
   pass(shard, MAX_STALL_MS - 50);
   client.command('GET', 'k');
   pass(shard, 20);
@@ -159,13 +159,13 @@ test('the heartbeat thread does not keep a primary whose peer links are cut', ()
 });
 
 /** Speeds up links and disks, so that an election completes before the next tick. */
-function hasten(shard: SimShard): void {
+function speedUpElections(shard: SimShard): void {
   shard.network.delayMs = [0.01, 0.02];
   for (const { disk } of shard.members) disk.syncMs = [0.01, 0.02];
 }
 
 function separate(shard: SimShard, a: SimMember, b: SimMember): void {
-  for (const network of [shard.network, shard.pulses?.network]) {
+  for (const network of [shard.network, shard.heartbeatThreads?.network]) {
     network?.cut(a.id, b.id);
     network?.cut(b.id, a.id);
   }
@@ -184,10 +184,10 @@ test(`R6: no two members hold a lease at once under stalls, partitions, crashes 
   let changes = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const shard = new SimShard({ seed, kinds: KINDS, maxStallMs: 500 });
-    const { world, network, pulses } = shard;
+    const { world, network, heartbeatThreads } = shard;
     const chance = new Prng(seed);
     shard.ready();
-    if (seed % 2 === 0) hasten(shard);
+    if (seed % 2 === 0) speedUpElections(shard);
     for (let ms = 0; ms < 12_000; ms++) {
       pass(shard, 1);
       const holders = leaseholders(shard);
@@ -195,9 +195,9 @@ test(`R6: no two members hold a lease at once under stalls, partitions, crashes 
       if (ms % 150 === 0 && ms < 10_000) disturb(shard, chance);
     }
     network.heal();
-    pulses?.network.heal();
-    for (const place of shard.members) if (place.member === null) shard.start(place);
-    const done = world.runWhile(() => shard.primary !== undefined, 5000);
+    heartbeatThreads?.network.heal();
+    for (const node of shard.members) if (node.member === null) shard.start(node);
+    const done = world.runUntilDone(() => shard.primary !== undefined, 5000);
     expect(done, `seed ${seed}: a primary comes back`).toBe(true);
     changes += shard.primary?.member?.raft.term ?? 0;
   }
@@ -207,37 +207,40 @@ test(`R6: no two members hold a lease at once under stalls, partitions, crashes 
 
 /** Injects or heals one random fault. */
 function disturb(shard: SimShard, chance: Prng): void {
-  const place = shard.members[chance.below(shard.members.length)];
+  const node = shard.members[chance.below(shard.members.length)];
   const all = shard.members.map(({ id }) => id);
   switch (chance.below(9)) {
     case 0:
     case 1:
-      shard.stall(place, chance.below(1200));
+      shard.stall(node, chance.below(1200));
       return;
     case 2:
-      for (const each of shard.members) if (each !== place) shard.stall(each, chance.below(600));
+      for (const each of shard.members) if (each !== node) shard.stall(each, chance.below(600));
       return;
     case 3: {
       const ms = chance.below(800);
-      shard.stall(place, ms);
-      shard.pulses?.freeze(place.id, ms);
+      shard.stall(node, ms);
+      shard.heartbeatThreads?.freeze(node.id, ms);
       return;
     }
     case 4:
-      (chance.below(2) === 0 ? shard.network : shard.pulses?.network)?.isolate(place.id, all);
+      (chance.below(2) === 0 ? shard.network : shard.heartbeatThreads?.network)?.isolate(
+        node.id,
+        all,
+      );
       return;
     case 5:
       shard.network.heal();
-      shard.pulses?.network.heal();
+      shard.heartbeatThreads?.network.heal();
       return;
     case 6: {
       const other = shard.members[chance.below(shard.members.length)];
-      if (other !== place) separate(shard, place, other);
+      if (other !== node) separate(shard, node, other);
       return;
     }
     case 7:
-      if (place.member === null) shard.start(place);
-      else if (shard.members.every(({ member }) => member !== null)) shard.crash(place);
+      if (node.member === null) shard.start(node);
+      else if (shard.members.every(({ member }) => member !== null)) shard.crash(node);
       return;
     default: {
       const leader = shard.primary?.member;

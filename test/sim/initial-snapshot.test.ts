@@ -13,7 +13,7 @@ const KEYS = 500;
  * Returns an initial snapshot as a backup job creates it: only keys, positioned after entry 1 of a log that never
  * existed.
  */
-function seedFor(voters: readonly string[]): Uint8Array {
+function initialSnapshotFor(voters: readonly string[]): Uint8Array {
   const { keyspace, set } = withKeys();
   set('last', 'of the backup');
   return fileOf(keyspace, {
@@ -43,30 +43,30 @@ function expectContent(shard: SimShard): SimConnection {
 test.each([1, 2, 3])(
   'the initial snapshot and later writes survive random crashes (%i)',
   (seed) => {
-    const shard = new SimShard({ seed: 300 + seed, begin: seedFor });
+    const shard = new SimShard({ seed: 300 + seed, begin: initialSnapshotFor });
     const { world } = shard;
     // Crash members before the first election, under a leader, and several at once.
     for (let round = 0; round < 6; round++) {
       world.runUntil(world.nowMs + world.between(0, 400));
-      const fallen = shard.members.filter(() => world.random.chance(0.5));
-      for (const place of fallen) shard.crash(place);
+      const crashed = shard.members.filter(() => world.random.chance(0.5));
+      for (const node of crashed) shard.crash(node);
       world.runUntil(world.nowMs + world.between(0, 200));
-      for (const place of fallen) expect(shard.start(place)).toBe(true);
+      for (const node of crashed) expect(shard.start(node)).toBe(true);
     }
     const client = expectContent(shard);
     expect(ask(shard, client, 'SET', 'new', 'value')).toBe('OK');
-    for (const place of shard.members) shard.crash(place);
-    for (const place of shard.members) shard.start(place);
+    for (const node of shard.members) shard.crash(node);
+    for (const node of shard.members) shard.start(node);
     expect(ask(shard, expectContent(shard), 'GET', 'new')).toBe('value');
     for (const { disk } of shard.members) expect(disk.base.index).toBeGreaterThanOrEqual(1);
   },
 );
 
 test('the replacement for a lost disk receives the initial snapshot', () => {
-  const shard = new SimShard({ seed: 307, begin: seedFor });
+  const shard = new SimShard({ seed: 307, begin: initialSnapshotFor });
   const primary = shard.ready();
   expectContent(shard);
-  const replica = shard.members.find((place) => place !== primary && place.kind === 'data');
+  const replica = shard.members.find((node) => node !== primary && node.kind === 'data');
   if (replica === undefined) throw new Error('no replica');
   replica.lost = true;
   shard.crash(replica);
@@ -82,7 +82,7 @@ test('the replacement for a lost disk receives the initial snapshot', () => {
   change('add-learner', newcomer.id);
   const level = ({ member }: SimMember): boolean =>
     member?.applier.appliedIndex === primary.member?.raft.commitIndex;
-  expect(shard.world.runWhile(() => level(newcomer), 10_000)).toBe(true);
+  expect(shard.world.runUntilDone(() => level(newcomer), 10_000)).toBe(true);
   expect(newcomer.disk.snapshots.files.map(({ index }) => index)).toEqual([1]);
   expect(newcomer.digest().digest).toBe(primary.digest().digest);
   expect(newcomer.member?.keyspace.size).toBe(KEYS + 1);

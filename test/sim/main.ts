@@ -6,7 +6,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { runSeeds } from './pool.ts';
-import { runMovingSeed } from './migration/run.ts';
+import { runMigrationSeed } from './migration/run.ts';
 import { Report } from './report.ts';
 import { runSeed } from './run.ts';
 
@@ -35,7 +35,7 @@ function trace(): void {
   const level = values.messages ? 'messages' : 'events';
   for (let seed = first; seed < first + seeds; seed++) {
     const print = (line: string): void => console.log(line);
-    const result = values.moves ? runMovingSeed(seed, print) : runSeed(seed, level, print);
+    const result = values.moves ? runMigrationSeed(seed, print) : runSeed(seed, level, print);
     console.log(`seed ${seed}: trace ${result.traceHash}, ${result.events} events`);
     if (result.failure === null) continue;
     process.exitCode = 1;

@@ -1,14 +1,14 @@
 /** Tests the replacement of members that lost their disk, with the steps that the operator and local mode use. */
 import { expect, test } from 'vitest';
-import type { SetAsideRequest } from '#node/admin/handler.ts';
-import { MemberAdmin, type NodeFacts } from '#node/admin/member-admin.ts';
+import type { ArchiveDataRequest } from '#node/admin/handler.ts';
+import { MemberAdmin, type AdminNode } from '#node/admin/member-admin.ts';
 import { Directory } from '#node/shard/directory.ts';
 import type { Member } from '#node/shard/member.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import {
   type MembershipStep,
   nextMembershipStep,
-  type Seat,
+  type ShardMember,
 } from '#operator/topology/membership.ts';
 import { ask } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
@@ -16,14 +16,14 @@ import { SimShard } from './parts/shard.ts';
 
 /** Starts a member with an empty disk that is not in the membership yet. */
 function join(shard: SimShard, kind: 'data' | 'log'): SimMember {
-  const place = shard.add(kind);
-  shard.start(place);
-  return place;
+  const node = shard.add(kind);
+  shard.start(node);
+  return node;
 }
 
 /** Returns the status of the member that currently has each member name of the shard. */
-function look(seats: readonly SimMember[]): Seat[] {
-  return seats.map(({ member, id, clock }, at): Seat => {
+function observe(seats: readonly SimMember[]): ShardMember[] {
+  return seats.map(({ member, id, clock }, at): ShardMember => {
     const name = `s-${at + 1}`;
     if (member === null) return { name, status: null };
     const { raft } = member;
@@ -50,7 +50,7 @@ function settle(shard: SimShard, seats: readonly SimMember[], names: readonly st
   const record = { voters: names.map((memberId, at) => ({ name: `s-${at + 1}`, memberId })) };
   const made: string[] = [];
   for (let turn = 0; turn < 200; turn++) {
-    const step: MembershipStep = nextMembershipStep(record, look(seats));
+    const step: MembershipStep = nextMembershipStep(record, observe(seats));
     if (step.step === 'settled') return made;
     if (step.step === 'change') {
       const leader = seats[Number(step.leader.slice(2)) - 1].member as Member;
@@ -109,7 +109,7 @@ test("replacing a replica's disk under load loses no acknowledged write and chan
     const names = shard.members.map(({ id }) => id);
     const primary = shard.ready();
     const client = shard.connect(primary);
-    const lost = shard.members.findIndex((place) => place !== primary);
+    const lost = shard.members.findIndex((node) => node !== primary);
     let acknowledged = 0;
     client.onReply = (reply) => {
       expect(reply).toBe('OK');
@@ -132,8 +132,8 @@ test("replacing a replica's disk under load loses no acknowledged write and chan
     expect(shard.divergence()).toEqual([]);
     expect(newcomer.member?.raft.membership.voters).toContain(newcomer.id);
     // The new member has all data: crash the others, and restart only one of them.
-    for (const place of seats) if (place !== newcomer) shard.crash(place);
-    const [other] = seats.filter((place) => place !== newcomer && place !== primary);
+    for (const node of seats) if (node !== newcomer) shard.crash(node);
+    const [other] = seats.filter((node) => node !== newcomer && node !== primary);
     shard.start(other);
     const now = shard.ready(10_000);
     const reader = shard.connect(now);
@@ -153,8 +153,8 @@ test('a joining member starts no election before a config makes it a voter, even
   expect(newcomer.member?.caughtUpOnce).toBe(false);
   shard.crash(newcomer);
   shard.start(newcomer);
-  for (const place of shard.members)
-    if (place !== newcomer) shard.network.isolate(place.id, everybody);
+  for (const node of shard.members)
+    if (node !== newcomer) shard.network.isolate(node.id, everybody);
   shard.world.runUntil(shard.world.nowMs + 2000);
   expect(newcomer.member?.raft).toMatchObject({ role: 'follower', term: 0 });
 });
@@ -182,7 +182,7 @@ test('a change is refused if it was planned for another term or config, or is se
   const shard = new SimShard({ seed: 9 });
   const primary = shard.ready();
   const member = primary.member as Member;
-  const follower = shard.members.find((place) => place !== primary)?.member as Member;
+  const follower = shard.members.find((node) => node !== primary)?.member as Member;
   const { term, configIndex } = member.raft;
   const change = { kind: 'add-learner', id: '9'.repeat(16) } as const;
   const refusals = [
@@ -222,11 +222,11 @@ test('the directory lists a new member as a learner, and as a log member that ca
     clientTls: false,
     offlineMs: 1000,
   });
-  const meet = ({ id, kind }: SimMember): void => {
+  const learnMember = ({ id, kind }: SimMember): void => {
     const address = { host: id, peerPort: 1, clientPort: 2, pulsePort: 3 };
     directory.learn({ memberId: id, name: `s-${id}`, kind, ...address });
   };
-  for (const place of shard.members) meet(place);
+  for (const node of shard.members) learnMember(node);
   const newcomer = join(shard, 'log');
   const { configIndex, term } = leader.raft;
   void leader.changeMembership({ kind: 'add-learner', id: newcomer.id }, configIndex, term);
@@ -237,7 +237,7 @@ test('the directory lists a new member as a learner, and as a log member that ca
       ?.members.find(({ memberId }) => memberId === newcomer.id)?.role;
   expect(roleOf()).toBeUndefined();
   expect(directory.nameOf(newcomer.id)).toBe('');
-  meet(newcomer);
+  learnMember(newcomer);
   expect(roleOf()).toBe('learner');
   expect(directory.nameOf(newcomer.id)).toBe(`s-${newcomer.id}`);
   expect([...directory.logMembers]).toEqual([shard.members[2].id, newcomer.id]);
@@ -266,54 +266,54 @@ test("changing a member's client host does not change its peer host", () => {
 });
 
 /** Returns the admin API of a simulated member. `gone` collects the memberIds whose data was archived. */
-function adminOf(place: SimMember): { admin: MemberAdmin; gone: string[] } {
+function adminOf(node: SimMember): { admin: MemberAdmin; gone: string[] } {
   const gone: string[] = [];
-  const facts: NodeFacts = {
+  const nodeState: AdminNode = {
     name: 's-1',
-    memberId: place.id,
+    memberId: node.id,
     shard: '0001',
-    kind: place.kind,
+    kind: node.kind,
     version: '0',
     maxmemoryBytes: 0,
     handOverTimeoutMs: 100,
     clusterId: '',
     record: null,
     damage: null,
-    member: place.member,
+    member: node.member,
     ready: true,
     everFormed: true,
-    seeds: null,
+    initialSnapshots: null,
     disk: { healthy: true, freeBytes: 1, totalBytes: 1 },
     clientHost: '',
     certificates: { clientNotAfter: '', peerNotAfter: '' },
     quorum: true,
-    monotonicMs: () => place.clock.monotonicMs(),
+    monotonicMs: () => node.clock.monotonicMs(),
     form: () => Promise.resolve(),
     keepPeers: () => Promise.resolve(),
-    setAside: () => void gone.push(place.id),
+    archiveData: () => void gone.push(node.id),
     readSnapshot: () => {
       throw new Error('no files here');
     },
     nameOf: (memberId) => memberId,
   };
-  return { admin: new MemberAdmin(facts), gone };
+  return { admin: new MemberAdmin(nodeState), gone };
 }
 
 test('a member gives up its memberId only for a newer config, and never while it is the leader', async () => {
   const shard = new SimShard({ seed: 12, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
-  const follower = shard.members.find((place) => place !== primary) as SimMember;
+  const follower = shard.members.find((node) => node !== primary) as SimMember;
   const { term, configIndex } = (primary.member as Member).raft;
   const request = { memberId: follower.id, reason: 'removed', configIndex: 5, term } as const;
   const { admin, gone } = adminOf(follower);
-  const refused = async (changes: Partial<SetAsideRequest>): Promise<unknown> => {
-    const answer = await admin.setAside({ ...request, ...changes });
+  const refused = async (changes: Partial<ArchiveDataRequest>): Promise<unknown> => {
+    const answer = await admin.archiveData({ ...request, ...changes });
     return 'refusal' in answer ? answer.refusal.error : 'done';
   };
   expect(await refused({ memberId: primary.id })).toBe('WrongMember');
   expect(await refused({ term: term - 1 })).toBe('StaleTerm');
   expect(await refused({ configIndex })).toBe('StaleConfig');
-  const own = await adminOf(primary).admin.setAside({ ...request, memberId: primary.id });
+  const own = await adminOf(primary).admin.archiveData({ ...request, memberId: primary.id });
   expect(own).toMatchObject({ refusal: { error: 'Leads' } });
   expect(gone).toEqual([]);
   expect(await refused({})).toBe('done');
@@ -330,9 +330,9 @@ test('a config entry that the other members discarded does not prevent a member 
   const primary = shard.ready();
   const everybody = shard.members.map(({ id }) => id);
   const newcomer = join(shard, 'data');
-  const rest = shard.members.filter((place) => place !== primary && place !== newcomer);
+  const rest = shard.members.filter((node) => node !== primary && node !== newcomer);
   // The change reaches only the new member.
-  for (const place of rest) shard.network.isolate(place.id, [primary.id, newcomer.id]);
+  for (const node of rest) shard.network.isolate(node.id, [primary.id, newcomer.id]);
   const { raft } = primary.member as Member;
   const change = { kind: 'add-learner', id: newcomer.id } as const;
   void (primary.member as Member).changeMembership(change, raft.configIndex, raft.term);
@@ -345,7 +345,7 @@ test('a config entry that the other members discarded does not prevent a member 
     memberId: newcomer.id,
     reason: 'removed',
   } as const;
-  expect(await adminOf(newcomer).admin.setAside(early)).toMatchObject({
+  expect(await adminOf(newcomer).admin.archiveData(early)).toMatchObject({
     refusal: { error: 'StaleConfig' },
   });
   shard.crash(primary);
@@ -356,6 +356,6 @@ test('a config entry that the other members discarded does not prevent a member 
   expect(everybody).toEqual(membership.voters);
   const request = { memberId: newcomer.id, reason: 'removed', configIndex, term } as const;
   const { admin, gone } = adminOf(newcomer);
-  expect(await admin.setAside(request)).toEqual({ ok: {} });
+  expect(await admin.archiveData(request)).toEqual({ ok: {} });
   expect(gone).toEqual([newcomer.id]);
 });

@@ -4,44 +4,49 @@
  */
 import type { Mutant } from './mutants.ts';
 
-const DEPARTURE = 'src/node/migration/slot-export.ts';
+const SLOT_EXPORT = 'src/node/migration/slot-export.ts';
 const LEDGER = 'src/node/migration/ledger.ts';
-const MOVES = 'src/node/migration/migrations.ts';
-const ARRIVALS = 'src/node/migration/slot-imports.ts';
+const MIGRATIONS = 'src/node/migration/migrations.ts';
+const SLOT_IMPORTS = 'src/node/migration/slot-imports.ts';
 
 function mutant(name: string, file: string, find: string, replace: string): Mutant {
   return { name: `moves: ${name}`, moves: true, patches: [{ file, find, replace }] };
 }
 
-export const MOVING_MUTANTS: readonly Mutant[] = [
+export const MIGRATION_MUTANTS: readonly Mutant[] = [
   mutant(
     'released before the target is prepared',
-    DEPARTURE,
+    SLOT_EXPORT,
     '    this.#isPrepared = true;\n',
     "    this.#isPrepared = true;\n    this.phase = 'deciding';\n    this.#index = 0;\n",
   ),
   mutant(
     'a new primary does not abort',
-    MOVES,
+    MIGRATIONS,
     "encodeMoveEntry({ op: 'abort', number }));\n    if",
     "encodeMoveEntry({ op: 'release', number }));\n    if",
   ),
   mutant(
     'writes are not held back',
-    MOVES,
+    MIGRATIONS,
     'departure?.holds === true && (isWrite || departure.holdsAll)',
     'departure?.holds === true && slot === -2',
   ),
-  mutant('reads go on while it is decided', MOVES, '(isWrite || departure.holdsAll)', 'isWrite'),
+  mutant(
+    'reads go on while it is decided',
+    MIGRATIONS,
+    '(isWrite || departure.holdsAll)',
+    'isWrite',
+  ),
   mutant(
     'effects are not passed on',
-    DEPARTURE,
+    SLOT_EXPORT,
     'if (effects.length > this.#passed) {',
     'if (effects.length > this.#passed && this.#out.length < 0) {',
   ),
   mutant(
     'a checkpoint while keys lie aside',
-    MOVES,
+    MIGRATIONS,
     'return this.#host.ledger.coming.size > 0 || this.#arrivals.beginsOne;',
     'return false;',
   ),
@@ -59,7 +64,7 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'FLUSHALL between prepared and the verdict',
-    MOVES,
+    MIGRATIONS,
     'if (slot < 0) return isWrite && this.#isAboutToOwn;',
     'if (slot < 0) return false;',
   ),
@@ -67,20 +72,20 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
   mutant('the time of the source is forgotten', LEDGER, 'return preparedMs;', 'return 0;'),
   mutant(
     'who may not lead any more says that a move has ended',
-    ARRIVALS,
+    SLOT_IMPORTS,
     'if (this.#host.isSure()) this',
     'this',
   ),
   mutant(
     'a verdict is forgotten before the target has confirmed it',
-    MOVES,
+    MIGRATIONS,
     "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n",
     "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n" +
       "    telling.forgetIndex = this.#host.propose(encodeMoveEntry({ op: 'forget', number }));\n",
   ),
   mutant(
     'writes that were held back for too long go on without a verdict',
-    DEPARTURE,
+    SLOT_EXPORT,
     'this.#giveUp(`timed out waiting for shard ${to} to take over the slots`);',
     'this.holds = false;',
   ),
@@ -97,7 +102,7 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
     patches: [
       { file: LEDGER, find: ' || this.#isLeaving(first, last)', replace: '' },
       {
-        file: MOVES,
+        file: MIGRATIONS,
         find: '    this.#goal = goal;\n',
         replace: `this.#goal = goal;
           if (this.#departure?.holdsAll && this.#departure.order.to !== goal[0].shard &&
@@ -107,13 +112,13 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
           }`,
       },
       {
-        file: MOVES,
+        file: MIGRATIONS,
         find: 'if (number === this.#departure?.number) return;',
         replace: `if (number === this.#departure?.number) return;
           if (number === this.beside?.number) return this.beside.run(nowMs);`,
       },
       {
-        file: MOVES,
+        file: MIGRATIONS,
         find: '      this.#ended(frame.number);\n',
         replace: `this.#ended(frame.number);
           } else if (frame.number === this.beside?.number) { this.beside.heard(frame, nowMs);`,

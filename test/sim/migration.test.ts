@@ -5,11 +5,11 @@ import { utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Reply } from './clients/client.ts';
 import { SimCluster } from './parts/cluster.ts';
-import { counter, Crew } from './clients/migration-clients.ts';
+import { counter, MigrationClients } from './clients/migration-clients.ts';
 import { ClusterClient } from './migration/movers.ts';
-import { MovingMoments } from './migration/moments.ts';
-import { moveThroughFaults } from './migration/run.ts';
-import { tellTheWrongOne } from './migration/scenarios.ts';
+import { MigrationTriggers } from './migration/moments.ts';
+import { migrateThroughFaults } from './migration/run.ts';
+import { notifyDeposedPrimary } from './migration/scenarios.ts';
 
 const HALVES = [[[0, 8191]], [[8192, 16383]]] as const;
 
@@ -25,7 +25,9 @@ test('a slot range migrates with its keys, and clients are redirected', () => {
   const client = new ClusterClient(cluster);
   for (let i = 0; i < 300; i++) expect(client.ask('SET', `k${i}`, String(i))).toBe('OK');
   expect(client.ask('RPUSH', 'list', 'a', 'b')).toBe(2);
-  source.primary?.member?.slotMoves.moves.setGoal([{ shard: target.name, slots: [[0, 4095]] }]);
+  source.primary?.member?.slotMigration.migrations.setGoal([
+    { shard: target.name, slots: [[0, 4095]] },
+  ]);
   cluster.pass(3000);
   expect(source.primary?.member?.ownership.spans).toEqual([[4096, 8191]]);
   expect(target.primary?.member?.ownership.spans).toEqual([
@@ -45,17 +47,19 @@ test('a FLUSHALL on the target is logged in execution order, whenever the slots 
     const [source, target] = cluster.shards;
     const client = new ClusterClient(cluster);
     for (let i = 0; i < 40; i++) client.ask('SET', `k${i}`, String(i));
-    source.primary?.member?.slotMoves.moves.setGoal([{ shard: target.name, slots: [[0, 4095]] }]);
+    source.primary?.member?.slotMigration.migrations.setGoal([
+      { shard: target.name, slots: [[0, 4095]] },
+    ]);
     cluster.pass(delayMs);
-    const place = target.primary;
-    invariant(place !== undefined, 'the target has a primary');
-    const connection = target.connect(place);
+    const node = target.primary;
+    invariant(node !== undefined, 'the target has a primary');
+    const connection = target.connect(node);
     const replies: Reply[] = [];
     connection.onReply = (reply) => replies.push(reply);
     connection.command('FLUSHALL');
     cluster.pass(1000);
     expect(replies, `it does not wait for ever, ${delayMs} ms after the goal`).toEqual(['OK']);
-    expect(place.member?.ownership.owns(0)).toBe(true);
+    expect(node.member?.ownership.owns(0)).toBe(true);
     const differences = cluster.shards.flatMap((shard) => shard.divergence());
     expect(differences, `${delayMs} ms after the goal`).toEqual([]);
   }
@@ -70,24 +74,24 @@ test('a target discards staged keys if the source is down for long, and resumes 
   expect(slotOf(keys[0])).toBeLessThan(8192);
   for (const key of keys) client.ask('SET', key, 'x'.repeat(100_000));
   const goal = [{ shard: target.name, slots: [[0, 8191]] as const }];
-  source.primary?.member?.slotMoves.moves.setGoal(goal);
-  const coming = () => [...(target.primary?.member?.slotMoves.ledger.coming.values() ?? [])];
+  source.primary?.member?.slotMigration.migrations.setGoal(goal);
+  const coming = () => [...(target.primary?.member?.slotMigration.ledger.coming.values() ?? [])];
   const isUnderWay = (): boolean => coming().some(({ pieces }) => pieces > 0);
-  expect(cluster.world.runWhile(isUnderWay, 5000)).toBe(true);
-  for (const place of source.members) source.crash(place, true);
+  expect(cluster.world.runUntilDone(isUnderWay, 5000)).toBe(true);
+  for (const node of source.members) source.crash(node, true);
   cluster.pass(25_000);
   expect(coming()).toMatchObject([{ preparedMs: 0 }]);
   expect(target.primary?.member?.holdsCheckpoint).toBe(true);
   cluster.pass(10_000);
   expect(coming()).toEqual([]);
   expect(target.primary?.member?.holdsCheckpoint).toBe(false);
-  expect(target.primary?.member?.keyspace.aside.size).toBe(0);
+  expect(target.primary?.member?.keyspace.staged.size).toBe(0);
 
-  for (const place of source.members) source.start(place);
+  for (const node of source.members) source.start(node);
   cluster.pass(3000);
-  source.primary?.member?.slotMoves.moves.setGoal(goal);
+  source.primary?.member?.slotMigration.migrations.setGoal(goal);
   const isDone = (): boolean => target.primary?.member?.ownership.isWhole === true;
-  expect(cluster.world.runWhile(isDone, 20_000)).toBe(true);
+  expect(cluster.world.runUntilDone(isDone, 20_000)).toBe(true);
   for (const key of keys) expect(client.ask('STRLEN', key)).toBe(100_000);
 });
 
@@ -95,46 +99,46 @@ test('a target discards staged keys if the source is down for long, and resumes 
  * Prepares the migration of a 4 MB string. `move` returns the types of the digest and prepare frames, with `!` if
  * writes were held at the time.
  */
-function largeMove() {
+function largeMigration() {
   const cluster = new SimCluster(HALVES, { seed: 1 });
   cluster.ready();
   const [source, target] = cluster.shards;
   const client = new ClusterClient(cluster);
   client.ask('SETRANGE', 'k', '4000000', 'x');
-  const moves = source.primary?.member?.slotMoves.moves;
+  const moves = source.primary?.member?.slotMigration.migrations;
   invariant(moves !== undefined, 'the source has a primary');
   const slot = slotOf('k');
-  const said: string[] = [];
-  const moments = new MovingMoments(cluster);
+  const frames: string[] = [];
+  const moments = new MigrationTriggers(cluster);
   moments.onFrame = ({ type }) => {
     if (/^(digested|prepare|refused)$/.test(type))
-      said.push(moves.parks(slot, true) ? `${type}!` : type);
+      frames.push(moves.parks(slot, true) ? `${type}!` : type);
   };
   const move = (): string[] => {
     moves.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
     const isDone = (): boolean => target.primary?.member?.ownership.owns(slot) === true;
-    expect(cluster.world.runWhile(isDone, 30_000)).toBe(true);
+    expect(cluster.world.runUntilDone(isDone, 30_000)).toBe(true);
     expect(moves.status(0).lastFailure).toBeNull();
-    return said;
+    return frames;
   };
   return { moments, client, move };
 }
 
 test('a large value is digested at both ends before writes are held back', () => {
-  const { client, moments, move } = largeMove();
+  const { client, moments, move } = largeMigration();
   moments.arm('digest', () => client.send(['INCR', '{k}beside'], () => {}));
   expect(move()).toEqual(['digested', 'prepare!']);
 });
 
 test('a large value that changes after it was digested is digested again, also incrementally', () => {
-  const { client, moments, move } = largeMove();
+  const { client, moments, move } = largeMigration();
   moments.arm('digest', () => client.send(['SETRANGE', 'k', '0', 'y'], () => {}));
   expect(move()).toContain('digested!');
   expect(client.ask('GETRANGE', 'k', '0', '0')).toBe('y');
 });
 
 test('a large value migrates to a shard whose version does not digest in advance', () => {
-  const { moments, move } = largeMove();
+  const { moments, move } = largeMigration();
   moments.lose('digest');
   expect(move()).toEqual(['prepare!']);
 });
@@ -142,14 +146,16 @@ test('a large value migrates to a shard whose version does not digest in advance
 test('slots migrate back and forth while clients increment counters, and no increment is lost', () => {
   const cluster = new SimCluster(HALVES, { seed: 2 });
   cluster.ready();
-  const crew = new Crew(cluster);
+  const crew = new MigrationClients(cluster);
   for (let i = 0; i < 20; i++) counter(crew, `counter${i}`);
   const [one, two] = cluster.shards;
   for (let round = 0; round < 4; round++) {
     const [from, to] = round % 2 === 0 ? [one, two] : [two, one];
-    from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [[0, 16383]] }]);
+    from.primary?.member?.slotMigration.migrations.setGoal([
+      { shard: to.name, slots: [[0, 16383]] },
+    ]);
     const isDone = (): boolean => from.primary?.member?.ownership.spans.length === 0;
-    expect(cluster.world.runWhile(isDone, 5000)).toBe(true);
+    expect(cluster.world.runUntilDone(isDone, 5000)).toBe(true);
   }
   crew.end();
   expect(crew.acknowledged).toBeGreaterThan(500);
@@ -158,7 +164,7 @@ test('slots migrate back and forth while clients increment counters, and no incr
 test('a deposed primary does not confirm the end of a migration that it never saw', () => {
   const cluster = new SimCluster(HALVES, { seed: 1 });
   cluster.ready();
-  tellTheWrongOne(cluster, new MovingMoments(cluster));
+  notifyDeposedPrimary(cluster, new MigrationTriggers(cluster));
   cluster.pass(1000);
   const spans = cluster.shards.map(({ primary }) => primary?.member?.ownership.spans);
   expect(spans).toEqual([
@@ -178,5 +184,5 @@ test.each([
   [302, 'lost key data is sent again, even while clients keep writing'],
   [2046, 'an exported key is in no later snapshot, even if it expires meanwhile'],
 ])('migration under random faults, seed %i: %s', (seed) => {
-  expect(moveThroughFaults(seed)).toEqual([]);
+  expect(migrateThroughFaults(seed)).toEqual([]);
 });

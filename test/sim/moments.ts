@@ -27,12 +27,12 @@ export const MOMENTS = [
 export type Moment = (typeof MOMENTS)[number];
 
 /** The action of a trigger. `from` sent the message or started to serve; `to` is the recipient, or null. */
-type Deed = (from: SimMember, to: SimMember | null) => void;
+type Action = (from: SimMember, to: SimMember | null) => void;
 
 interface Armed {
   readonly moment: Moment;
   readonly untilMs: number;
-  readonly deed: Deed;
+  readonly action: Action;
 }
 
 export class Moments {
@@ -43,9 +43,9 @@ export class Moments {
     this.#shard = shard;
   }
 
-  /** Calls `deed` the next time that `moment` occurs, if that happens soon. */
-  arm(moment: Moment, deed: Deed): void {
-    this.#armed.push({ moment, untilMs: this.#shard.world.nowMs + 1500, deed });
+  /** Calls `action` the next time that `moment` occurs, if that happens soon. */
+  arm(moment: Moment, action: Action): void {
+    this.#armed.push({ moment, untilMs: this.#shard.world.nowMs + 1500, action });
   }
 
   disarm(): void {
@@ -58,20 +58,20 @@ export class Moments {
     const moment = momentOf(message);
     if (moment === null) return;
     const to = this.#shard.members.find(({ id }) => id === message.to) ?? null;
-    this.came(moment, from, to);
+    this.fire(moment, from, to);
     const { type } = message;
     if (type === 'append' && message.entries.some(({ kind }) => kind === ENTRY_CONFIG)) {
-      this.came('config', from, to);
+      this.fire('config', from, to);
     }
   }
 
   /** Fires the first trigger that is armed for `moment`. */
-  came(moment: Moment, from: SimMember, to: SimMember | null): void {
+  fire(moment: Moment, from: SimMember, to: SimMember | null): void {
     const at = this.#armed.findIndex((armed) => armed.moment === moment);
     if (at < 0) return;
-    const [{ untilMs, deed }] = this.#armed.splice(at, 1);
+    const [{ untilMs, action }] = this.#armed.splice(at, 1);
     // Defer the action, because the member is still running.
-    if (untilMs >= this.#shard.world.nowMs) this.#shard.world.after(0, () => deed(from, to));
+    if (untilMs >= this.#shard.world.nowMs) this.#shard.world.after(0, () => action(from, to));
   }
 }
 

@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { catchMutant } from './catch.ts';
-import { MOST_SEEDS, MUTANTS } from './mutants.ts';
+import { MAX_SEEDS, MUTANTS } from './mutants.ts';
 
 const { values } = parseArgs({
   options: {
@@ -15,7 +15,7 @@ const { values } = parseArgs({
   },
 });
 
-console.log(`mutant | caught by | seeds (at most ${MOST_SEEDS}) | seconds`);
+console.log(`mutant | caught by | seeds (at most ${MAX_SEEDS}) | seconds`);
 console.log('--- | --- | --- | ---');
 for (const { name } of MUTANTS) {
   if (!name.includes(values.only)) continue;

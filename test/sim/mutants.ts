@@ -1,8 +1,8 @@
 /**
- * Mutants (planted bugs): source text changes that the simulator must catch within {@link MOST_SEEDS} seeds. A patch
+ * Mutants (planted bugs): source text changes that the simulator must catch within {@link MAX_SEEDS} seeds. A patch
  * whose text is no longer found throws an error. Rewrite that mutant for the current code.
  */
-import { MOVING_MUTANTS } from './migration-mutants.ts';
+import { MIGRATION_MUTANTS } from './migration-mutants.ts';
 
 export interface Patch {
   /** The path from the repository root. */
@@ -20,7 +20,7 @@ export interface Mutant {
 }
 
 /** The number of seeds within which each mutant must be caught. */
-export const MOST_SEEDS = 300;
+export const MAX_SEEDS = 300;
 
 export const MUTANTS: readonly Mutant[] = [
   {
@@ -48,8 +48,8 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/raft/election.ts',
-        find: '  if (hasMajority(core)) {\n    stand(core, false);\n    return;\n  }\n  for',
-        replace: '  if (core.isVoter) {\n    stand(core, false);\n    return;\n  }\n  for',
+        find: '  if (hasMajority(core)) {\n    campaign(core, false);\n    return;\n  }\n  for',
+        replace: '  if (core.isVoter) {\n    campaign(core, false);\n    return;\n  }\n  for',
       },
     ],
   },
@@ -435,5 +435,5 @@ export const MUTANTS: readonly Mutant[] = [
       },
     ],
   },
-  ...MOVING_MUTANTS,
+  ...MIGRATION_MUTANTS,
 ];

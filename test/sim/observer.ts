@@ -6,24 +6,24 @@ import type { SimMember } from './parts/member.ts';
 
 export interface Observer {
   /** Called after a member was created from its disk, before it runs. */
-  started(place: SimMember): void;
+  started(node: SimMember): void;
   /** Called after any code ran on the member. */
-  looked(place: SimMember, member: Member): void;
-  stateChanged(place: SimMember, state: ServingState, term: number): void;
-  connected(place: SimMember, connection: SimConnection): void;
+  ran(node: SimMember, member: Member): void;
+  stateChanged(node: SimMember, state: ServingState, term: number): void;
+  connected(node: SimMember, connection: SimConnection): void;
   /** Called when the member finds that its keyspace differs from the primary's at entry `index`. */
-  differs(place: SimMember, index: number): void;
+  differs(node: SimMember, index: number): void;
   /** Adds an event description to the trace. */
-  note(place: SimMember, event: string): void;
+  note(node: SimMember, event: string): void;
 }
 
 export const NO_OBSERVER: Observer = {
   started: () => {},
-  looked: () => {},
+  ran: () => {},
   stateChanged: () => {},
   connected: () => {},
-  differs: (place, index) => {
-    throw new Error(`${place.name} differs at ${index}`);
+  differs: (node, index) => {
+    throw new Error(`${node.name} differs at ${index}`);
   },
   note: () => {},
 };

@@ -6,7 +6,7 @@ import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
 /** Covers a round trip in the simulated network and one event-loop iteration. */
-const WAY_MS = 10;
+const ROUND_TRIP_MS = 10;
 
 function ticksOf({ member }: SimMember, during: () => void): number {
   if (member === null) throw new Error('it runs');
@@ -26,22 +26,22 @@ test('idle members tick a tenth as often, and wake for expiry, deadlines and cli
   const primary = shard.ready();
   const client = shard.connect(primary);
   pass(2000);
-  const counts = shard.members.map((place) => ticksOf(place, () => pass(10_000)));
+  const counts = shard.members.map((node) => ticksOf(node, () => pass(10_000)));
   expect(Math.max(...counts)).toBeLessThan(130);
   expect(Math.min(...counts)).toBeGreaterThan(90);
   client.command('SET', 'k', 'v', 'PX', '2345');
   client.command('BLPOP', 'list', '1.5');
   pass(1500 - TICK_MS);
   expect(client.replies).toEqual(['OK']);
-  pass(2 * TICK_MS + WAY_MS);
+  pass(2 * TICK_MS + ROUND_TRIP_MS);
   expect(client.replies).toEqual(['OK', null]);
-  pass(845 - 2 * TICK_MS - WAY_MS);
+  pass(845 - 2 * TICK_MS - ROUND_TRIP_MS);
   expect(primary.member?.keyspace.size).toBe(1);
-  pass(2 * TICK_MS + WAY_MS);
+  pass(2 * TICK_MS + ROUND_TRIP_MS);
   expect(primary.member?.keyspace.size).toBe(0);
   pass(2000);
   client.command('SET', 'k', 'v');
-  pass(2 * TICK_MS + WAY_MS);
+  pass(2 * TICK_MS + ROUND_TRIP_MS);
   expect(client.replies.at(-1)).toBe('OK');
 });
 

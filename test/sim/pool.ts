@@ -1,10 +1,10 @@
 /** Runs simulator seeds on a pool of worker threads. */
 import { Worker } from 'node:worker_threads';
 import type { RunResult } from './run.ts';
-import type { Order, WorkerData } from './worker.ts';
+import type { SeedRange, WorkerData } from './worker.ts';
 
 /** The number of seeds that a thread receives at a time. */
-const ORDER_SEEDS = 4;
+const SEEDS_PER_REQUEST = 4;
 /** A seed normally takes a fraction of a second. One that takes this long is in an endless loop. */
 const STUCK_MS = 120_000;
 
@@ -26,11 +26,11 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
   let next = first;
   const end = first + seeds;
   let over = false;
-  const take = (): Order | null => {
+  const take = (): SeedRange | null => {
     if (over || next >= end) return null;
-    const order = { first: next, count: Math.min(ORDER_SEEDS, end - next) };
-    next += order.count;
-    return order;
+    const range = { first: next, count: Math.min(SEEDS_PER_REQUEST, end - next) };
+    next += range.count;
+    return range;
   };
   const onWorkerResult = (result: RunResult): void => {
     if (!over && !onResult(result)) over = true;
@@ -44,7 +44,7 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
 /** Runs one worker thread until no seeds are left. */
 function runThread(
   workerData: WorkerData,
-  take: () => Order | null,
+  take: () => SeedRange | null,
   onResult: (result: RunResult) => void,
   isOver: () => boolean,
 ): Promise<void> {
@@ -65,21 +65,21 @@ function runThread(
       stop();
     }, STUCK_MS);
   };
-  const goOn = (): void => {
-    const order = take();
-    if (order === null) {
+  const sendNext = (): void => {
+    const range = take();
+    if (range === null) {
       stop();
       return;
     }
-    left = order.count;
-    watch(order.first);
-    worker.postMessage(order);
+    left = range.count;
+    watch(range.first);
+    worker.postMessage(range);
   };
   return new Promise((resolve, reject) => {
     worker.on('message', (result: RunResult) => {
       onResult(result);
       left--;
-      if (left === 0 || isOver()) goOn();
+      if (left === 0 || isOver()) sendNext();
       else watch(result.seed + 1);
     });
     worker.on('error', (cause) => {
@@ -90,6 +90,6 @@ function runThread(
       if (failure === null) resolve();
       else reject(failure);
     });
-    goOn();
+    sendNext();
   });
 }

@@ -18,7 +18,7 @@ const PAUSE_MS = 1500;
 function readAfterPause(
   seed: number,
   reads: 'lease' | 'log',
-  wallStands: boolean,
+  wallStops: boolean,
 ): Reply | undefined {
   const shard = new SimShard({ seed, reads, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
@@ -26,13 +26,13 @@ function readAfterPause(
   client.command('SET', 'k', 'old');
   pass(shard, 50 + seed);
   expect(client.replies).toEqual(['OK']);
-  shard.suspend(primary, PAUSE_MS, wallStands);
+  shard.suspend(primary, PAUSE_MS, wallStops);
   shard.network.isolate(
     primary.id,
     shard.members.map(({ id }) => id),
   );
   pass(shard, PAUSE_MS - 100);
-  const next = shard.members.find((place) => place !== primary && serves(place));
+  const next = shard.members.find((node) => node !== primary && serves(node));
   if (next === undefined) throw new Error('there is a next primary');
   const writer = shard.connect(next);
   writer.command('SET', 'k', 'new');
@@ -52,10 +52,10 @@ test.each([
   ['one clock shows the pause', 'lease', false, 0],
   ['no clock shows it: the limit of leases', 'lease', true, SEEDS],
   ['no clock shows it, and reads wait for the log', 'log', true, 0],
-] as const)('stale reads after a suspension: %s', (_, reads, wallStands, expected) => {
+] as const)('stale reads after a suspension: %s', (_, reads, wallStops, expected) => {
   let old = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
-    if (readAfterPause(seed, reads, wallStands) === 'old') old++;
+    if (readAfterPause(seed, reads, wallStops) === 'old') old++;
   }
   expect(old).toBe(expected);
 });
@@ -63,7 +63,7 @@ test.each([
 test('reads: log: a read waits for an entry on a majority of disks, and needs no write', () => {
   const shard = new SimShard({ seed: 1, reads: 'log' });
   const primary = shard.ready();
-  const others = shard.members.filter((place) => place !== primary);
+  const others = shard.members.filter((node) => node !== primary);
   const client = shard.connect(primary);
   client.command('GET', 'k');
   pass(shard, 20);
@@ -85,7 +85,7 @@ test('reads: log: replicas serve reads as usual, and all members have the same d
   client.command('SET', 'k', 'v');
   client.command('GET', 'k');
   pass(shard, 50);
-  const replica = shard.members.find((place) => place !== primary);
+  const replica = shard.members.find((node) => node !== primary);
   if (replica === undefined) throw new Error('there is a replica');
   const reader = shard.connect(replica);
   reader.command('READONLY');

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { generationOf } from '#base/generation.ts';
-import type { RecoveryOrder } from '#node/shard/replication/generations.ts';
+import type { RecoveryRequest } from '#node/shard/replication/generations.ts';
 import type { Member } from '#node/shard/member.ts';
 import { slotsLeftFor } from '#operator/topology/resharding.ts';
 import { ask, pass } from './clients/ask.ts';
@@ -20,16 +20,19 @@ async function turn(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 }
 
-function orderFor({ member }: SimMember, changes: Partial<RecoveryOrder> = {}): RecoveryOrder {
+function requestFor(
+  { member }: SimMember,
+  changes: Partial<RecoveryRequest> = {},
+): RecoveryRequest {
   const { raft } = member as Member;
   const { lastIndex } = raft;
   const lastTerm = raft.termAt(lastIndex);
   return { lastIndex, lastTerm, orderedMs: ORDERED_MS, slots: [[0, 16383]], ...changes };
 }
 
-/** Forces the shard to continue with `place`. Returns the refusal, or null on success. */
-async function recover(shard: SimShard, place: SimMember, changes?: Partial<RecoveryOrder>) {
-  const answer = shard.ask(place, ({ generations }) => generations.begin(orderFor(place, changes)));
+/** Forces the shard to continue with `node`. Returns the refusal, or null on success. */
+async function recover(shard: SimShard, node: SimMember, changes?: Partial<RecoveryRequest>) {
+  const answer = shard.ask(node, ({ generations }) => generations.begin(requestFor(node, changes)));
   pass(shard, 3000);
   await turn();
   return await answer;
@@ -45,7 +48,7 @@ interface Lost {
 function lose(
   seed: number,
   kinds: Kind[],
-  isLeft: (place: SimMember, led: SimMember) => boolean,
+  isLeft: (node: SimMember, led: SimMember) => boolean,
 ): Lost {
   const shard = new SimShard({ seed, kinds, limits: { snapshotLogBytes: 4096 } });
   const primary = shard.ready();
@@ -53,9 +56,9 @@ function lose(
   for (let i = 0; i < WRITTEN; i++) expect(ask(shard, client, 'SET', `k${i}`, `${i}`)).toBe('OK');
   // Let the replicas learn that their entries are committed.
   pass(shard, 500);
-  const survivor = shard.members.find((place) => isLeft(place, primary)) as SimMember;
-  const others = shard.members.filter((place) => place !== survivor);
-  for (const place of others) shard.crash(place);
+  const survivor = shard.members.find((node) => isLeft(node, primary)) as SimMember;
+  const others = shard.members.filter((node) => node !== survivor);
+  for (const node of others) shard.crash(node);
   pass(shard, 2000);
   return { shard, survivor, others };
 }
@@ -80,8 +83,8 @@ async function admit(shard: SimShard, kind: Kind): Promise<SimMember> {
 
 test('the surviving member serves its data, and new members join it', async () => {
   for (let seed = 1; seed <= 2; seed++) {
-    const { shard, survivor } = lose(seed, ['data', 'data', 'log'], (place, led) =>
-      seed % 2 === 0 ? place === led : place !== led && place.kind === 'data',
+    const { shard, survivor } = lose(seed, ['data', 'data', 'log'], (node, led) =>
+      seed % 2 === 0 ? node === led : node !== led && node.kind === 'data',
     );
     expect(shard.primary, `seed ${seed}`).toBeUndefined();
     expect(await recover(shard, survivor)).toBeNull();
@@ -120,7 +123,7 @@ test('returning members neither lead nor join, even if they form a majority that
     const { shard, survivor, others } = lose(
       seed,
       ['data', 'data', 'data'],
-      (place, led) => place !== led,
+      (node, led) => node !== led,
     );
     expect(await recover(shard, survivor)).toBeNull();
     const client = shard.connect(shard.ready());
@@ -131,9 +134,9 @@ test('returning members neither lead nor join, even if they form a majority that
         survivor.id,
         shard.members.map(({ id }) => id),
       );
-    for (const place of others) shard.start(place);
+    for (const node of others) shard.start(node);
     pass(shard, 3000);
-    const leads = (place: SimMember): boolean => place.member?.raft.role === 'leader';
+    const leads = (node: SimMember): boolean => node.member?.raft.role === 'leader';
     expect(others.some(leads), `seed ${seed}`).toBe(apart);
     const { term } = (survivor.member as Member).raft;
     shard.network.heal();
@@ -149,7 +152,7 @@ test('the later of two recoveries wins, even if the first was never seen to succ
   const { shard, survivor, others } = lose(
     31,
     ['data', 'data', 'data'],
-    (place, led) => place === led,
+    (node, led) => node === led,
   );
   expect(await recover(shard, survivor)).toBeNull();
   shard.crash(survivor);
@@ -167,9 +170,9 @@ test("a recovery request that does not match the shard's state is refused and ch
   const { shard, survivor, others } = lose(
     41,
     ['data', 'data', 'log'],
-    (place, led) => place === led,
+    (node, led) => node === led,
   );
-  const { lastIndex, lastTerm } = orderFor(survivor);
+  const { lastIndex, lastTerm } = requestFor(survivor);
   const refused = [
     await recover(shard, survivor, { lastIndex: lastIndex + 1 }),
     await recover(shard, survivor, { lastIndex: lastIndex - 1 }),
@@ -191,13 +194,13 @@ test("a recovery request that does not match the shard's state is refused and ch
 
 type Seen = Parameters<typeof slotsLeftFor>[2][number];
 
-function slotsOf(place: SimMember | undefined): string[] {
-  return (place?.member?.ownership.spans ?? []).map((span) => span.join('-'));
+function slotsOf(node: SimMember | undefined): string[] {
+  return (node?.member?.ownership.spans ?? []).map((span) => span.join('-'));
 }
 
 /** A shard as the operator sees it. */
 function see({ name, primary }: SimShard): Seen {
-  const moves = primary?.member?.slotMoves.status();
+  const moves = primary?.member?.slotMigration.status();
   const status = { slots: slotsOf(primary), moves };
   const seen = { name, record: {}, primary: primary && { name: '', status } };
   return seen as unknown as Seen;
@@ -215,16 +218,16 @@ async function loseWhileMoving(seed: number, delayMs: number, isSource: boolean,
   for (let i = 0; i < WRITTEN; i++) expect(client.ask('SET', `k${i}`, String(i))).toBe('OK');
   cluster.pass(500);
   const led = lost.primary as SimMember;
-  const survivor = lost.members.find((place) => place !== led && place.kind === 'data');
+  const survivor = lost.members.find((node) => node !== led && node.kind === 'data');
   if (survivor === undefined) throw new Error('no replica');
   const everybody = cluster.shards.flatMap(({ members }) => members.map(({ id }) => id));
   if (isStale) cluster.network.isolate(survivor.id, everybody);
   const [from, to] = isSource ? [lost, other] : [other, lost];
   const slots = isSource ? ([0, 4095] as const) : ([8192, 12287] as const);
-  from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [slots] }]);
+  from.primary?.member?.slotMigration.migrations.setGoal([{ shard: to.name, slots: [slots] }]);
   cluster.pass(delayMs);
   const before = [{ name: lost.name, slots: slotsOf(lost.primary) }];
-  for (const place of lost.members) if (place !== survivor) lost.crash(place);
+  for (const node of lost.members) if (node !== survivor) lost.crash(node);
   cluster.network.heal();
   const plan = (): ReturnType<typeof slotsLeftFor> =>
     slotsLeftFor(
@@ -234,17 +237,17 @@ async function loseWhileMoving(seed: number, delayMs: number, isSource: boolean,
       before,
     );
   cluster.pass(1000);
-  expect(cluster.world.runWhile(() => 'slots' in plan(), 60_000)).toBe(true);
+  expect(cluster.world.runUntilDone(() => 'slots' in plan(), 60_000)).toBe(true);
   const left = plan();
   if (!('slots' in left)) throw new Error('the order waits');
   expect(await recover(lost, survivor, { slots: left.slots })).toBeNull();
   cluster.ready();
   const isOver = (): boolean =>
     cluster.shards.every(({ primary }) => {
-      const ledger = primary?.member?.slotMoves.ledger;
+      const ledger = primary?.member?.slotMigration.ledger;
       return ledger?.coming.size === 0 && ledger.leaving.size === 0;
     });
-  expect(cluster.world.runWhile(isOver, 20_000)).toBe(true);
+  expect(cluster.world.runUntilDone(isOver, 20_000)).toBe(true);
   for (let slot = 0; slot < 16384; slot += 64) {
     const owners = cluster.shards.filter(({ primary }) => primary?.member?.ownership.owns(slot));
     expect(owners, `slot ${slot}`).toHaveLength(1);

@@ -38,7 +38,7 @@ test('a reload waits for uncommitted writes, and later commands wait for the rel
   writer.command('SET', 'k', 'w');
   const all = (): boolean =>
     writer.replies.length === 2 && admin.replies.length === 1 && reader.replies.length === 1;
-  expect(shard.world.runWhile(all, 2000)).toBe(true);
+  expect(shard.world.runUntilDone(all, 2000)).toBe(true);
   expect([writer.replies, admin.replies]).toEqual([['OK', 'OK'], ['OK']]);
   // The read and the second write were both waiting, so either may have run first.
   expect(['v', 'w']).toContain(reader.replies[0]);

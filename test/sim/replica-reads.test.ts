@@ -9,10 +9,10 @@ import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
 /** The longest one-way message delay here, plus the time that a member needs to process the message. */
-const WAY_MS = 1.1;
+const ONE_WAY_MS = 1.1;
 
 function replicaOf(shard: SimShard, primary: SimMember): SimMember {
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== primary);
   if (replica === undefined) throw new Error('there is a replica');
   return replica;
 }
@@ -31,7 +31,7 @@ function oldReads(shard: SimShard, writer: SimConnection, reader: SimConnection)
   let old = 0;
   for (let value = 1; value <= 50; value++) {
     expect(ask(shard, writer, 'SET', 'k', `${value}`)).toBe('OK');
-    pass(shard, WAY_MS);
+    pass(shard, ONE_WAY_MS);
     if (ask(shard, reader, 'GET', 'k') !== `${value}`) old++;
     pass(shard, shard.world.between(0, 15));
   }
@@ -42,7 +42,7 @@ test('a replica with readers returns a write one message delay after its commit'
   const { shard, primary, replica } = setUp(1);
   const reader = shard.connect(replica);
   expect(ask(shard, reader, 'READONLY')).toBe('OK');
-  pass(shard, WAY_MS);
+  pass(shard, ONE_WAY_MS);
   expect(oldReads(shard, shard.connect(primary), reader)).toBe(0);
 });
 
@@ -55,7 +55,7 @@ test('a client that connects to a replica right after a write sees it within one
     ask(shard, writer, 'SET', 'k', `${value}`);
     const reader = shard.connect(replica);
     ask(shard, reader, 'READONLY');
-    pass(shard, 2 * WAY_MS);
+    pass(shard, 2 * ONE_WAY_MS);
     expect(ask(shard, reader, 'GET', 'k')).toBe(`${value}`);
     reader.leave();
   }
@@ -65,15 +65,15 @@ test('a new primary learns which replicas have readers from the replies to its f
   const { shard, primary, replica } = setUp(3);
   const reader = shard.connect(primary);
   ask(shard, reader, 'READONLY');
-  const done = primary.member?.handOver({
+  const done = primary.member?.switchover({
     configIndex: primary.member.raft.configIndex,
     term: primary.member.raft.term,
     target: replica.id,
     timeoutMs: 1000,
   });
-  expect(shard.world.runWhile(() => replica.member?.state === 'primary', 2000)).toBe(true);
+  expect(shard.world.runUntilDone(() => replica.member?.state === 'primary', 2000)).toBe(true);
   await done;
-  pass(shard, 2 * WAY_MS);
+  pass(shard, 2 * ONE_WAY_MS);
   expect(oldReads(shard, shard.connect(replica), reader)).toBe(0);
 });
 
@@ -82,7 +82,7 @@ test('a replica hides an expired key even if the delete cannot reach it', () => 
   const reader = shard.connect(replica);
   ask(shard, reader, 'READONLY');
   ask(shard, shard.connect(primary), 'SET', 'k', 'v', 'PX', '30');
-  pass(shard, WAY_MS);
+  pass(shard, ONE_WAY_MS);
   expect(ask(shard, reader, 'GET', 'k')).toBe('v');
   shard.network.cut(primary.id, replica.id);
   pass(shard, 30);

@@ -12,7 +12,7 @@ export class Report {
   #tainted = 0;
   #replicaReads = 0;
   #messages = 0;
-  #told = 0;
+  #invalidations = 0;
   #jobs = 0;
   #elections = 0;
   #changes = 0;
@@ -31,7 +31,7 @@ export class Report {
     this.#tainted += result.tainted;
     this.#replicaReads += result.replicaReads;
     this.#messages += result.messages;
-    this.#told += result.told;
+    this.#invalidations += result.told;
     this.#jobs += result.jobs;
     this.#elections += result.elections;
     this.#changes += result.changes;
@@ -61,7 +61,7 @@ export class Report {
       `replies checked     ${this.#tainted}`,
       `replica reads       ${this.#replicaReads}`,
       `messages            ${this.#messages}`,
-      `caches told         ${this.#told}`,
+      `caches told         ${this.#invalidations}`,
       `jobs handed out     ${this.#jobs}`,
       `elections           ${this.#elections}`,
       `membership changes  ${this.#changes}`,

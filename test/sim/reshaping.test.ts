@@ -1,17 +1,21 @@
 /** Tests that no acknowledged write is lost when the operator's steps add and remove replicas under load. */
 import { expect, test } from 'vitest';
-import { nextMembershipStep, type Seat, seating } from '#operator/topology/membership.ts';
+import {
+  nextMembershipStep,
+  type ShardMember,
+  memberTransitions,
+} from '#operator/topology/membership.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
 /** A member name, the member that has it, and whether that member is to be removed. */
-interface Place {
+interface NamedMember {
   readonly name: string;
   readonly member: SimMember;
   leaving: boolean;
 }
 
-function seatOf(shard: SimShard, { name, member: place, leaving }: Place): Seat {
+function seatOf(shard: SimShard, { name, member: place, leaving }: NamedMember): ShardMember {
   const { member, id, kind, clock } = place;
   if (member === null) return { name, kind, leaving, status: null };
   const { raft } = member;
@@ -36,28 +40,31 @@ function seatOf(shard: SimShard, { name, member: place, leaving }: Place): Seat 
 }
 
 /** Applies membership steps until the shard has the desired members. Returns the lowest number of voters on the way. */
-function settle(shard: SimShard, places: Place[], record: Parameters<typeof seating>[0]): number {
+function settle(
+  shard: SimShard,
+  named: NamedMember[],
+  record: Parameters<typeof memberTransitions>[0],
+): number {
   let least = Number.POSITIVE_INFINITY;
   for (let turn = 0; turn < 400; turn++) {
     shard.world.runUntil(shard.world.nowMs + 50);
-    const seats = places.map((place) => seatOf(shard, place));
-    for (const name of seating(record, seats).departed) {
-      const at = places.findIndex((place) => place.name === name);
-      const [gone] = places.splice(at, 1);
+    const seats = named.map((place) => seatOf(shard, place));
+    for (const name of memberTransitions(record, seats).departed) {
+      const at = named.findIndex((place) => place.name === name);
+      const [gone] = named.splice(at, 1);
       shard.crash(gone.member);
     }
     const step = nextMembershipStep(record, seats);
-    const leader = places.find(({ member }) => member.member?.raft.role === 'leader')?.member
-      .member;
+    const leader = named.find(({ member }) => member.member?.raft.role === 'leader')?.member.member;
     least = Math.min(least, leader?.raft.membership.voters.length ?? least);
-    if (step.step === 'settled' && !places.some(({ leaving }) => leaving)) return least;
+    if (step.step === 'settled' && !named.some(({ leaving }) => leaving)) return least;
     if (step.step !== 'change' && step.step !== 'hand-over') continue;
-    const asked = places.find(({ name }) => name === step.leader)?.member.member;
+    const asked = named.find(({ name }) => name === step.leader)?.member.member;
     const { configIndex, term, memberId } = step;
     if (step.step === 'change') {
       void asked?.changeMembership({ kind: step.change, id: memberId }, configIndex, term);
     } else {
-      void asked?.handOver({ configIndex, term, target: memberId, timeoutMs: 1000 });
+      void asked?.switchover({ configIndex, term, target: memberId, timeoutMs: 1000 });
     }
   }
   throw new Error(`seed ${shard.options.seed}: not settled`);
@@ -67,10 +74,10 @@ test('scaling from 1 replica to 2, 0 and 1 under load loses no acknowledged writ
   for (let seed = 300; seed < 304; seed++) {
     const shard = new SimShard({ seed, kinds: ['data', 'data', 'log'] });
     const voters = shard.members.map(({ id }, at) => ({ name: `s-${at + 1}`, memberId: id }));
-    const places = shard.members.map((member, at): Place => {
+    const named = shard.members.map((member, at): NamedMember => {
       return { name: `s-${at + 1}`, member, leaving: false };
     });
-    const [stays] = places;
+    const [stays] = named;
     const acknowledged = new Map<string, string>();
     let count = 0;
     /** Writes to the current primary. Unacknowledged writes may be lost. */
@@ -87,30 +94,33 @@ test('scaling from 1 replica to 2, 0 and 1 under load loses no acknowledged writ
       };
       next();
     };
-    const change = (joining: readonly ('data' | 'log')[], leaving: readonly Place[]): void => {
+    const change = (
+      joining: readonly ('data' | 'log')[],
+      leaving: readonly NamedMember[],
+    ): void => {
       write();
       for (const place of leaving) place.leaving = true;
       for (const kind of joining) {
         const member = shard.add(kind);
         shard.start(member);
-        places.push({ name: `s-${shard.members.length}`, member, leaving: false });
+        named.push({ name: `s-${shard.members.length}`, member, leaving: false });
       }
-      expect(settle(shard, places, { voters }), `seed ${seed}`).toBeGreaterThanOrEqual(3);
+      expect(settle(shard, named, { voters }), `seed ${seed}`).toBeGreaterThanOrEqual(3);
     };
-    change(['data'], [places[2]]);
+    change(['data'], [named[2]]);
     change(
       ['log', 'log'],
-      places.filter((place) => place !== stays),
+      named.filter((place) => place !== stays),
     );
-    expect(places.map(({ member }) => member.kind)).toEqual(['data', 'log', 'log']);
+    expect(named.map(({ member }) => member.kind)).toEqual(['data', 'log', 'log']);
     expect(shard.ready(10_000), 'the remaining data member serves').toBe(stays.member);
-    change(['data'], [places[1]]);
+    change(['data'], [named[1]]);
     const primary = shard.ready(10_000);
     const reader = shard.connect(primary);
     for (const [key, value] of acknowledged) {
       const before = reader.replies.length;
       reader.command('GET', key);
-      shard.world.runWhile(() => reader.replies.length > before, 2000);
+      shard.world.runUntilDone(() => reader.replies.length > before, 2000);
       expect(Number(reader.replies.at(-1)), `seed ${seed}, ${key}`).toBeGreaterThanOrEqual(
         Number(value),
       );

@@ -5,14 +5,14 @@ import { type SimConnection, ReplyError } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** Returns all members except `place`. */
-function others(shard: SimShard, place: SimMember): SimMember[] {
-  return shard.members.filter((member) => member !== place);
+/** Returns all members except `node`. */
+function others(shard: SimShard, node: SimMember): SimMember[] {
+  return shard.members.filter((member) => member !== node);
 }
 
-function isolate(shard: SimShard, place: SimMember): void {
+function isolate(shard: SimShard, node: SimMember): void {
   shard.network.isolate(
-    place.id,
+    node.id,
     shard.members.map(({ id }) => id),
   );
 }
@@ -183,7 +183,7 @@ test('W5: a new primary serves only after an entry of its own term is committed'
     ask(shard, client, 'SET', 'k', '1');
     shard.crash(first);
     const servedEarly: SimMember[] = [];
-    shard.world.runWhile(() => {
+    shard.world.runUntilDone(() => {
       const { primary } = shard;
       const member = primary?.member;
       if (primary === undefined || !member) return false;
@@ -251,10 +251,10 @@ test('W6: a replica refuses reads while it rebuilds its keyspace', () => {
   const rebuilding: boolean[] = [];
   shard.observer = {
     ...shard.observer,
-    note: (place, event) => {
-      if (place !== primary || !event.startsWith('rebuilding')) return;
+    note: (node, event) => {
+      if (node !== primary || !event.startsWith('rebuilding')) return;
       shard.world.after(0, () => {
-        rebuilding.push(place.member?.rebuilding === true);
+        rebuilding.push(node.member?.rebuilding === true);
         reader.command('EXISTS', 'k59');
       });
     },
@@ -291,7 +291,7 @@ test('W8: shard time does not go back on a new primary with a slow clock', () =>
   pass(shard, 200);
   ask(shard, client, 'SET', 'other', 'v');
   pass(shard, 20);
-  for (const place of others(shard, primary)) place.clock.wallOffsetMs -= 60_000;
+  for (const node of others(shard, primary)) node.clock.wallOffsetMs -= 60_000;
   shard.crash(primary);
   const next = shard.ready();
   expect(ask(shard, shard.connect(next), 'GET', 'k')).toBe(null);
@@ -307,7 +307,7 @@ test('W9: at a limit sockets are no longer read, and nothing is lost', () => {
   expect(client.paused).toBe(true);
   expect(client.replies).toEqual([]);
   for (const { disk } of others(shard, primary)) disk.stuck = false;
-  shard.world.runWhile(() => client.replies.length === 100, 3000);
+  shard.world.runUntilDone(() => client.replies.length === 100, 3000);
   expect(client.replies.filter((reply) => reply === 'OK')).toHaveLength(100);
   expect(client.paused).toBe(false);
 });
@@ -318,7 +318,7 @@ test('W10: subscribers on every data member learn of a write only after it is co
   pass(shard, 50);
   const subscribers = shard.members
     .filter(({ kind }) => kind === 'data')
-    .map((place) => shard.connect(place));
+    .map((node) => shard.connect(node));
   for (const subscriber of subscribers) ask(shard, subscriber, 'SUBSCRIBE', 'c');
   const heard = (): unknown[] => subscribers.map(({ replies }) => replies.slice(1));
   const writer = shard.connect(primary);
@@ -361,8 +361,8 @@ test('a shard recovers all acknowledged writes by itself after a cold start', ()
   const shard = new SimShard({ seed: 17 });
   const client = shard.connect(shard.ready());
   for (let i = 0; i < 20; i++) expect(ask(shard, client, 'SET', `k${i}`, `${i}`)).toBe('OK');
-  for (const place of shard.members) shard.crash(place);
-  for (const place of shard.members) shard.start(place);
+  for (const node of shard.members) shard.crash(node);
+  for (const node of shard.members) shard.start(node);
   const reader = shard.connect(shard.ready());
   for (let i = 0; i < 20; i++) expect(ask(shard, reader, 'GET', `k${i}`)).toBe(`${i}`);
 });
@@ -373,14 +373,14 @@ test('a switchover holds commands and loses none', async () => {
   const client = shard.connect(primary);
   ask(shard, client, 'SET', 'k', '1');
   const raft = primary.member?.raft;
-  const done = primary.member?.handOver({
+  const done = primary.member?.switchover({
     configIndex: raft?.configIndex ?? 0,
     term: raft?.term ?? 0,
     target: '',
     timeoutMs: 5000,
   });
   client.command('SET', 'k', '2');
-  shard.world.runWhile(() => shard.primary !== undefined && shard.primary !== primary, 3000);
+  shard.world.runUntilDone(() => shard.primary !== undefined && shard.primary !== primary, 3000);
   pass(shard, 100);
   expect((await done)?.kind).toBe('done');
   const reply = client.replies.at(-1);
@@ -423,13 +423,13 @@ test('W2, W6: a script that is killed leaves nothing in the shard, and no reader
   const monotonicMs = clock.monotonicMs.bind(clock);
   clock.monotonicMs = () => monotonicMs() + (scripts.running ? (aheadMs += 10) : aheadMs);
   client.command('EVAL', "redis.call('SET', KEYS[1], 'never') while true do end", '1', 'k');
-  expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
+  expect(shard.world.runUntilDone(() => scripts.paused, 100)).toBe(true);
   expect(ask(shard, other, 'SCRIPT', 'KILL')).toBe('OK');
   expect(ask(shard, other, 'GET', 'k')).toBe('before');
   expect((client.replies.at(-1) as ReplyError).line).toMatch(/killed/);
   // The same holds in a shard that has lost its majority.
   client.command('EVAL', "redis.call('SET', KEYS[1], 'never') while true do end", '1', 'k');
-  expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
+  expect(shard.world.runUntilDone(() => scripts.paused, 100)).toBe(true);
   isolate(shard, primary);
   expect(ask(shard, other, 'SCRIPT', 'KILL')).toBe('OK');
   pass(shard, 3000);

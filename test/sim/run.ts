@@ -9,7 +9,7 @@ import { rule } from '#node/raft/testing/rules.ts';
 import { PEER_FRAME_COMMIT, PEER_FRAME_RAFT } from '#node/shard/ports.ts';
 import { Checks } from './checks.ts';
 import type { SimConnection } from './clients/client.ts';
-import { type Fault, PLAIN_FAULTS, type Scene, startAgain } from './faults.ts';
+import { type Fault, SINGLE_FAULTS, type Scene, startAgain } from './faults.ts';
 import { Cachers } from './clients/caching-clients.ts';
 import { Listeners } from './clients/listeners.ts';
 import { Moments } from './moments.ts';
@@ -21,11 +21,11 @@ import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 import { Taint } from './taint.ts';
 import { Trace, type TraceLevel } from './trace.ts';
-import { converse, Workload } from './clients/workload.ts';
+import { sendBurst, Workload } from './clients/workload.ts';
 import { Workers } from './clients/workers.ts';
 
 /** The time that a shard may take to recover after all faults are healed. */
-const MEND_MS = 15_000;
+const RECOVERY_MS = 15_000;
 /** The interval between keyspace comparisons. */
 const COMPARE_MS = 40;
 
@@ -64,7 +64,7 @@ export class Run {
   readonly #operator: Operator;
   readonly #moments: Moments;
   readonly #faults: Record<string, number> = {};
-  readonly #places = new Map<string, SimMember>();
+  readonly #nodes = new Map<string, SimMember>();
   readonly #ids = new MemberIds();
   #workload: Workload | null = null;
   #readers: Readers | null = null;
@@ -106,7 +106,7 @@ export class Run {
       elections: this.#checks.elections,
       tainted: this.#taint.checked,
       replicaReads: this.#readers?.reads ?? 0,
-      told: this.#cachers?.told ?? 0,
+      told: this.#cachers?.invalidations ?? 0,
       messages: this.#listeners?.messages ?? 0,
       jobs: this.#workers?.handedOut.size ?? 0,
       changes: this.#operator.changes,
@@ -121,7 +121,8 @@ export class Run {
     const { world } = shard;
     shard.ready();
     Object.assign(shard.network, profile.network);
-    if (shard.pulses !== null) Object.assign(shard.pulses.network, profile.network);
+    if (shard.heartbeatThreads !== null)
+      Object.assign(shard.heartbeatThreads.network, profile.network);
     for (const { disk } of shard.members) disk.syncMs = profile.syncMs;
     const workload = new Workload(shard, profile.workload);
     this.#workload = workload;
@@ -142,9 +143,9 @@ export class Run {
     workload.running = false;
     world.runUntil(world.nowMs + 600);
     this.#readAll(workload);
-    this.#listeners?.finish(MEND_MS);
-    this.#cachers?.finish(MEND_MS);
-    this.#workers?.finish(MEND_MS);
+    this.#listeners?.finish(RECOVERY_MS);
+    this.#cachers?.finish(RECOVERY_MS);
+    this.#workers?.finish(RECOVERY_MS);
     this.#raiseOnceMore();
     this.#compareAll();
     if (profile.shard.durability === 'async') return;
@@ -166,7 +167,7 @@ export class Run {
         workload.quietUntilMs = world.nowMs + durationMs;
       },
       active: true,
-      did: (name) => {
+      countFault: (name) => {
         this.#faults[name] = (this.#faults[name] ?? 0) + 1;
       },
     };
@@ -174,7 +175,7 @@ export class Run {
 
   #breakThings(scene: Scene): void {
     const { world } = this.shard;
-    const faults = [...PLAIN_FAULTS, ...SCENARIOS].filter(() =>
+    const faults = [...SINGLE_FAULTS, ...SCENARIOS].filter(() =>
       world.random.chance(this.profile.faultKinds),
     );
     const total = faults.reduce((sum, { weight }) => sum + weight, 0);
@@ -189,7 +190,7 @@ export class Run {
       // Run only one scenario at a time.
       if (calm !== undefined && world.nowMs < scheduleUntilMs) continue;
       if (!fault.run(scene)) continue;
-      scene.did(fault.name);
+      scene.countFault(fault.name);
       if (calm === undefined) continue;
       scheduleUntilMs = world.nowMs + calm * scene.electionMs;
       if (world.random.chance(0.7)) world.runUntil(scheduleUntilMs);
@@ -204,28 +205,28 @@ export class Run {
     this.#operator.onChange = () => {};
     shard.network.heal();
     shard.network.lossChance = 0;
-    if (shard.pulses !== null) shard.pulses.network.lossChance = 0;
-    for (const place of shard.members) {
-      const { disk } = place;
+    if (shard.heartbeatThreads !== null) shard.heartbeatThreads.network.lossChance = 0;
+    for (const node of shard.members) {
+      const { disk } = node;
       disk.syncMs = [0.2, 2]; // Otherwise a backlog of small writes would exceed the timeouts.
       disk.stuck = false;
       disk.failing = false;
       disk.freeBytes = disk.totalBytes;
-      startAgain(shard, place);
+      startAgain(shard, node);
     }
   }
 
   /** Checks liveness: with a majority of intact disks, the shard serves and all lost members are replaced. */
   #serveAgain(): void {
     const { world } = this.shard;
-    const done = world.runWhile(() => {
-      for (const place of this.#operator.members) {
+    const done = world.runUntilDone(() => {
+      for (const node of this.#operator.members) {
         // A start detects a bit flip. The operator then replaces the member like any other lost member.
-        startAgain(this.shard, place);
+        startAgain(this.shard, node);
       }
       return this.shard.primary !== undefined && this.#operator.idle;
-    }, MEND_MS);
-    rule(done, 'a mended shard serves again, and is whole', () => this.#standing());
+    }, RECOVERY_MS);
+    rule(done, 'a mended shard serves again, and is whole', () => this.#describeMembers());
   }
 
   /**
@@ -237,20 +238,20 @@ export class Run {
     const { world } = shard;
     const data = this.#operator.members.filter(({ kind }) => kind === 'data');
     if (data.length !== 1 || this.#operator.members.length < 3) return;
-    const [place] = data;
-    place.lost = world.random.chance(0.5) && this.#operator.mayLose(place);
-    shard.observer.note(place, place.lost ? 'loses its disk' : 'is away');
-    shard.crash(place);
-    const leads = world.runWhile(
+    const [node] = data;
+    node.lost = world.random.chance(0.5) && this.#operator.mayLose(node);
+    shard.observer.note(node, node.lost ? 'loses its disk' : 'is away');
+    shard.crash(node);
+    const leads = world.runUntilDone(
       () =>
         // An earlier crash fault may have scheduled a restart of this member.
-        place.member !== null ||
+        node.member !== null ||
         shard.members.some(
           ({ kind, member }) => kind === 'log' && member?.raft.ownTermCommitted === true,
         ),
-      MEND_MS,
+      RECOVERY_MS,
     );
-    rule(leads, 'log members go on without the data member', () => this.#standing());
+    rule(leads, 'log members go on without the data member', () => this.#describeMembers());
     this.#serveAgain();
   }
 
@@ -261,21 +262,21 @@ export class Run {
     let left = workload.history.tags.length;
     for (const tag of workload.history.tags) {
       const ask = (): void => {
-        const place = shard.primary;
-        const connection: SimConnection | null = place === undefined ? null : shard.connect(place);
+        const node = shard.primary;
+        const connection: SimConnection | null = node === undefined ? null : shard.connect(node);
         if (connection === null) {
           world.after(20, ask);
           return;
         }
-        converse(shard, connection, workload.reading(tag), workload.history, ({ trouble }) => {
-          if (trouble) world.after(20, ask);
+        sendBurst(shard, connection, workload.reading(tag), workload.history, ({ failed }) => {
+          if (failed) world.after(20, ask);
           else left--;
         });
       };
       ask();
     }
-    const done = world.runWhile(() => left === 0, MEND_MS);
-    rule(done, 'a mended shard answers', () => this.#standing());
+    const done = world.runUntilDone(() => left === 0, RECOVERY_MS);
+    rule(done, 'a mended shard answers', () => this.#describeMembers());
   }
 
   /** Checks that the counters are at least as high as any value that a replica returned. */
@@ -284,8 +285,8 @@ export class Run {
     if (readers === null) return;
     const { raised } = readers;
     // Wait for two increments, because the first may have been sent earlier with a lower bound that is out of date.
-    const done = this.shard.world.runWhile(() => readers.raised >= raised + 2, MEND_MS);
-    rule(done, 'a mended shard counts on', () => this.#standing());
+    const done = this.shard.world.runUntilDone(() => readers.raised >= raised + 2, RECOVERY_MS);
+    rule(done, 'a mended shard counts on', () => this.#describeMembers());
     readers.running = false;
     this.shard.world.runUntil(this.shard.world.nowMs + 600);
   }
@@ -293,22 +294,22 @@ export class Run {
   /** Checks that all members have the same log and keyspace, and that no committed entry is missing. */
   #compareAll(): void {
     const { world } = this.shard;
-    const level = world.runWhile(() => {
+    const level = world.runUntilDone(() => {
       const indexes = this.#operator.members.map(({ member }) =>
         member !== null && member.applier.caughtUp ? member.raft.commitIndex : -1,
       );
       const committed = this.#checks.committed.length;
       return indexes.every((index) => index === committed);
-    }, MEND_MS);
-    rule(level, 'members of a mended shard come level', () => this.#standing());
+    }, RECOVERY_MS);
+    rule(level, 'members of a mended shard come level', () => this.#describeMembers());
     this.#checks.compareLogs();
     this.#checks.compareDigests();
-    for (const place of this.#operator.members) {
-      if (place.member !== null) this.#checks.compareCommitted(place, place.member.raft);
+    for (const node of this.#operator.members) {
+      if (node.member !== null) this.#checks.compareCommitted(node, node.member.raft);
     }
   }
 
-  #standing(): unknown {
+  #describeMembers(): unknown {
     return this.shard.members.map(({ name, member, lost, retired }) => {
       if (member === null) return `${name} ${lost ? 'lost' : retired ? 'retired' : 'down'}`;
       const { raft } = member;
@@ -337,36 +338,36 @@ export class Run {
     const checks = this.#checks;
     const taints = this.profile.shard.durability !== 'async';
     shard.observer = {
-      started: (place) => {
+      started: (node) => {
         // A member that joins or restarts runs the newest version.
-        shard.formatLevels.set(place.id, FORMAT_LEVEL);
-        this.#started(place, taints);
+        shard.formatLevels.set(node.id, FORMAT_LEVEL);
+        this.#started(node, taints);
       },
-      looked: (place, member) => {
+      ran: (node, member) => {
         trace.mix(member.raft.lastIndex, member.raft.commitIndex);
-        checks.look(place, member);
+        checks.checkMember(node, member);
       },
-      stateChanged: (place, state) => {
-        if (state !== 'primary' || place.member === null) return;
-        checks.serves(place, place.member);
-        this.#taint.serves(place);
-        this.#moments.came('primary', place, null);
+      stateChanged: (node, state) => {
+        if (state !== 'primary' || node.member === null) return;
+        checks.serves(node, node.member);
+        this.#taint.serves(node);
+        this.#moments.fire('primary', node, null);
       },
-      connected: (place, connection) => {
-        if (taints && place.member !== null) {
-          this.#taint.connected(place, place.member, connection, false);
+      connected: (node, connection) => {
+        if (taints && node.member !== null) {
+          this.#taint.connected(node, node.member, connection, false);
         }
       },
-      differs: (place, index) => checks.differs(place, index),
-      note: (place, event) => trace.note(place.name, event),
+      differs: (node, index) => checks.differs(node, index),
+      note: (node, event) => trace.note(node.name, event),
     };
     shard.network.onSent = (from, to, type, bytes) => {
-      const place = this.#place(from);
-      if (!RAFT_FRAMES.includes(type) || place === null) return;
+      const node = this.#node(from);
+      if (!RAFT_FRAMES.includes(type) || node === null) return;
       const message = decodeMessage(bytes, this.#ids);
-      trace.detail(place.name, () => `→ ${shard.nameOf(to)} ${JSON.stringify(brief(message))}`);
-      checks.leaving(place, message);
-      this.#moments.sent(place, message);
+      trace.detail(node.name, () => `→ ${shard.nameOf(to)} ${JSON.stringify(brief(message))}`);
+      checks.leaving(node, message);
+      this.#moments.sent(node, message);
     };
     shard.network.onArrived = (_from, _to, type, bytes) => {
       if (type === PEER_FRAME_RAFT && bytes[0] === PRE_VOTE_REPLY) {
@@ -374,23 +375,23 @@ export class Run {
       }
     };
     // Restart stopped members, as a kubelet does.
-    shard.onStopped = (place) => {
-      shard.world.after(shard.world.between(20, 300), () => startAgain(shard, place));
+    shard.onStopped = (node) => {
+      shard.world.after(shard.world.between(20, 300), () => startAgain(shard, node));
     };
-    for (const place of shard.members) this.#started(place, taints);
+    for (const node of shard.members) this.#started(node, taints);
   }
 
-  #started(place: SimMember, taints: boolean): void {
-    const { member, disk } = place;
-    this.#places.set(place.id, place);
+  #started(node: SimMember, taints: boolean): void {
+    const { member, disk } = node;
+    this.#nodes.set(node.id, node);
     disk.onPersist = (request) => this.#checks.persisting(request);
-    disk.snapshots.onPublish = (index, term) => this.#checks.publishing(place, index, term);
-    this.trace.note(place.name, `starts with ${disk.lastIndex} entries`);
-    if (member !== null && taints) this.#taint.watch(place, member);
+    disk.snapshots.onPublish = (index, term) => this.#checks.publishing(node, index, term);
+    this.trace.note(node.name, `starts with ${disk.lastIndex} entries`);
+    if (member !== null && taints) this.#taint.watch(node, member);
   }
 
-  #place(id: string): SimMember | null {
-    return this.#places.get(id) ?? null;
+  #node(id: string): SimMember | null {
+    return this.#nodes.get(id) ?? null;
   }
 }
 

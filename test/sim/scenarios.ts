@@ -24,7 +24,7 @@ import { type Moment, MOMENTS } from './moments.ts';
 import type { SimMember } from './parts/member.ts';
 
 /** The faults that a trigger (moments.ts) can apply to the sender or recipient of a message. */
-const DEEDS: readonly ((scene: Scene, from: SimMember, to: SimMember | null) => void)[] = [
+const ACTIONS: readonly ((scene: Scene, from: SimMember, to: SimMember | null) => void)[] = [
   (scene, from) => crash(scene, from, scene.world.between(2, 300), scene.world.random.chance(0.5)),
   (scene, from) => crash(scene, from, 1, true),
   (scene, _from, to) => {
@@ -49,18 +49,18 @@ const DEEDS: readonly ((scene: Scene, from: SimMember, to: SimMember | null) => 
 ];
 
 function arm(scene: Scene, moment: Moment): void {
-  const deed = DEEDS[scene.world.random.below(DEEDS.length)];
+  const action = ACTIONS[scene.world.random.below(ACTIONS.length)];
   scene.moments.arm(moment, (from, to) => {
     if (!scene.active) return;
-    scene.did(`at ${moment}`);
-    deed(scene, from, to);
+    scene.countFault(`at ${moment}`);
+    action(scene, from, to);
   });
 }
 
 /** Returns the running voters other than the leader. */
 function followers(scene: Scene, leader: SimMember): SimMember[] {
   const voters: readonly string[] = leader.member?.raft.membership.voters ?? [];
-  return running(scene).filter((place) => place !== leader && voters.includes(place.id));
+  return running(scene).filter((node) => node !== leader && voters.includes(node.id));
 }
 
 /** Builds a fault that targets the leader and one follower. It returns false if there is nothing to do. */
@@ -116,14 +116,14 @@ export const SCENARIOS: readonly Fault[] = [
       const { network } = scene.shard;
       // Delay its vote requests. They arrive after the others have restarted, while the leader still relies on their
       // promises.
-      for (const place of followers(scene, leader)) {
-        network.slow(lonely.id, place.id, [0.05 * electionMs, 0.15 * electionMs]);
+      for (const node of followers(scene, leader)) {
+        network.slow(lonely.id, node.id, [0.05 * electionMs, 0.15 * electionMs]);
       }
       scene.moments.arm('pre-vote', (from) => {
         if (!scene.active || from !== lonely) return;
         isolate(scene, leader);
-        for (const place of followers(scene, leader)) {
-          if (place !== lonely) crash(scene, place, scene.world.between(0.5, 4), true);
+        for (const node of followers(scene, leader)) {
+          if (node !== lonely) crash(scene, node, scene.world.between(0.5, 4), true);
         }
         healLater(scene, 2 * electionMs);
       });
@@ -137,15 +137,15 @@ export const SCENARIOS: readonly Fault[] = [
     run: toLonely(4, (scene, leader, lonely) => {
       const { electionMs, shard } = scene;
       shard.stall(leader, 2.5 * electionMs);
-      const held = followers(scene, leader).filter((place) => place !== lonely);
+      const held = followers(scene, leader).filter((node) => node !== lonely);
       // Wait until all messages in flight have arrived.
       later(scene, 25, () => {
-        for (const place of held) shard.stall(place, 2.5 * electionMs);
+        for (const node of held) shard.stall(node, 2.5 * electionMs);
       });
       // The command threads' own promises have expired when a member starts a pre-vote.
       scene.moments.arm('pre-vote', () => {
         later(scene, scene.world.between(2, 10), () => {
-          for (const place of held) shard.endStall(place);
+          for (const node of held) shard.endStall(node);
         });
       });
       // A member that grants the pre-vote stalls again until the vote request arrives. The leader receives nothing from
@@ -153,7 +153,7 @@ export const SCENARIOS: readonly Fault[] = [
       scene.moments.arm('pre-vote-granted', (from) => {
         if (!scene.active) return;
         shard.stall(from, scene.world.between(0.1, 0.4) * electionMs);
-        for (const place of held) shard.network.cut(place.id, leader.id);
+        for (const node of held) shard.network.cut(node.id, leader.id);
         later(scene, scene.world.between(0.2, 0.6) * electionMs, () => shard.endStall(leader));
       });
       healLater(scene, 4 * electionMs);
@@ -188,7 +188,7 @@ export const SCENARIOS: readonly Fault[] = [
       });
       scene.shard.ask(leader, (member) => {
         const { term, configIndex } = member.raft;
-        void member.handOver({ term, configIndex, target: '', timeoutMs: 1000 });
+        void member.switchover({ term, configIndex, target: '', timeoutMs: 1000 });
       });
     }),
   },
@@ -200,7 +200,7 @@ export const SCENARIOS: readonly Fault[] = [
     run: (scene) => {
       scene.operator.onChange = (leader, { id }) => {
         if (!scene.active || !scene.world.random.chance(0.5)) return;
-        const newcomer = scene.shard.members.find((place) => place.id === id);
+        const newcomer = scene.shard.members.find((node) => node.id === id);
         const side = new Set(newcomer === undefined ? [leader] : [leader, newcomer]);
         scene.world.after(0, () => split(scene, side));
         healLater(scene, 3 * scene.electionMs);
@@ -219,7 +219,7 @@ export const SCENARIOS: readonly Fault[] = [
       later(scene, scene.world.between(10, 0.8 * scene.electionMs), () => {
         const holder = pick(
           scene,
-          followers(scene, leader).filter((place) => place !== lagging),
+          followers(scene, leader).filter((node) => node !== lagging),
         );
         if (holder === null || !lose(scene, holder)) return;
         crash(scene, leader, scene.world.between(1, 4) * scene.electionMs, true);
@@ -238,11 +238,11 @@ export const SCENARIOS: readonly Fault[] = [
       later(scene, scene.world.between(2, 4) * electionMs, () => {
         scene.shard.network.heal();
         const untilMs = world.nowMs + 2 * electionMs;
-        const look = (): void => {
+        const poll = (): void => {
           if (leader.disk.unmarkedDropped > 0 && mayCut(scene, leader)) cutLast(scene, leader);
-          else if (world.nowMs < untilMs) later(scene, 0.5, look);
+          else if (world.nowMs < untilMs) later(scene, 0.5, poll);
         };
-        look();
+        poll();
       });
     }),
   },

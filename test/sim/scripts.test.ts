@@ -28,7 +28,7 @@ function pausedShard() {
   ask(shard, client, 'HSET', 'h', 'f', LONG_VALUE);
   writer.command('SET', 'k', 'kept');
   client.command('EVAL', NOT_UNDOABLE, '1', 'h');
-  expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
+  expect(shard.world.runUntilDone(() => scripts.paused, 100)).toBe(true);
   return { shard, primary, client, other };
 }
 
@@ -65,7 +65,7 @@ test('a replica that is elected ends its paused script and serves', () => {
     const client = shard.connect(replica);
     ask(shard, client, 'READONLY');
     client.command('EVAL_RO', 'while true do end', '0');
-    expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
+    expect(shard.world.runUntilDone(() => scripts.paused, 100)).toBe(true);
     return client;
   });
   shard.crash(primary);
@@ -105,7 +105,7 @@ test.each(['healthy', 'cut off'])(
       ['INCR', 'other'],
       ['EVAL', TRANSFER, '2', '{a}from', '{a}to'],
     ]);
-    expect(shard.world.runWhile(() => scripts?.paused === false, 5000)).toBe(true);
+    expect(shard.world.runUntilDone(() => scripts?.paused === false, 5000)).toBe(true);
     shard.network.heal();
     shard.world.runUntil(shard.world.nowMs + 1000);
     const values = state === 'healthy' ? ['90', '10'] : ['100', '0'];

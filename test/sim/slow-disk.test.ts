@@ -22,9 +22,9 @@ test('writes acknowledged before the primary synced them survive a power failure
   const client = shard.connect(primary);
   primary.disk.stuck = true;
   for (let count = 1; count <= 20; count++) expect(ask(shard, client, 'INCR', 'k')).toBe(count);
-  for (const place of shard.members) shard.crash(place, true);
+  for (const node of shard.members) shard.crash(node, true);
   primary.disk.stuck = false;
-  for (const place of shard.members) shard.start(place);
+  for (const node of shard.members) shard.start(node);
   expect(ask(shard, shard.connect(shard.ready()), 'GET', 'k')).toBe('20');
 });
 

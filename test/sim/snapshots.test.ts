@@ -38,15 +38,15 @@ test('every voter keeps two snapshots, and the log after the older one', () => {
   const client = shard.connect(primary);
   write(shard, client, 0, 400);
   pass(shard, 2000);
-  for (const place of shard.members) {
-    const [older, newer, ...more] = indexes(place);
+  for (const node of shard.members) {
+    const [older, newer, ...more] = indexes(node);
     expect(more).toEqual([]);
     expect(newer).toBeGreaterThan(older);
     // A log member fetches its snapshots later, and may skip one.
     expect(newer).toBe(indexes(primary).at(-1));
-    expect(place.disk.base.index).toBeGreaterThan(0);
-    expect(place.disk.base.index).toBeLessThanOrEqual(older);
-    expect(place.member?.raft.firstIndex).toBe(older + 1);
+    expect(node.disk.base.index).toBeGreaterThan(0);
+    expect(node.disk.base.index).toBeLessThanOrEqual(older);
+    expect(node.member?.raft.firstIndex).toBe(older + 1);
   }
   expectLevel(shard);
 });
@@ -101,8 +101,8 @@ test('a shard whose members all stop at once comes back from snapshots and logs'
   const client = shard.connect(shard.ready());
   write(shard, client, 0, 300);
   ask(shard, client, 'ZADD', 'z', '1', 'one', '2', 'two');
-  for (const place of shard.members) shard.crash(place);
-  for (const place of shard.members) shard.start(place);
+  for (const node of shard.members) shard.crash(node);
+  for (const node of shard.members) shard.start(node);
   const again = shard.connect(shard.ready());
   expect(ask(shard, again, 'GET', 'k49')).toBe('299'.padStart(100, '.'));
   expect(ask(shard, again, 'ZSCORE', 'z', 'two')).toBe('2');
@@ -118,7 +118,7 @@ test('a member that is behind the start of the leader’s log receives a snapsho
     const primary = shard.ready();
     const client = shard.connect(primary);
     write(shard, client, 0, 20);
-    const away = shard.members.find((place) => place !== primary && place.kind === 'data');
+    const away = shard.members.find((node) => node !== primary && node.kind === 'data');
     if (away === undefined) throw new Error('no replica');
     shard.crash(away);
     write(shard, client, 20, 420);
@@ -179,7 +179,7 @@ test('a new member fetches its snapshot from another log member if the leader’
   shard.crash(primary);
   const leads = (): SimMember | undefined =>
     shard.members.find(({ member }) => member?.raft.ownTermCommitted === true);
-  shard.world.runWhile(() => leads() !== undefined, 5000);
+  shard.world.runUntilDone(() => leads() !== undefined, 5000);
   const leader = leads();
   if (leader === undefined) throw new Error('no log member leads');
   for (const index of indexes(leader)) leader.disk.snapshots.damage(index);
@@ -194,7 +194,7 @@ test('a new member fetches its snapshot from another log member if the leader’
   );
   const level = (): boolean =>
     newcomer.member?.applier.appliedIndex === leader.member?.raft.commitIndex;
-  expect(shard.world.runWhile(level, 10_000)).toBe(true);
+  expect(shard.world.runUntilDone(level, 10_000)).toBe(true);
   expect(newcomer.member?.keyspace.size).toBe(51);
 });
 
@@ -202,23 +202,23 @@ test('a requested snapshot is made even if the log is short or an earlier snapsh
   const shard = new SimShard({ seed: 207, kinds: ['data', 'data', 'log'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
-  const checkpoint = (place: SimMember): number | null =>
-    shard.ask(place, (member) => member.checkpoint());
+  const checkpoint = (node: SimMember): number | null =>
+    shard.ask(node, (member) => member.checkpoint());
   const covered = (index: number): boolean =>
-    shard.members.every((place) => (indexes(place).at(-1) ?? 0) >= index);
+    shard.members.every((node) => (indexes(node).at(-1) ?? 0) >= index);
   write(shard, client, 0, 10);
   pass(shard, 1000);
   expect(shard.members.flatMap(indexes)).toEqual([]);
-  const others = shard.members.filter((place) => place !== primary);
+  const others = shard.members.filter((node) => node !== primary);
   expect(others.map(checkpoint)).toEqual([null, null]);
   const first = checkpoint(primary) ?? 0;
   expect(first).toBe(primary.member?.raft.lastIndex);
   const making = (): boolean => primary.member?.snapshots.making === true;
-  expect(shard.world.runWhile(making, 1000)).toBe(true);
+  expect(shard.world.runUntilDone(making, 1000)).toBe(true);
   ask(shard, client, 'SET', 'late', 'yes');
   const second = checkpoint(primary) ?? 0;
   expect(second).toBeGreaterThan(first);
-  expect(shard.world.runWhile(() => covered(second), 10_000)).toBe(true);
+  expect(shard.world.runUntilDone(() => covered(second), 10_000)).toBe(true);
   const made = indexes(primary);
   pass(shard, 5000);
   expect(indexes(primary)).toEqual(made);
@@ -253,9 +253,8 @@ test('a primary that was replaced while paused returns no checkpoint index', () 
   const ids = members.map(({ id }) => id);
   network.isolate(primary.id, ids);
   shard.pause(primary, 3000);
-  const serves = (place: SimMember): boolean =>
-    place !== primary && place.member?.state === 'primary';
-  world.runWhile(() => members.some(serves), 2500);
+  const serves = (node: SimMember): boolean => node !== primary && node.member?.state === 'primary';
+  world.runUntilDone(() => members.some(serves), 2500);
   const next = members.find(serves);
   if (next === undefined) throw new Error('no other member was elected');
   write(shard, shard.connect(next), 5, 10);
@@ -277,7 +276,7 @@ test('a primary that was replaced while paused returns no checkpoint index', () 
 test('a fetched snapshot that arrives after the log has passed it still counts for the member', () => {
   const shard = new SimShard({ seed: 213, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
-  const late = shard.members.find((place) => place !== primary) as SimMember;
+  const late = shard.members.find((node) => node !== primary) as SimMember;
   write(shard, shard.connect(primary), 0, 20);
   shard.ask(primary, (member) => member.checkpoint());
   // The member receives the checkpoint entry, but makes no snapshot when it replays that entry after its restart.

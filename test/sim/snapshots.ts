@@ -85,13 +85,13 @@ export class SimSnapshotFiles implements SnapshotFiles {
   }
 
   /** The undamaged files. Only the simulator has this knowledge. */
-  get whole(): Pick<SnapshotFiles, 'files' | 'read'> {
+  get intact(): Pick<SnapshotFiles, 'files' | 'read'> {
     const files = this.#stored.filter((stored) => !this.#damaged.has(stored));
     return { files, read: (index, offset, maxBytes) => this.read(index, offset, maxBytes) };
   }
 
   /** Drops the newest files while they are damaged, as a start does. */
-  setDamagedAside(): void {
+  dropDamaged(): void {
     for (let newest = this.#stored.at(-1); newest !== undefined; newest = this.#stored.at(-1)) {
       if (!this.#damaged.has(newest)) return;
       this.#stored.pop();

@@ -19,20 +19,20 @@ test('a switchover waits only for disks and links, not for ticks, and loses no r
     client.command('SET', 'k', 'before');
     const startMs = world.nowMs;
     const { configIndex, term } = raft;
-    const done = primary.member?.handOver({ configIndex, term, target: '', timeoutMs: 1000 });
+    const done = primary.member?.switchover({ configIndex, term, target: '', timeoutMs: 1000 });
     world.runUntil(startMs + 0.02);
     client.command('SET', 'k', 'during');
-    const answered = world.runWhile(() => client.replies.length === 2, 1000);
+    const answered = world.runUntilDone(() => client.replies.length === 2, 1000);
     expect(answered, `seed ${seed}`).toBe(true);
     expect(client.replies[0]).toBe('OK');
     expect(client.replies[1]).toBeInstanceOf(ReplyError);
     const next = shard.members.find(
-      (place) => place !== primary && place.member?.raft.role === 'leader',
+      (node) => node !== primary && node.member?.raft.role === 'leader',
     );
     if (next === undefined) throw new Error(`seed ${seed}: no leader`);
     const there = shard.connect(next);
     there.command('SET', 'k', 'after');
-    world.runWhile(() => there.replies.length === 1, 1000);
+    world.runUntilDone(() => there.replies.length === 1, 1000);
     expect(there.replies).toEqual(['OK']);
     pausesMs.push(world.nowMs - startMs);
     world.runUntil(world.nowMs + 100);
@@ -49,8 +49,8 @@ test('a switchover does not wait for a successor if all other members are down',
   const { raft } = primary.member ?? {};
   if (raft === undefined) throw new Error('it runs');
   const { configIndex, term } = raft;
-  const done = primary.member?.handOver({ configIndex, term, target: '', timeoutMs: 10_000 });
-  for (const place of shard.members) if (place !== primary) shard.crash(place);
+  const done = primary.member?.switchover({ configIndex, term, target: '', timeoutMs: 10_000 });
+  for (const node of shard.members) if (node !== primary) shard.crash(node);
   world.runUntil(world.nowMs + 20);
   expect(await done).toEqual({ kind: 'timeout' });
 });
@@ -60,18 +60,20 @@ test('W7: a primary with a full disk switches over to a member with free space, 
   const { world } = shard;
   const primary = shard.ready();
   world.runUntil(world.nowMs + 200);
-  const [full, roomy] = shard.members.filter((place) => place !== primary && place.kind === 'data');
+  const [full, withSpace] = shard.members.filter(
+    (node) => node !== primary && node.kind === 'data',
+  );
   primary.disk.freeBytes = 1000;
   full.disk.freeBytes = 1000;
   const client = shard.connect(primary);
   client.command('SET', 'k', 'refused');
-  expect(world.runWhile(() => roomy.member?.state === 'primary', 4000)).toBe(true);
-  const there = shard.connect(roomy);
+  expect(world.runUntilDone(() => withSpace.member?.state === 'primary', 4000)).toBe(true);
+  const there = shard.connect(withSpace);
   there.command('SET', 'k', 'there');
-  expect(world.runWhile(() => there.replies.length === 1, 1000)).toBe(true);
+  expect(world.runUntilDone(() => there.replies.length === 1, 1000)).toBe(true);
   expect(there.replies).toEqual(['OK']);
   world.runUntil(world.nowMs + 15_000);
-  expect(roomy.member?.state).toBe('primary');
+  expect(withSpace.member?.state).toBe('primary');
 });
 
 test('W7: if no data member has free space, the primary keeps its role and refuses writes', () => {
@@ -83,7 +85,7 @@ test('W7: if no data member has free space, the primary keeps its role and refus
   world.runUntil(world.nowMs + 15_000);
   const client = shard.connect(primary);
   client.command('SET', 'k', 'v');
-  expect(world.runWhile(() => client.replies.length === 1, 1000)).toBe(true);
+  expect(world.runUntilDone(() => client.replies.length === 1, 1000)).toBe(true);
   expect(client.replies[0]).toMatchObject({ line: expect.stringContaining('OOM') });
   expect(primary.member?.state).toBe('primary');
 });

@@ -156,7 +156,7 @@ export class Taint {
     if (session === undefined) return;
     const { output } = session;
     /** The offsets that the finished but unsent replies depend on. */
-    const places: number[] = [];
+    const offsets: number[] = [];
     const streams: (Stream | undefined)[] = [];
     /** The last log index at the time each of those replies was finished. */
     const logEnds: number[] = [];
@@ -185,12 +185,12 @@ export class Taint {
       ranAt.push(stream?.newest ?? 0);
       this.#running = false;
       finished++;
-      places.push(at);
+      offsets.push(at);
       streams.push(stream);
       logEnds.push(member.raft.lastIndex);
     };
     connection.onLeaving = (ordinal) => {
-      const at = places.shift() ?? NOTHING;
+      const at = offsets.shift() ?? NOTHING;
       const stream = streams.shift();
       const logEnd = logEnds.shift() ?? 0;
       if (at === NOTHING || readOnly) return;

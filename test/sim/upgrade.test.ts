@@ -11,16 +11,16 @@ function write(shard: SimShard, client: SimConnection, count: number): void {
   for (let i = 0; i < count; i++) {
     const before = client.replies.length;
     client.command('SET', `k${i}`, '.'.repeat(100));
-    expect(shard.world.runWhile(() => client.replies.length > before, 2000)).toBe(true);
+    expect(shard.world.runUntilDone(() => client.replies.length > before, 2000)).toBe(true);
   }
 }
 
-/** The highest format level of an entry in the log on the disk of `place`. */
+/** The highest format level of an entry in the log on the disk of `node`. */
 function levelOn({ disk }: SimMember): number {
   return Math.max(0, ...disk.entries.map(({ kind }) => levelOf(kind)));
 }
 
-/** The format version of the newest snapshot file of `place`. */
+/** The format version of the newest snapshot file of `node`. */
 function versionAt({ disk }: SimMember): number {
   const { snapshots } = disk;
   return readVersion(snapshots.read(snapshots.files.at(-1)?.index ?? 0, 0, 100));
@@ -40,17 +40,17 @@ test('no new format is written until every member can read it; then slot ownersh
   const primary = shard.ready();
   const client = shard.connect(primary);
   const [first, second, log] = shard.members;
-  const look = (): void => {
+  const writeAndWait = (): void => {
     write(shard, client, 80);
     pass(shard, 3000);
   };
-  for (const place of [first, second]) {
-    look();
+  for (const node of [first, second]) {
+    writeAndWait();
     expect(shard.members.map(levelOn)).toEqual([0, 0, 0]);
     expect(shard.members.map(versionAt)).toEqual([1, 1, 1]);
     expect(logged(shard)).toEqual([false, false, false]);
     expect(levels(shard)).toEqual([0, 0, 0]);
-    shard.formatLevels.set(place.id, FORMAT_LEVEL);
+    shard.formatLevels.set(node.id, FORMAT_LEVEL);
   }
   shard.crash(log);
   pass(shard, 1500);
@@ -63,13 +63,13 @@ test('no new format is written until every member can read it; then slot ownersh
   pass(shard, 3000);
   expect(logged(shard)).toEqual([true, true, true]);
   expect(levels(shard)).toEqual([FORMAT_LEVEL, FORMAT_LEVEL, FORMAT_LEVEL]);
-  look();
-  look();
+  writeAndWait();
+  writeAndWait();
   expect(shard.members.map(versionAt)).toEqual(shard.members.map(() => FORMAT_LEVEL + 1));
-  for (const place of [second, log]) {
-    shard.crash(place);
-    expect(levelOn(place)).toBe(0);
-    shard.start(place);
+  for (const node of [second, log]) {
+    shard.crash(node);
+    expect(levelOn(node)).toBe(0);
+    shard.start(node);
   }
   pass(shard, 3000);
   // The state comes from the snapshots, because the logs no longer contain those entries.
@@ -82,7 +82,7 @@ test('a downgraded member stops replicating, and catches up after it is upgraded
   const shard = new SimShard({ seed: 62, formatLevel: 0 });
   const primary = shard.ready();
   const client = shard.connect(primary);
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== primary);
   if (replica === undefined) throw new Error('there is a replica');
   pass(shard, 1000);
   // The entry is proposed, and the replica crashes before it receives it.
@@ -90,7 +90,7 @@ test('a downgraded member stops replicating, and catches up after it is upgraded
   for (const { id } of shard.members) shard.formatLevels.set(id, FORMAT_LEVEL);
   const { member } = primary;
   const before = member?.raft.lastIndex ?? 0;
-  expect(shard.world.runWhile(() => (member?.raft.lastIndex ?? 0) > before, 1000)).toBe(true);
+  expect(shard.world.runUntilDone(() => (member?.raft.lastIndex ?? 0) > before, 1000)).toBe(true);
   // Let the cut link drop the frames in flight.
   pass(shard, 5);
   shard.crash(replica);
@@ -103,8 +103,8 @@ test('a downgraded member stops replicating, and catches up after it is upgraded
   expect(levelOn(replica)).toBe(0);
   expect(replica.disk.lastIndex).toBe(before);
   expect(replica.member?.raft.leaderId).toBe(primary.id);
-  const told = primary.events.filter((event) => event.endsWith(`${replica.name} is too old`));
-  expect(told).toHaveLength(1);
+  const reports = primary.events.filter((event) => event.endsWith(`${replica.name} is too old`));
+  expect(reports).toHaveLength(1);
   shard.formatLevels.set(replica.id, FORMAT_LEVEL);
   pass(shard, 2000);
   expect(replica.digest()).toEqual(primary.digest());

@@ -24,8 +24,8 @@ function setUp(seed: number, durability: 'sync' | 'async' = 'sync'): Setting {
   const shard = new SimShard({ seed, durability });
   const primary = shard.ready();
   pass(shard, 50);
-  const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
-  const log = shard.members.find((place) => place.kind === 'log');
+  const replica = shard.members.find((node) => node.kind === 'data' && node !== primary);
+  const log = shard.members.find((node) => node.kind === 'log');
   if (replica === undefined || log === undefined)
     throw new Error('two data members, one log member');
   return { shard, primary, replica, log, client: shard.connect(primary) };
@@ -135,7 +135,7 @@ test('W6: a step-down unblocks WAIT', async () => {
   const { raft } = primary.member ?? {};
   if (raft === undefined) throw new Error('it runs');
   const request = { configIndex: raft.configIndex, term: raft.term, timeoutMs: 1000 };
-  const done = primary.member?.handOver({ ...request, target: replica.id });
+  const done = primary.member?.switchover({ ...request, target: replica.id });
   pass(shard, 1000);
   await done;
   expect(client.replies).toEqual([UNBLOCKED]);

@@ -7,7 +7,7 @@ import type { RunResult } from './run.ts';
 import { plant } from './plant.ts';
 
 /** Seeds [first, first + count). */
-export interface Order {
+export interface SeedRange {
   readonly first: number;
   readonly count: number;
 }
@@ -22,10 +22,10 @@ export interface WorkerData {
 const { mutant, moves } = workerData as WorkerData;
 if (mutant !== '') plant(mutant);
 const run = moves
-  ? (await import('./migration/run.ts')).runMovingSeed
+  ? (await import('./migration/run.ts')).runMigrationSeed
   : (await import('./run.ts')).runSeed;
 
-parentPort?.on('message', ({ first, count }: Order) => {
+parentPort?.on('message', ({ first, count }: SeedRange) => {
   for (let seed = first; seed < first + count; seed++) {
     const result: RunResult = run(seed);
     parentPort?.postMessage(result);

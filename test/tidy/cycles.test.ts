@@ -4,7 +4,12 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const src = join(import.meta.dirname, '../../src');
-const MODULES = ['operator/controllers/memorycluster', 'node/session', 'node/shard'];
+const MODULES = [
+  'node/keyspace',
+  'operator/controllers/memorycluster',
+  'node/session',
+  'node/shard',
+];
 
 function importsOf(file: string): string[] {
   const text = readFileSync(join(src, file), 'utf8');

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Job, type JobsOptions, Queue, QueueEvents, Worker } from 'bullmq';
 import { expect, onTestFinished, test } from 'vitest';
 import { openIoredis } from './clients.ts';
-import { killPrimaryOf, PATIENT, threeShards } from './programs.ts';
+import { killPrimaryOf, RETRY_OPTIONS, threeShards } from './programs.ts';
 
 const shop = threeShards();
 const JOBS = 250;
@@ -65,7 +65,7 @@ class Work {
  * Returns the options for every BullMQ object. All keys share one hash tag, as BullMQ's manual recommends for clusters.
  */
 function connection(): { connection: ReturnType<typeof openIoredis>; prefix: string } {
-  return { connection: openIoredis(shop, PATIENT), prefix: '{shop}' };
+  return { connection: openIoredis(shop, RETRY_OPTIONS), prefix: '{shop}' };
 }
 
 test('BullMQ: every job finishes, and no finished job runs again, despite a failover', {

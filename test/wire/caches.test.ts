@@ -147,7 +147,7 @@ test('no client-side cache returns a stale value for longer than 100 ms', {
     }
   };
   await write();
-  await cluster.handOver(shardOf(KEY));
+  await cluster.switchover(shardOf(KEY));
   await write();
   cluster.kill((await cluster.primaryOf(shardOf(KEY))) ?? '', 'SIGKILL');
   await write();

@@ -6,7 +6,7 @@ import { Cluster, type ClusterOptions } from 'ioredis';
 import { createCluster, type RedisClusterOptions, type RedisClusterType } from 'redis';
 import { onTestFinished } from 'vitest';
 import type { LocalCluster } from '#local/cluster.ts';
-import { LOOK_MS, revive } from '../crash/load.ts';
+import { REVIVE_INTERVAL_MS, revive } from '../crash/load.ts';
 import { APP } from './cluster.ts';
 
 function loginAt({ users }: LocalCluster): Partial<typeof APP> {
@@ -29,7 +29,7 @@ export function openIoredis(
     ...options,
   });
   client.on('error', () => {});
-  const revivals = setInterval(() => revive(client), LOOK_MS);
+  const revivals = setInterval(() => revive(client), REVIVE_INTERVAL_MS);
   onTestFinished(() => {
     clearInterval(revivals);
     client.disconnect();

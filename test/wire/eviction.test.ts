@@ -37,7 +37,7 @@ async function writeAll(prefix: string): Promise<string[]> {
   return replies.flatMap(([error]) => (error === null ? [] : [error.message]));
 }
 
-async function figure(name: string): Promise<number> {
+async function infoField(name: string): Promise<number> {
   const info = await redis.info();
   return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1]);
 }
@@ -45,7 +45,7 @@ async function figure(name: string): Promise<number> {
 test('allkeys-lru accepts all writes, stays within maxmemory and keeps the newest key', async () => {
   expect(await writeAll('a')).toEqual([]);
   expect(await redis.get(`a${KEYS - 1}`)).toBe(VALUE);
-  const evicted = await figure('evicted_keys');
+  const evicted = await infoField('evicted_keys');
   expect(evicted).toBe(KEYS - (await redis.dbsize()));
   expect(evicted).toBeGreaterThan(KEYS / 3);
   expect(evicted).toBeLessThan((KEYS * 2) / 3);

@@ -192,7 +192,7 @@ test('after a switchover, idle clients of the former primary stay connected and 
   expect(await passedOn.incr('kept')).toBe(2);
   // ioredis resends this command when its connection is closed.
   const popped = waiting.blpop('jobs', 0);
-  await shop.handOver('0001');
+  await shop.switchover('0001');
   expect(await direct.incr('kept')).toBe(3);
   expect(await passedOn.incr('kept')).toBe(4);
   expect(await direct.rpush('jobs', 'first')).toBe(1);

@@ -47,13 +47,13 @@ async function startCluster(nodeOptions: Partial<Options>): Promise<LocalCluster
   cleanups.push(() => cluster.stop());
   await cluster.start();
   for (const { ports } of cluster.members()) {
-    await until(async () => (await pulseLinks(ports.metrics)) === 2);
+    await until(async () => (await heartbeatLinks(ports.metrics)) === 2);
   }
   return cluster;
 }
 
 /** Returns the number of peers that a member's heartbeat thread is connected to. */
-async function pulseLinks(metricsPort: number): Promise<number> {
+async function heartbeatLinks(metricsPort: number): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${metricsPort}/metrics`);
   return (await answer.text()).split(/^holdfast_pulse_link_up\{.*\} 1$/m).length - 1;
 }

@@ -33,7 +33,7 @@ const cluster = new LocalCluster({
   definition,
   directory,
   basePort: 0,
-  beginsWithSeed: true,
+  beginsWithInitialSnapshot: true,
   readyWithinMs: 240_000,
 });
 afterAll(async () => {
@@ -41,7 +41,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-function seedFor(clusterId: string, voters: readonly string[]): Uint8Array {
+function initialSnapshotFor(clusterId: string, voters: readonly string[]): Uint8Array {
   const driver = new Driver('primary');
   for (let i = 0; i < KEYS; i++) driver.set(`key${i}`, `${i}`.repeat(200));
   const membership = { voters, learners: [] };
@@ -57,12 +57,12 @@ async function statusOf(member: NodeClient): Promise<MemberStatus> {
   }
 }
 
-async function bring(member: NodeClient, seed: Uint8Array): Promise<string> {
+async function upload(member: NodeClient, seed: Uint8Array): Promise<string> {
   for (let offset = 0; offset < seed.length; offset += 300_001) {
-    await member.putSeed(offset, seed.subarray(offset, offset + 300_001));
+    await member.putInitialSnapshot(offset, seed.subarray(offset, offset + 300_001));
   }
   for (;;) {
-    const answer = await member.finishSeed(seed.length);
+    const answer = await member.finishInitialSnapshot(seed.length);
     if ('digest' in answer) return answer.digest;
     await sleep(20);
   }
@@ -85,41 +85,45 @@ test('members start from the uploaded initial snapshot, and the data survives ki
   const seen = await Promise.all(members.map(statusOf));
   const voters = seen.map(({ memberId }) => memberId);
   const { clusterId } = cluster;
-  const seed = seedFor(clusterId, voters);
+  const seed = initialSnapshotFor(clusterId, voters);
 
   // A snapshot for other voters or another cluster is refused immediately. Corruption is detected when the damaged
   // bytes arrive.
   const [first] = members;
   const refused = { code: 'BadSeed', status: 400 };
-  await expect(first.putSeed(0, seedFor(clusterId, ['x']))).rejects.toMatchObject(refused);
-  await expect(first.putSeed(0, seedFor('other', voters))).rejects.toMatchObject(refused);
+  await expect(
+    first.putInitialSnapshot(0, initialSnapshotFor(clusterId, ['x'])),
+  ).rejects.toMatchObject(refused);
+  await expect(
+    first.putInitialSnapshot(0, initialSnapshotFor('other', voters)),
+  ).rejects.toMatchObject(refused);
   const damaged = seed.slice();
   damaged[400_000] ^= 1;
-  await expect(first.putSeed(0, damaged)).rejects.toMatchObject(refused);
-  await first.putSeed(0, seed.subarray(0, 500_000));
-  await expect(first.putSeed(7, seed)).rejects.toMatchObject({
+  await expect(first.putInitialSnapshot(0, damaged)).rejects.toMatchObject(refused);
+  await first.putInitialSnapshot(0, seed.subarray(0, 500_000));
+  await expect(first.putInitialSnapshot(7, seed)).rejects.toMatchObject({
     code: 'WrongOffset',
     details: { offset: 500_000 },
   });
-  await expect(first.finishSeed(500_000)).rejects.toMatchObject(refused);
+  await expect(first.finishInitialSnapshot(500_000)).rejects.toMatchObject(refused);
 
-  const digests = new Set([await bring(members[0], seed), await bring(members[1], seed)]);
+  const digests = new Set([await upload(members[0], seed), await upload(members[1], seed)]);
   // A kill discards a partial upload but keeps a completed one.
-  await members[2].putSeed(0, seed.subarray(0, 500_000));
+  await members[2].putInitialSnapshot(0, seed.subarray(0, 500_000));
   for (const name of names.slice(1)) cluster.kill(name, 'SIGKILL');
-  const missing = members[2].putSeed(500_000, seed.subarray(500_000));
+  const missing = members[2].putInitialSnapshot(500_000, seed.subarray(500_000));
   await expect(missing.catch(() => 'gone')).resolves.toBe('gone');
   const held = await statusOf(members[1]);
   expect(held).toMatchObject({ formed: false, seed: { records: KEYS, voters } });
   expect((await statusOf(members[2])).seed).toBeNull();
-  digests.add(await bring(members[2], seed));
+  digests.add(await upload(members[2], seed));
   expect(digests.size).toBe(1);
   await started;
 
   await expectContent();
   const [digest] = digests;
   expect(await statusOf(first)).toMatchObject({ seed: null, record: { seed: { digest } } });
-  await expect(first.putSeed(0, seed)).rejects.toMatchObject({ code: 'AlreadyFormed' });
+  await expect(first.putInitialSnapshot(0, seed)).rejects.toMatchObject({ code: 'AlreadyFormed' });
   for (const name of names) {
     expect(existsSync(join(directory, 'again', name, 'data', 'seed'))).toBe(false);
     cluster.kill(name, 'SIGKILL');

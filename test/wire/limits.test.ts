@@ -5,7 +5,13 @@ import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import { Mutex, RedlockMutex } from 'redis-semaphore';
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
-import { aimAtPrimaryOf, killPrimaryOf, PATIENT, shardOf, threeShards } from './programs.ts';
+import {
+  prepareKillOfPrimary,
+  killPrimaryOf,
+  RETRY_OPTIONS,
+  shardOf,
+  threeShards,
+} from './programs.ts';
 import { PythonProgram } from './python.ts';
 
 const shop = threeShards();
@@ -17,7 +23,7 @@ test('rate-limiter-flexible: the limit is not exceeded despite a failover', {
   const ASKING = 10;
   const options = { points: POINTS, duration: 1000, keyPrefix: 'login' };
   const limiters = [
-    new RateLimiterRedis({ ...options, storeClient: openIoredis(shop, PATIENT) }),
+    new RateLimiterRedis({ ...options, storeClient: openIoredis(shop, RETRY_OPTIONS) }),
     new RateLimiterRedis({
       ...options,
       storeClient: await openNodeRedis(shop),
@@ -26,7 +32,7 @@ test('rate-limiter-flexible: the limit is not exceeded despite a failover', {
   ];
   let allowed = 0;
   let unanswered = 0;
-  const killPrimary = await aimAtPrimaryOf(shop, 'login:ann');
+  const killPrimary = await prepareKillOfPrimary(shop, 'login:ann');
   let isKilled = false;
   const ask = async (limiter: RateLimiterRedis): Promise<void> => {
     for (;;) {
@@ -61,7 +67,7 @@ test.each([
   async (strategy, key) => {
     const POINTS = 600;
     const ASKING = 10;
-    const killPrimary = await aimAtPrimaryOf(shop, key);
+    const killPrimary = await prepareKillOfPrimary(shop, key);
     const program = new PythonProgram(shop, ['limited.py', strategy, `${POINTS}/day`]);
     const { lines } = program;
     const allowed = (): number => lines.filter((line) => line === 'allowed').length;
@@ -89,7 +95,7 @@ async function countUnderLock(
 ): Promise<void> {
   const SECTIONS = 60;
   await shop.ready();
-  const clients = [openIoredis(shop, PATIENT), openIoredis(shop, PATIENT)];
+  const clients = [openIoredis(shop, RETRY_OPTIONS), openIoredis(shop, RETRY_OPTIONS)];
   let holders = 0;
   let mostHolders = 0;
   let sections = 0;
@@ -131,7 +137,7 @@ test('Redlock with each shard as a server: a lock has one holder at a time despi
 }, async () => {
   expect(new Set(TAGS.map(shardOf)).size).toBe(3);
   await countUnderLock(TAGS[0], () => {
-    const servers = TAGS.map((keyPrefix) => openIoredis(shop, { ...PATIENT, keyPrefix }));
+    const servers = TAGS.map((keyPrefix) => openIoredis(shop, { ...RETRY_OPTIONS, keyPrefix }));
     return new RedlockMutex(servers, 'lock', LOCK_TIMES);
   });
 });

@@ -39,14 +39,16 @@ const TIMES = 30;
 /**
  * Repeatedly asks the first shard to export all its slots. The local cluster's supervisor keeps migrating them back.
  */
-async function stir(done: readonly number[]): Promise<void> {
+async function keepMigrating(done: readonly number[]): Promise<void> {
   const seen = new Set<string>();
   while (Math.min(seen.size, ...done) < TIMES) {
     // On a loaded machine the shard may briefly have no primary.
     const primary = await cluster.primaryOf('0001');
     if (primary !== null) {
       seen.add((await cluster.statusOf(primary)).slots.join());
-      await cluster.clientOf(primary).putMoves({ to: [{ shard: '0002', slots: [[0, 16383]] }] });
+      await cluster
+        .clientOf(primary)
+        .putMigrations({ to: [{ shard: '0002', slots: [[0, 16383]] }] });
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -68,7 +70,7 @@ test('clients see no errors while slots migrate back and forth', async () => {
   /** The number of operations that each client has completed. */
   const done = Array<number>(10).fill(0);
   await Promise.all([
-    stir(done).finally(() => end.abort()),
+    keepMigrating(done).finally(() => end.abort()),
     ...Array.from({ length: 8 }, async (_, i) => {
       for (; !end.signal.aborted; done[i]++) {
         expect(await timed(ioredis.incr(`count${i}`))).toBe(done[i] + 1);

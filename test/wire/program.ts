@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { onTestFailed, onTestFinished } from 'vitest';
 
 /** The result that an application prints as its last line, after its stdin has ended. */
-export interface Verdict {
+export interface ProgramResult {
   readonly lost: readonly unknown[];
   readonly twice: readonly unknown[];
 }
@@ -33,9 +33,9 @@ export class Program {
     this.#process = child;
     this.#ended = once(child, 'close');
     createInterface({ input: child.stdout }).on('line', (line) => this.lines.push(line));
-    let said = '';
-    child.stderr.on('data', (text) => (said += text));
-    onTestFailed(() => console.log(`${args.join(' ')}:\n${said}`));
+    let stderr = '';
+    child.stderr.on('data', (text) => (stderr += text));
+    onTestFailed(() => console.log(`${args.join(' ')}:\n${stderr}`));
     onTestFinished(() => this.#kill());
   }
 
@@ -46,9 +46,9 @@ export class Program {
   }
 
   /** Calls {@link finish} and parses the last output line. */
-  async verdict(): Promise<Verdict> {
+  async result(): Promise<ProgramResult> {
     await this.finish();
-    return JSON.parse(this.lines.at(-1) ?? '') as Verdict;
+    return JSON.parse(this.lines.at(-1) ?? '') as ProgramResult;
   }
 
   /** Sends SIGTERM, as Kubernetes does to stop a pod, and waits for the exit. */

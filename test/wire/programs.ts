@@ -11,7 +11,7 @@ import { APP, clusterForTests } from './cluster.ts';
 const SHARDS = 3;
 
 /** ioredis options that keep retrying a request that a failover interrupted. */
-export const PATIENT = {
+export const RETRY_OPTIONS = {
   retryDelayOnFailover: 50,
   retryDelayOnClusterDown: 50,
   maxRedirections: 400,
@@ -22,7 +22,7 @@ export function threeShards(): LocalCluster {
 }
 
 /** Returns a standalone-mode cluster, which applications see as a single Redis. */
-export function plainShard(): LocalCluster {
+export function standaloneShard(): LocalCluster {
   return shopOf('clusterMode: false');
 }
 
@@ -54,7 +54,7 @@ spec: {${spec}, numReplicasPerShard: 1, aclName: programs}
 
 /** Waits until all members are ready, then kills the primary that owns `key`. */
 export async function killPrimaryOf(cluster: LocalCluster, key: string): Promise<void> {
-  const kill = await aimAtPrimaryOf(cluster, key);
+  const kill = await prepareKillOfPrimary(cluster, key);
   if (!kill()) throw new Error(`no running primary owns ${key}`);
 }
 
@@ -62,8 +62,11 @@ export async function killPrimaryOf(cluster: LocalCluster, key: string): Promise
  * Waits until all members are ready and finds the primary that owns `key`. The returned function kills it
  * synchronously, so the kill can interrupt a fast workload.
  */
-export async function aimAtPrimaryOf(cluster: LocalCluster, key: string): Promise<() => boolean> {
-  return await aimAt(cluster, shardOf(key));
+export async function prepareKillOfPrimary(
+  cluster: LocalCluster,
+  key: string,
+): Promise<() => boolean> {
+  return await prepareKill(cluster, shardOf(key));
 }
 
 /** Returns the name of the shard that owns `key` in a cluster of three shards. */
@@ -74,11 +77,11 @@ export function shardOf(key: string): string {
 
 /** Waits until all members are ready, then kills the primary of a standalone-mode cluster. */
 export async function killPrimary(cluster: LocalCluster): Promise<void> {
-  const kill = await aimAt(cluster, shardName(1));
+  const kill = await prepareKill(cluster, shardName(1));
   if (!kill()) throw new Error('the cluster has no primary');
 }
 
-async function aimAt(cluster: LocalCluster, shard: string): Promise<() => boolean> {
+async function prepareKill(cluster: LocalCluster, shard: string): Promise<() => boolean> {
   await cluster.ready();
   const primary = (await cluster.primaryOf(shard)) ?? '';
   return () => cluster.kill(primary, 'SIGKILL');

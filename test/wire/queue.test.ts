@@ -52,7 +52,7 @@ test('a queue survives a switchover and a failover: no job is lost or delivered 
     }
   };
   await untilAllWork();
-  await shop.handOver(shardOf(WAITING));
+  await shop.switchover(shardOf(WAITING));
   await untilAllWork();
   shop.kill((await shop.primaryOf(shardOf(WAITING))) ?? '', 'SIGKILL');
   await untilAllWork();

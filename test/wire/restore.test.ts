@@ -131,8 +131,8 @@ test('a backup taken under load can be restored into a different number of shard
     ['more', 3, object, { expiry: 'shift', nowMs }, sinceBackupMs],
   ] as const) {
     const restored = await start(name, numShards, async (target) => {
-      const room = { clusterMode: true, maxmemoryBytes: 1 << 30 };
-      const restore = { ...access, ...room, ...time, task: 'restore', manifest: from } as const;
+      const capacity = { clusterMode: true, maxmemoryBytes: 1 << 30 };
+      const restore = { ...access, ...capacity, ...time, task: 'restore', manifest: from } as const;
       await send({ ...restore, cluster: target }, 'restored');
     });
     const reader = clientOf(restored);

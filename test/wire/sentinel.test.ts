@@ -60,7 +60,7 @@ async function writeThrough(client: Client, change: () => Promise<unknown>): Pro
 
 for (const [what, change] of [
   ['is lost', lose],
-  ['hands over', () => cluster.handOver(SHARD)],
+  ['hands over', () => cluster.switchover(SHARD)],
 ] as const) {
   test(`ioredis finds the next primary when one ${what}`, async () => {
     const redis = new Redis({ sentinels: sentinels(), name: 'shop', failoverDetector: true });

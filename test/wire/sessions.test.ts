@@ -12,7 +12,7 @@ import { Server, type ServerOptions } from 'socket.io';
 import { io } from 'socket.io-client';
 import { expect, onTestFinished, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
-import { killPrimaryOf, PATIENT, threeShards } from './programs.ts';
+import { killPrimaryOf, RETRY_OPTIONS, threeShards } from './programs.ts';
 
 const shop = threeShards();
 const TIMES = { timeout: 240_000 };
@@ -97,7 +97,7 @@ test(
     const MESSAGES = 200;
     const sites = Array.from(
       { length: 3 },
-      (_, at) => new Site(createAdapter(openIoredis(shop, PATIENT)), `room ${at}`),
+      (_, at) => new Site(createAdapter(openIoredis(shop, RETRY_OPTIONS)), `room ${at}`),
     );
     await untilAllHear(sites, 'first');
     const sent: string[] = [];

@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { APP } from './cluster.ts';
 import { Program } from './program.ts';
-import { killPrimary, plainShard } from './programs.ts';
+import { killPrimary, standaloneShard } from './programs.ts';
 import { PythonProgram } from './python.ts';
 import { startService } from './service.ts';
 
-const shop = plainShard();
+const shop = standaloneShard();
 const TIMES = { timeout: 180_000 };
 const PATIENCE = { timeout: 60_000 };
 const JAVASCRIPT = join(import.meta.dirname, 'javascript');
@@ -97,23 +97,23 @@ test(
     const working = await Promise.all(
       Object.values(PROGRAMS).map(async (start) => start(await startUrl())),
     );
-    const allGetOn = (): Promise<unknown> =>
+    const waitForProgress = (): Promise<unknown> =>
       Promise.all(
         working.map(({ program: { lines }, times }) => {
           const before = lines.length;
           return expect.poll(() => lines.length, PATIENCE).toBeGreaterThanOrEqual(before + times);
         }),
       );
-    await allGetOn();
+    await waitForProgress();
     await shop.ready();
-    await shop.handOver('0001');
-    await allGetOn();
+    await shop.switchover('0001');
+    await waitForProgress();
     await killPrimary(shop);
-    await allGetOn();
+    await waitForProgress();
     const lost = await Promise.all(
       working.map(async ({ program, mostLost = 0 }) => {
-        const verdict = await program.verdict();
-        return verdict.lost.slice(mostLost);
+        const result = await program.result();
+        return result.lost.slice(mostLost);
       }),
     );
     const rules = Object.keys(PROGRAMS);

@@ -455,11 +455,11 @@ export type ConditionIntent<T extends Table> = {
 }[ConditionType<T>];
 
 /** Lower than the schema's limit, so that a long quoted error can never make a status update fail. */
-const MOST_MESSAGE_CHARACTERS = 1000;
+const MAX_MESSAGE_CHARACTERS = 1000;
 
 function bounded(message: string): string {
-  if (message.length <= MOST_MESSAGE_CHARACTERS) return message;
-  return `${message.slice(0, MOST_MESSAGE_CHARACTERS - 1).toWellFormed()}…`;
+  if (message.length <= MAX_MESSAGE_CHARACTERS) return message;
+  return `${message.slice(0, MAX_MESSAGE_CHARACTERS - 1).toWellFormed()}…`;
 }
 
 /**

@@ -33,12 +33,12 @@ export function renderConditions(): string {
 }
 
 function section(type: string, { meaning, reasons }: ConditionInfo): string {
-  const isThere = ONLY_WHILE_TRUE.some((other) => other === type);
+  const isOnlyWhileTrue = ONLY_WHILE_TRUE.some((other) => other === type);
   const rows = Object.entries(reasons).map(([reason, info]) => row(reason, info));
   return `
 ### ${type}
 
-${meaning}${isThere ? ' This condition is present only while it is true.' : ''}
+${meaning}${isOnlyWhileTrue ? ' This condition is present only while it is true.' : ''}
 
 | Reason | Meaning | Remedy |
 |---|---|---|

@@ -1,7 +1,7 @@
 /** Lists the conditions and reasons of the Snapshot resource, in the same form as conditions.ts. */
 import { type ConditionInfo, INVALID } from './conditions.ts';
 
-const COURIER_WAITS = [
+const BACKUP_JOB_RETRYING = [
   'The pod of the backup job is not running, or its last attempt failed. The job is retried a few times.',
   'Fix the error in the message, such as a missing Secret or claim, missing permissions or a full store.',
 ] as const;
@@ -40,7 +40,7 @@ export const SNAPSHOT_CONDITIONS = {
         'Set `s3.secretName` on the destination to a Secret with access keys, or give one ServiceAccount access to both locations.',
       ],
       Creating: 'The backup is being created.',
-      Retrying: COURIER_WAITS,
+      Retrying: BACKUP_JOB_RETRYING,
       Refused: [
         'The API server rejects an object that the backup needs.',
         'Fix the quota, policy or operator permission named in the message. The operator retries within 30 s.',
@@ -63,7 +63,7 @@ export const SNAPSHOT_CONDITIONS = {
       NotAsked: ['Verification was not requested.', 'Set `verify` to true to verify the backup.'],
       NotComplete: 'The backup is not complete yet.',
       Verifying: 'The backup is being verified.',
-      Retrying: COURIER_WAITS,
+      Retrying: BACKUP_JOB_RETRYING,
       NotWhole: [
         'The backup is damaged or could not be read.',
         'Do not rely on the backup until you have resolved the error in the message. To retry, set `verify` to false ' +
@@ -78,7 +78,7 @@ export const SNAPSHOT_CONDITIONS = {
       NotAsked: ['An RDB file was not requested.', 'Set `rdb` to true to export one.'],
       NotYet: 'The backup is not complete yet, or is being verified first.',
       Writing: 'The file is being written.',
-      Retrying: COURIER_WAITS,
+      Retrying: BACKUP_JOB_RETRYING,
       Encrypted: [
         'This backup location is encrypted, and Redis cannot read an encrypted RDB file.',
         'Create a Snapshot with `copyOf`, `rdb: true` and a backup location without `encryption`.',

@@ -162,7 +162,7 @@ export const secretKey = object('One key of a Secret in the same namespace.', {
 });
 
 /** A timestamp in RFC 3339 format. */
-export function moment(description: string) {
+export function timestamp(description: string) {
   return text(description, { maxLength: 64, format: 'date-time' });
 }
 
@@ -173,7 +173,7 @@ const condition = object('One aspect of the state of the object.', {
   observedGeneration: integer('The spec generation that the condition is based on.', {
     minimum: 0,
   }),
-  lastTransitionTime: required(moment('The time when the status last changed.')),
+  lastTransitionTime: required(timestamp('The time when the status last changed.')),
   reason: required(text('A machine-readable reason for the status.', { maxLength: 128 })),
   message: required(text('A human-readable explanation of the status.', { maxLength: 4096 })),
 });

@@ -1,5 +1,5 @@
 /** Parses a backup location as users write it: a folder path or `s3://bucket/prefix`. */
-import type { StorePlace } from './task.ts';
+import type { StoreLocation } from './task.ts';
 
 const BUCKET = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*?))?\/?$/;
 
@@ -10,7 +10,10 @@ export interface BucketOptions {
 }
 
 /** Returns null if the text starts with `s3://` but is not a valid bucket URL. */
-export function parsePlace(text: string, { endpoint, region }: BucketOptions): StorePlace | null {
+export function parseLocation(
+  text: string,
+  { endpoint, region }: BucketOptions,
+): StoreLocation | null {
   if (!text.startsWith('s3://')) return { kind: 'folder', path: text };
   const found = BUCKET.exec(text);
   if (found === null) return null;

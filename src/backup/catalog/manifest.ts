@@ -100,7 +100,7 @@ export function decodeManifest(text: string): Manifest | string {
   if (Number.isNaN(Date.parse(startedAt))) return 'it has no valid start time';
   if (groupBytes?.length !== GROUP_COUNT || !groupBytes.every(isCount))
     return 'its slot group sizes are missing or invalid';
-  const wrong = slotsAmiss(manifest.parts);
+  const wrong = slotCoverageError(manifest.parts);
   return wrong === '' ? (manifest as Manifest) : wrong;
 }
 
@@ -134,7 +134,7 @@ function isSlot(value: unknown): boolean {
 /**
  * Returns '' if the parts cover every slot exactly once, otherwise a message that names a missing or duplicate slot.
  */
-export function slotsAmiss(parts: readonly Pick<Part, 'shard' | 'slots'>[]): string {
+export function slotCoverageError(parts: readonly Pick<Part, 'shard' | 'slots'>[]): string {
   const owners = new Uint16Array(SLOT_COUNT);
   for (const { slots } of parts) {
     for (const [first, last] of slots) for (let slot = first; slot <= last; slot++) owners[slot]++;

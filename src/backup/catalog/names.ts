@@ -31,8 +31,8 @@ export function folderOf(manifest: string): string {
   return `${manifest.slice(0, -ENDING.length)}/`;
 }
 
-export function partName(manifest: string, line: string, shard: string): string {
-  return `${folderOf(manifest)}${line}/${shard}.snapshot`;
+export function partName(manifest: string, runId: string, shard: string): string {
+  return `${folderOf(manifest)}${runId}/${shard}.snapshot`;
 }
 
 const PART_NAME = /^[^/]+\/[^/]+\/[^/]+\/[0-9a-f]{12}\/\d{4,}\.snapshot$/;

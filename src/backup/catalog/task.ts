@@ -4,7 +4,7 @@
  */
 import type { Manifest } from './manifest.ts';
 
-export type StorePlace =
+export type StoreLocation =
   | { readonly kind: 'folder'; readonly path: string }
   | {
       readonly kind: 's3';
@@ -32,7 +32,7 @@ export type StorePlace =
  * A task contains no bucket credentials. As with the AWS tools, they come from the environment or a workload identity.
  */
 export interface Access {
-  readonly store: StorePlace;
+  readonly store: StoreLocation;
   /** Path of the key file for client-side encryption; '' for none. */
   readonly encryptionKeyFile: string;
 }
@@ -145,7 +145,7 @@ export type Task =
  * The initial snapshot that was uploaded to every first voter of a shard. A bootstrap record that names its digest
  * cannot form the shard without it.
  */
-export interface SeedResult {
+export interface InitialSnapshotResult {
   readonly shard: string;
   readonly digest: string;
   readonly records: number;
@@ -161,7 +161,7 @@ export type Report =
   | { readonly type: 'backup'; readonly object: string; readonly manifest: Manifest }
   | {
       readonly type: 'restored';
-      readonly seeds: readonly SeedResult[];
+      readonly seeds: readonly InitialSnapshotResult[];
       /** Descriptions of the data that was skipped because Holdfast does not support it. */
       readonly leftOut: readonly string[];
     }

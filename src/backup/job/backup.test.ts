@@ -12,13 +12,13 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 import { readSnapshotHead } from '#node/snapshot/reader.ts';
 import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
 import { NodeClientError } from '#admin-client/errors.ts';
-import type { MemberStatus, MovesStatus } from '#admin-client/wire.ts';
+import type { MemberStatus, MigrationStatus } from '#admin-client/wire.ts';
 import { backUp } from './backup.ts';
 import { cutShards } from './cut-points.ts';
 import { ShardSource, type SourceClient } from './shard-source.ts';
 import { folderAt, lastReport } from './testing/made-backup.ts';
 
-const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
+const STILL: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 
 /** A fake primary with one key for every hundredth slot that it owns. */
 class Member implements SourceClient {
@@ -188,9 +188,9 @@ test('a slot that migrates between two checkpoints is in the backup exactly once
 test('no checkpoint is requested while slots migrate', async () => {
   const { one, other, move } = pair();
   one.moves = { ...STILL, slotsToGo: 3192 };
-  let looks = 0;
+  let polls = 0;
   one.beforeStatus = () => {
-    if (++looks !== 6) return;
+    if (++polls !== 6) return;
     move();
     one.moves = STILL;
   };

@@ -10,7 +10,7 @@ import {
   GROUP_SLOTS,
   type Manifest,
   type Part,
-  slotsAmiss,
+  slotCoverageError,
 } from '#backup/catalog/manifest.ts';
 import { manifestName, partName } from '#backup/catalog/names.ts';
 import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
@@ -20,14 +20,14 @@ import { type Store, StoreError } from '#backup/store/store.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { NodeClientError } from '#admin-client/errors.ts';
 import { type Cut, cutShards } from './cut-points.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
-import { Progress, type Say } from './progress.ts';
+import { Progress, type Reporter } from './progress.ts';
 import { ShardSource, type SourceClient, type SourceFile } from './shard-source.ts';
 import { findManifest, putManifest, sweep } from './stored-backups.ts';
 
 /** The number of shards that are transferred concurrently. */
-const AT_A_TIME = 3;
+const CONCURRENT_SHARDS = 3;
 /** Attempts for each shard. A member may fail during the transfer, or the store may be unreachable for a while. */
 const ATTEMPTS = 5;
 /**
@@ -36,9 +36,9 @@ const ATTEMPTS = 5;
  */
 const ROUNDS = 3;
 
-interface Carried {
+interface Transferred {
   readonly part: Part;
-  readonly census: Census;
+  readonly statistics: Census;
 }
 
 /**
@@ -48,23 +48,23 @@ interface Carried {
 export async function backUp(
   task: BackupTask,
   store: Store,
-  say: Say,
+  emit: Reporter,
   open: (shard: ShardAccess) => readonly SourceClient[] = (shard) => clientsOf(task.cluster, shard),
 ): Promise<void> {
   const { cluster, backup } = task;
   const object = manifestName(cluster.name, cluster.clusterId, backup);
   const before = await findManifest(store, object);
   if (before !== null) {
-    say({ type: 'backup', object, manifest: before });
+    emit({ type: 'backup', object, manifest: before });
     return;
   }
   const startedAt = new Date().toISOString();
   const sources = cluster.shards.map((shard) => new ShardSource(shard, open(shard)));
   try {
-    const carried = await carryShards(sources, store, object, say);
-    const manifest = manifestOf(task, carried, startedAt, store.keyId);
+    const transferred = await transferShards(sources, store, object, emit);
+    const manifest = manifestOf(task, transferred, startedAt, store.keyId);
     await putManifest(store, object, manifest);
-    say({ type: 'backup', object, manifest });
+    emit({ type: 'backup', object, manifest });
     // A failed cleanup of other runs' leftovers must not fail this backup.
     await sweep(store, object, Date.now()).catch(() => undefined);
   } finally {
@@ -73,58 +73,58 @@ export async function backUp(
 }
 
 /** Transfers every shard that has slots. Together, the parts cover each slot once. */
-async function carryShards(
+async function transferShards(
   sources: readonly ShardSource[],
   store: Store,
   object: string,
-  say: Say,
-): Promise<readonly Carried[]> {
-  const carried = new Map<Cut, Carried>();
+  emit: Reporter,
+): Promise<readonly Transferred[]> {
+  const transferred = new Map<Cut, Transferred>();
   let cuts = await cutShards(sources);
   for (let round = 1; ; round++) {
-    const line = randomBytes(6).toString('hex');
+    const runId = randomBytes(6).toString('hex');
     // Later rounds report no progress, which keeps slot migration paused until the end. One more round is then enough.
-    const progress = new Progress(round === 1 ? say : () => undefined);
-    const waiting = cuts.filter((cut) => cut.slots.length > 0 && !carried.has(cut));
+    const progress = new Progress(round === 1 ? emit : () => undefined);
+    const waiting = cuts.filter((cut) => cut.slots.length > 0 && !transferred.has(cut));
     const carry = async (): Promise<void> => {
       for (let cut = waiting.shift(); cut !== undefined; cut = waiting.shift()) {
-        const name = partName(object, line, cut.source.name);
-        const result = await carryShard(cut.source, cut.index, store, name, progress);
-        carried.set(cut, result);
+        const name = partName(object, runId, cut.source.name);
+        const result = await transferShard(cut.source, cut.index, store, name, progress);
+        transferred.set(cut, result);
         // A newer snapshot may have replaced the original one.
         cut.slots = result.part.slots;
       }
     };
-    await Promise.all(Array.from({ length: AT_A_TIME }, carry));
-    const all = cuts.flatMap((cut) => carried.get(cut) ?? []);
-    const wrong = slotsAmiss(all.map(({ part }) => part));
+    await Promise.all(Array.from({ length: CONCURRENT_SHARDS }, carry));
+    const all = cuts.flatMap((cut) => transferred.get(cut) ?? []);
+    const wrong = slotCoverageError(all.map(({ part }) => part));
     if (wrong === '') return all;
     if (round === ROUNDS) {
       const why = 'slots migrated during the transfer and the original snapshots were deleted';
-      throw new CourierError('SlotsMove', `backup failed because ${why}: ${wrong}`);
+      throw new BackupJobError('SlotsMove', `backup failed because ${why}: ${wrong}`);
     }
-    say({ type: 'progress', doneBytes: 0, totalBytes: 0 });
+    emit({ type: 'progress', doneBytes: 0, totalBytes: 0 });
     cuts = await cutShards(sources, cuts);
   }
 }
 
-async function carryShard(
+async function transferShard(
   source: ShardSource,
   cut: number,
   store: Store,
   object: string,
   progress: Progress,
-): Promise<Carried> {
+): Promise<Transferred> {
   for (let attempt = 1; ; attempt++) {
     const file = await source.find(cut);
-    const { memoryBytes } = await source.facts();
+    const { memoryBytes } = await source.observe();
     progress.expect(file.sizeBytes);
-    const reading = new Reading(source, file, progress);
+    const reading = new SnapshotTransfer(source, file, progress);
     try {
       const { sizeBytes, bytes } = await reading.open();
       await store.create(object, sizeBytes, bytes);
       return {
-        census: reading.census,
+        statistics: reading.statistics,
         part: {
           shard: source.name,
           object,
@@ -136,22 +136,22 @@ async function carryShard(
     } catch (error) {
       progress.expect(-file.sizeBytes);
       progress.done(-reading.readBytes);
-      const passing =
+      const isTransient =
         error instanceof NodeClientError ||
         (error instanceof StoreError && error.code === 'Unreachable');
-      if (!passing || attempt === ATTEMPTS) throw error;
+      if (!isTransient || attempt === ATTEMPTS) throw error;
     }
   }
 }
 
 /** Streams a snapshot file to the store, removing its settings and verifying it on the way. */
-class Reading {
-  readonly census = new Census();
+class SnapshotTransfer {
+  readonly statistics = new Census();
   readBytes = 0;
   readonly #source: ShardSource;
   readonly #file: SourceFile;
   readonly #progress: Progress;
-  readonly #reader = new SnapshotReader(null, null, this.census);
+  readonly #reader = new SnapshotReader(null, null, this.statistics);
   readonly #hash = createHash('sha256');
 
   constructor(source: ShardSource, file: SourceFile, progress: Progress) {
@@ -195,15 +195,15 @@ class Reading {
 
 function manifestOf(
   task: BackupTask,
-  carried: readonly Carried[],
+  transferred: readonly Transferred[],
   startedAt: string,
   keyId: string,
 ): Manifest {
   const { cluster, backup, source, engineVersion, clusterMode, durability } = task;
   const { name, namespace, clusterId } = cluster;
   const groupBytes = Array<number>(GROUP_COUNT).fill(0);
-  for (const { census } of carried) {
-    for (const [slot, bytes] of census.slotBytes.entries()) {
+  for (const { statistics } of transferred) {
+    for (const [slot, bytes] of statistics.slotBytes.entries()) {
       groupBytes[Math.floor(slot / GROUP_SLOTS)] += bytes;
     }
   }
@@ -215,8 +215,8 @@ function manifestOf(
     startedAt,
     completedAt: new Date().toISOString(),
     keyId,
-    parts: carried.map(({ part }) => part),
+    parts: transferred.map(({ part }) => part),
     groupBytes,
-    furtherKeys: carried.reduce((sum, { census }) => sum + census.furtherKeys, 0),
+    furtherKeys: transferred.reduce((sum, { statistics }) => sum + statistics.furtherKeys, 0),
   };
 }

@@ -26,8 +26,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-async function verified(place: Access): Promise<unknown> {
-  const { store, encryptionKeyFile } = place;
+async function verified(location: Access): Promise<unknown> {
+  const { store, encryptionKeyFile } = location;
   return await lastReport({ store, encryptionKeyFile, task: 'verify', manifest: COPY });
 }
 
@@ -69,8 +69,8 @@ test('a corrupt part is not copied', async () => {
 });
 
 test('a backup that contains settings is still intact, and its copy and export contain none', async () => {
-  const hasSettings = (place: string, object: string): boolean =>
-    readFileSync(join(root, place, object)).includes(Buffer.from(HEAD.settings));
+  const hasSettings = (location: string, object: string): boolean =>
+    readFileSync(join(root, location, object)).includes(Buffer.from(HEAD.settings));
   const old = { ...task.from, manifest: task.manifest };
   expect(hasSettings('here', original.parts[0].object)).toBe(true);
   expect(await lastReport({ ...old, task: 'verify' })).toMatchObject({ type: 'verified' });

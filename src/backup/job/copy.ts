@@ -6,7 +6,7 @@ import type { CopyTask } from '#backup/catalog/task.ts';
 import { withoutSettings } from '#backup/convert/without-settings.ts';
 import type { Store } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#node/snapshot/format.ts';
-import { Progress, type Say } from './progress.ts';
+import { Progress, type Reporter } from './progress.ts';
 import {
   checked,
   damaged,
@@ -21,22 +21,22 @@ export async function copyBackup(
   task: CopyTask,
   source: Store,
   store: Store,
-  say: Say,
+  emit: Reporter,
 ): Promise<void> {
   const object = copyName(task.manifest, task.backup);
   const before = await findManifest(store, object);
   if (before !== null) {
-    say({ type: 'backup', object, manifest: before });
+    emit({ type: 'backup', object, manifest: before });
     return;
   }
   const original = await readManifest(source, task.manifest);
-  const progress = new Progress(say);
+  const progress = new Progress(emit);
   progress.expect(totalsOf(original.parts).sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
-  const line = randomBytes(6).toString('hex');
+  const runId = randomBytes(6).toString('hex');
   const parts: Part[] = [];
   for (const part of original.parts) {
-    const name = partName(object, line, part.shard);
+    const name = partName(object, runId, part.shard);
     try {
       parts.push(await copyPart(part, checked(source, part, after), store, name));
     } catch (error) {
@@ -45,7 +45,7 @@ export async function copyBackup(
   }
   const manifest = { ...original, backup: task.backup, keyId: store.keyId, parts };
   await putManifest(store, object, manifest);
-  say({ type: 'backup', object, manifest });
+  emit({ type: 'backup', object, manifest });
   // A failed cleanup of other runs' leftovers must not fail this copy.
   await sweep(store, object, Date.now()).catch(() => undefined);
 }

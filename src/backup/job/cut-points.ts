@@ -3,9 +3,9 @@
  * The snapshots must cover each slot exactly once, or the backup would duplicate or miss keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { slotsAmiss, type SlotRange } from '#backup/catalog/manifest.ts';
-import { CourierError } from './errors.ts';
-import type { ShardFacts, ShardSource } from './shard-source.ts';
+import { slotCoverageError, type SlotRange } from '#backup/catalog/manifest.ts';
+import { BackupJobError } from './errors.ts';
+import type { SourceState, ShardSource } from './shard-source.ts';
 
 export interface Cut {
   readonly source: ShardSource;
@@ -14,51 +14,54 @@ export interface Cut {
   slots: readonly SlotRange[];
 }
 
-export interface Patience {
+export interface CutTimeouts {
   /** How long to wait for slot migrations to stop. */
   readonly restMs: number;
   /** How long to retry checkpoints while the snapshots do not cover each slot once. */
   readonly fitMs: number;
 }
 
-const PATIENCE: Patience = { restMs: 60_000, fitMs: 180_000 };
-const LOOK_AGAIN_MS = 500;
+const DEFAULT_TIMEOUTS: CutTimeouts = { restMs: 60_000, fitMs: 180_000 };
+const POLL_INTERVAL_MS = 500;
 
 /** @param before cuts from an earlier, inconsistent round. A cut is reused if its shard still owns the same slots. */
 export async function cutShards(
   sources: readonly ShardSource[],
   before: readonly Cut[] = [],
-  { restMs, fitMs }: Patience = PATIENCE,
+  { restMs, fitMs }: CutTimeouts = DEFAULT_TIMEOUTS,
 ): Promise<readonly Cut[]> {
   const deadlineMs = performance.now() + fitMs;
-  for (let cuts = before; ; await sleep(LOOK_AGAIN_MS)) {
-    const facts = await factsAtRest(sources, restMs);
+  for (let cuts = before; ; await sleep(POLL_INTERVAL_MS)) {
+    const states = await statesAfterMigrations(sources, restMs);
     cuts = await Promise.all(
       sources.map(async (source, i) => {
         const cut = cuts.at(i);
-        if (cut !== undefined && String(cut.slots) === String(facts[i].slots)) return cut;
+        if (cut !== undefined && String(cut.slots) === String(states[i].slots)) return cut;
         const index = await source.cut();
         return { source, index, slots: await source.slotsAt(index) };
       }),
     );
-    const wrong = slotsAmiss(cuts.map(({ source, slots }) => ({ shard: source.name, slots })));
+    const wrong = slotCoverageError(
+      cuts.map(({ source, slots }) => ({ shard: source.name, slots })),
+    );
     if (wrong === '') return cuts;
     if (performance.now() > deadlineMs) {
       const why = `the shards' snapshots did not cover every slot exactly once within ${fitMs / 1000} s`;
       const hint = 'check for a running slot migration or a shard that has lost its slots';
-      throw new CourierError('SlotsMove', `backup failed because ${why}: ${wrong}; ${hint}`);
+      throw new BackupJobError('SlotsMove', `backup failed because ${why}: ${wrong}; ${hint}`);
     }
   }
 }
 
-async function factsAtRest(
+async function statesAfterMigrations(
   sources: readonly ShardSource[],
   restMs: number,
-): Promise<readonly ShardFacts[]> {
+): Promise<readonly SourceState[]> {
   const deadlineMs = performance.now() + restMs;
   for (;;) {
-    const facts = await Promise.all(sources.map((source) => source.facts()));
-    if (!facts.some(({ isMoving }) => isMoving) || performance.now() > deadlineMs) return facts;
-    await sleep(LOOK_AGAIN_MS);
+    const states = await Promise.all(sources.map((source) => source.observe()));
+    if (!states.some(({ isMigrating }) => isMigrating) || performance.now() > deadlineMs)
+      return states;
+    await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -1,6 +1,6 @@
 /** Errors of a backup job that come from neither the store nor a member. */
 
-export type CourierErrorCode =
+export type BackupJobErrorCode =
   /** No member provided a snapshot of the shard in time. */
   | 'NoSnapshot'
   /** Slots kept migrating, so the shards' snapshots never covered each slot exactly once. */
@@ -16,11 +16,11 @@ export type CourierErrorCode =
   /** A member is not the one that the task describes, so the task is obsolete. */
   | 'WrongMember';
 
-export class CourierError extends Error {
+export class BackupJobError extends Error {
   override readonly name = 'CourierError';
-  readonly code: CourierErrorCode;
+  readonly code: BackupJobErrorCode;
 
-  constructor(code: CourierErrorCode, message: string) {
+  constructor(code: BackupJobErrorCode, message: string) {
     super(message);
     this.code = code;
   }

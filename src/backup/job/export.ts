@@ -4,13 +4,13 @@ import { rdbNameOf } from '#backup/catalog/names.ts';
 import type { ExportTask } from '#backup/catalog/task.ts';
 import { planRdb, type RdbPlan, writeRdb } from '#backup/convert/rdb/rdb.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
-import { Progress, type Say } from './progress.ts';
+import { Progress, type Reporter } from './progress.ts';
 import { findManifest, paced, readManifest } from './stored-backups.ts';
 
 /** Reports the same result if an earlier run of the task wrote the file. */
-export async function exportRdb(task: ExportTask, store: Store, say: Say): Promise<void> {
+export async function exportRdb(task: ExportTask, store: Store, emit: Reporter): Promise<void> {
   const { parts } = await readManifest(store, task.manifest);
-  const progress = new Progress(say);
+  const progress = new Progress(emit);
   // The parts are read twice: once to plan the file and once to write it.
   progress.expect(2 * totalsOf(parts).sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
@@ -22,12 +22,12 @@ export async function exportRdb(task: ExportTask, store: Store, say: Say): Promi
   const object = rdbNameOf(task.manifest);
   if (!(await isWritten(store, object, plan))) {
     await store.create(object, plan.sizeBytes, writeRdb(sources, plan));
-    await giveWay(store, task.manifest, object);
+    await removeIfBackupDeleted(store, task.manifest, object);
   }
   const { sizeBytes, hashesWithoutTimes: count } = plan;
   const leftOut =
     count === 0 ? [] : [`the field expiry times of ${count} hashes, which require RDB version 12`];
-  say({ type: 'exported', object, sizeBytes, leftOut });
+  emit({ type: 'exported', object, sizeBytes, leftOut });
 }
 
 /**
@@ -39,7 +39,7 @@ async function isWritten(store: Store, object: string, plan: RdbPlan): Promise<b
     if (name !== object) continue;
     const version = await versionOf(store, object);
     if (version === plan.version && sizeBytes === plan.sizeBytes) return true;
-    const what = `${object} in ${store.place} already exists with version ${version}`;
+    const what = `${object} in ${store.location} already exists with version ${version}`;
     throw new StoreError('Exists', `${what}: delete it to export version ${plan.version}`);
   }
   return false;
@@ -57,8 +57,12 @@ async function versionOf(store: Store, object: string): Promise<number> {
  * Deletes the export if the backup was deleted meanwhile. A deletion starts with the manifest and may have missed this
  * file.
  */
-async function giveWay(store: Store, manifest: string, object: string): Promise<void> {
+async function removeIfBackupDeleted(
+  store: Store,
+  manifest: string,
+  object: string,
+): Promise<void> {
   if ((await findManifest(store, manifest)) !== null) return;
   await store.remove([object]);
-  throw new StoreError('Missing', `${manifest} in ${store.place} was deleted during the export`);
+  throw new StoreError('Missing', `${manifest} in ${store.location} was deleted during the export`);
 }

@@ -3,16 +3,16 @@ import type { Report } from '#backup/catalog/task.ts';
 
 const PAUSE_MS = 1000;
 
-export type Say = (report: Report) => void;
+export type Reporter = (report: Report) => void;
 
 export class Progress {
-  readonly #say: Say;
+  readonly #emit: Reporter;
   #doneBytes = 0;
   #totalBytes = 0;
-  #saidMs = -Infinity;
+  #reportedMs = -Infinity;
 
-  constructor(say: Say) {
-    this.#say = say;
+  constructor(emit: Reporter) {
+    this.#emit = emit;
   }
 
   /** Adds to the total number of bytes to transfer. A negative value undoes a failed attempt. */
@@ -23,8 +23,8 @@ export class Progress {
   done(bytes: number): void {
     this.#doneBytes += bytes;
     const nowMs = performance.now();
-    if (nowMs - this.#saidMs < PAUSE_MS) return;
-    this.#saidMs = nowMs;
-    this.#say({ type: 'progress', doneBytes: this.#doneBytes, totalBytes: this.#totalBytes });
+    if (nowMs - this.#reportedMs < PAUSE_MS) return;
+    this.#reportedMs = nowMs;
+    this.#emit({ type: 'progress', doneBytes: this.#doneBytes, totalBytes: this.#totalBytes });
   }
 }

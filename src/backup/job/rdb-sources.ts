@@ -5,7 +5,7 @@
 import { latin1 } from '#base/bytes.ts';
 import { isRdbName } from '#backup/catalog/names.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 
 /** The files of a Redis AOF folder, the folder's default name, and the single file of Redis 6 and earlier. */
 const AOF_NAME = /(\.aof|\.aof\.manifest|\.\d+\.base\.rdb|(^|\/)appendonlydir)$/i;
@@ -17,10 +17,10 @@ const RDB_START = /^(REDIS\d{4}|VALKEY\d{3})/;
 const START_BYTES = 16;
 
 /** The error for a file that is an AOF or a part of one. */
-export function aofRefusal(store: Store, name: string): CourierError {
-  return new CourierError(
+export function aofRefusal(store: Store, name: string): BackupJobError {
+  return new BackupJobError(
     'UnsupportedSource',
-    `${name} in ${store.place} belongs to a Redis append-only file (AOF), which Holdfast cannot restore. ` +
+    `${name} in ${store.location} belongs to a Redis append-only file (AOF), which Holdfast cannot restore. ` +
       'Get an RDB file from the running server with "redis-cli --rdb dump.rdb", and restore that file. ' +
       'If the server is gone, first start "redis-server --appendonly yes" on a copy of its data folder',
   );
@@ -42,8 +42,8 @@ export async function rdbFiles(store: Store, source: string): Promise<string[]> 
   const names = listed.map(({ name }) => name);
   for (const name of [...names, ...skipped]) refuseAofName(store, name);
   const refuse = (name: string, why: string): never => {
-    const what = `${name} in ${store.place} would be left out of the restore: ${why}`;
-    throw new CourierError('UnsupportedSource', `${what}, or move it out of ${source}`);
+    const what = `${name} in ${store.location} would be left out of the restore: ${why}`;
+    throw new BackupJobError('UnsupportedSource', `${what}, or move it out of ${source}`);
   };
   const rename =
     'decompress it if needed and give it a name of letters, digits, "_", "-" and "." that ends in .rdb';
@@ -59,7 +59,7 @@ export async function rdbFiles(store: Store, source: string): Promise<string[]> 
   }
   const files = names.filter(isRdbName);
   if (files.length > 0) return files;
-  throw new StoreError('Missing', `no RDB file (.rdb) is below ${source} in ${store.place}`);
+  throw new StoreError('Missing', `no RDB file (.rdb) is below ${source} in ${store.location}`);
 }
 
 /** The first bytes of an object; '' if they cannot be read with these permissions and keys. */

@@ -26,7 +26,7 @@ import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 import { aofRefusal, rdbFiles, refuseAofName } from './rdb-sources.ts';
 import { paced, readManifest, readPart } from './stored-backups.ts';
 
@@ -42,14 +42,14 @@ export interface Content {
   readonly leftOut: readonly string[];
   /** Estimates the memory in bytes for the keys of these slots; 0 if it cannot be known in advance. */
   memoryFor(slots: readonly SlotRange[]): number;
-  pour(into: Reshape, after: After): Promise<void>;
+  streamInto(into: Reshape, after: After): Promise<void>;
 }
 
 /** The fields of a restore task that describe its source. */
-export type Wanted = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
+export type SourceOptions = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
 
 /** Rejects with the store's errors, `Damaged`, `UnsupportedSource` and `TimeUnknown`. */
-export async function openContent(store: Store, wanted: Wanted): Promise<Content> {
+export async function openContent(store: Store, wanted: SourceOptions): Promise<Content> {
   refuseAofName(store, wanted.manifest);
   if (isRdbSource(wanted.manifest)) return await openRdb(store, wanted);
   return await openParts(store, await readManifest(store, wanted.manifest), wanted);
@@ -58,7 +58,7 @@ export async function openContent(store: Store, wanted: Wanted): Promise<Content
 async function openParts(
   store: Store,
   manifest: Manifest,
-  { expiry, nowMs }: Wanted,
+  { expiry, nowMs }: SourceOptions,
 ): Promise<Content> {
   const laterMs = (part: Part): number =>
     expiry === 'keep' ? 0 : Math.max(0, nowMs - cutAtMs(manifest, part));
@@ -70,7 +70,7 @@ async function openParts(
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
     memoryFor: (slots) => memoryFor(manifest, slots),
-    pour: async (into, after) => {
+    streamInto: async (into, after) => {
       for (const part of manifest.parts) {
         await readPart(store, part, into.reader(laterMs(part)).onlySlots(part.slots), after);
       }
@@ -84,10 +84,10 @@ async function readHead(store: Store, part: Part): Promise<SourceHead> {
     reader.push(piece);
     if (reader.head !== null) return reader.head;
   }
-  throw new CourierError('Damaged', `${part.object} in ${store.place} has no snapshot header`);
+  throw new BackupJobError('Damaged', `${part.object} in ${store.location} has no snapshot header`);
 }
 
-async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promise<Content> {
+async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions): Promise<Content> {
   const names = await rdbFiles(store, manifest);
   const shifts = expiry === 'shift';
   // The file being read. Parser errors contain only an offset.
@@ -97,20 +97,23 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promi
       current = name;
       return paced(store, name, after);
     });
-  const inWords = (error: unknown): never => {
+  const rethrowWithFileName = (error: unknown): never => {
     if (error instanceof AofError) throw aofRefusal(store, current);
     if (!(error instanceof RdbCorruptError)) throw error;
     const remedy = 'get a new RDB file with "redis-cli --rdb dump.rdb"';
-    throw new CourierError('Damaged', `${current} in ${store.place}: ${error.message}; ${remedy}`);
+    throw new BackupJobError(
+      'Damaged',
+      `${current} in ${store.location}: ${error.message}; ${remedy}`,
+    );
   };
   const terms = { databases: DATABASE_COUNT, nowMs, shifts };
   const files = filesOf(() => Promise.resolve());
-  const plan = await planImport(files, terms).catch(inWords);
-  await refuseOverlap(store, names, files, plan.files).catch(inWords);
+  const plan = await planImport(files, terms).catch(rethrowWithFileName);
+  await refuseOverlap(store, names, files, plan.files).catch(rethrowWithFileName);
   const timeless = plan.files.findIndex(({ createdAtMs }) => createdAtMs === 0);
   if (shifts && timeless >= 0) {
-    const what = `${names[timeless]} in ${store.place} has no creation time, so expiry times cannot be shifted: use expiry keep`;
-    throw new CourierError('TimeUnknown', what);
+    const what = `${names[timeless]} in ${store.location} has no creation time, so expiry times cannot be shifted: use expiry keep`;
+    throw new BackupJobError('TimeUnknown', what);
   }
   const databases = plan.files.flatMap((file) => file.databases);
   const modules = plan.files.flatMap((file) => file.modules);
@@ -120,12 +123,12 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promi
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
     leftOut: modules.map(({ type, keys }) => `${keys} keys of the module type ${type}`),
     memoryFor: () => 0,
-    pour: async (into, after) => {
+    streamInto: async (into, after) => {
       const reader = into.reader();
       try {
         for await (const piece of importRdb(filesOf(after), plan)) reader.push(piece);
       } catch (error) {
-        inWords(error);
+        rethrowWithFileName(error);
       }
       reader.end();
     },
@@ -140,9 +143,9 @@ async function refuseOverlap(
   contents: readonly RdbContent[],
 ): Promise<void> {
   const refuse = (what: string, one: number, other: number): never => {
-    throw new CourierError(
+    throw new BackupJobError(
       'UnsupportedSource',
-      `${what} is in both ${names[one]} and ${names[other]} in ${store.place}: ` +
+      `${what} is in both ${names[one]} and ${names[other]} in ${store.location}: ` +
         'restore a single file, or a folder with exactly one file for each shard',
     );
   };

@@ -4,17 +4,17 @@ import { Reshape } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { loadableBytes } from '#node/config/budget.ts';
 import { type Content, openContent } from './restore-source.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
-import { Progress, type Say } from './progress.ts';
-import { SeedDelivery } from './snapshot-delivery.ts';
+import { Progress, type Reporter } from './progress.ts';
+import { SnapshotDelivery } from './snapshot-delivery.ts';
 
-export async function restore(task: RestoreTask, store: Store, say: Say): Promise<void> {
+export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {
   const { cluster, maxmemoryBytes } = task;
   const content = await openContent(store, task);
   refuseUnfit(task, content);
   const deliveries = cluster.shards.map((shard) => {
-    return new SeedDelivery(shard, clientsOf(cluster, shard));
+    return new SnapshotDelivery(shard, clientsOf(cluster, shard));
   });
   try {
     await Promise.all(deliveries.map((delivery) => delivery.check()));
@@ -26,7 +26,7 @@ export async function restore(task: RestoreTask, store: Store, say: Say): Promis
       emit: (bytes: Uint8Array) => delivery.add(bytes),
     }));
     const reshape = new Reshape(shards, content.heads);
-    const progress = new Progress(say);
+    const progress = new Progress(emit);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {
         checkFit(shard.name, totalBytes, maxmemoryBytes);
@@ -34,7 +34,7 @@ export async function restore(task: RestoreTask, store: Store, say: Say): Promis
       await Promise.all(deliveries.map((delivery) => delivery.send(all)));
     };
     progress.expect(content.totalBytes);
-    await content.pour(reshape, async (bytes) => {
+    await content.streamInto(reshape, async (bytes) => {
       await sendAll(false);
       progress.done(bytes);
     });
@@ -42,7 +42,7 @@ export async function restore(task: RestoreTask, store: Store, say: Say): Promis
     await sendAll(true);
     await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));
     const seeds = results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
-    say({ type: 'restored', seeds, leftOut: content.leftOut });
+    emit({ type: 'restored', seeds, leftOut: content.leftOut });
   } finally {
     for (const delivery of deliveries) delivery.close();
   }
@@ -56,7 +56,7 @@ function refuseUnfit(
   const { furtherKeys } = content;
   if (clusterMode && furtherKeys > 0) {
     const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
-    throw new CourierError('DoesNotFit', what);
+    throw new BackupJobError('DoesNotFit', what);
   }
   for (const { name, slots } of cluster.shards) {
     checkFit(name, content.memoryFor(slots), maxmemoryBytes);
@@ -69,7 +69,7 @@ function checkFit(shard: string, bytes: number, maxmemoryBytes: number): void {
   const what =
     `shard ${shard} would take ${mebibytes(bytes)} of memory or more, and its members have ` +
     `${mebibytes(maxmemoryBytes)} for keys: more shards or more memory are needed`;
-  throw new CourierError('DoesNotFit', what);
+  throw new BackupJobError('DoesNotFit', what);
 }
 
 /** Rounds up to whole MiB, because the available and the required size may be close. */

@@ -7,19 +7,19 @@ import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { backUp } from './backup.ts';
 import { copyBackup } from './copy.ts';
 import { exportRdb } from './export.ts';
-import { Progress, type Say } from './progress.ts';
+import { Progress, type Reporter } from './progress.ts';
 import { restore } from './restore.ts';
 import { listBackups, readManifest, readPart, removeBackup } from './stored-backups.ts';
 
 /** Returns false if the task failed. Never rejects: a failure is emitted as a report. */
-export async function run(task: Task, say: Say): Promise<boolean> {
+export async function run(task: Task, emit: Reporter): Promise<boolean> {
   let store: Store | null = null;
   try {
     store = await openStore(task);
-    await carryOut(task, store, say);
+    await execute(task, store, emit);
     return true;
   } catch (error) {
-    say(failure(error));
+    emit(failure(error));
     return false;
   } finally {
     store?.close();
@@ -32,41 +32,41 @@ function failure(error: unknown): Report {
   return { type: 'failed', code: 'code' in error ? String(error.code) : 'Failed', message };
 }
 
-async function carryOut(task: Task, store: Store, say: Say): Promise<void> {
+async function execute(task: Task, store: Store, emit: Reporter): Promise<void> {
   switch (task.task) {
     case 'backup':
-      return await backUp(task, store, say);
+      return await backUp(task, store, emit);
     case 'copy': {
       const source = await openStore(task.from);
       try {
-        return await copyBackup(task, source, store, say);
+        return await copyBackup(task, source, store, emit);
       } finally {
         source.close();
       }
     }
     case 'restore':
-      return await restore(task, store, say);
+      return await restore(task, store, emit);
     case 'verify':
-      return await verify(store, task.manifest, say);
+      return await verify(store, task.manifest, emit);
     case 'remove':
       await removeBackup(store, task.manifest);
-      return say({ type: 'removed' });
+      return emit({ type: 'removed' });
     case 'export':
-      return await exportRdb(task, store, say);
+      return await exportRdb(task, store, emit);
     case 'list':
-      return say({ type: 'list', ...(await listBackups(store)) });
+      return emit({ type: 'list', ...(await listBackups(store)) });
     default:
       throw new Error(`unknown task ${(task satisfies never as { task: string }).task}`);
   }
 }
 
 /** Verifies a backup by reading all of it, as a restore does. */
-async function verify(store: Store, object: string, say: Say): Promise<void> {
+async function verify(store: Store, object: string, emit: Reporter): Promise<void> {
   const { parts } = await readManifest(store, object);
-  const progress = new Progress(say);
+  const progress = new Progress(emit);
   const totals = totalsOf(parts);
   progress.expect(totals.sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
   for (const part of parts) await readPart(store, part, new SnapshotReader(null), after);
-  say({ type: 'verified', ...totals });
+  emit({ type: 'verified', ...totals });
 }

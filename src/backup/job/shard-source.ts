@@ -12,15 +12,15 @@ import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 
 /** The backup fails if a shard does not respond or creates no snapshot for this long. */
-const PATIENCE_MS = 300_000;
-const LOOK_AGAIN_MS = 250;
+const SNAPSHOT_TIMEOUT_MS = 300_000;
+const POLL_INTERVAL_MS = 250;
 /** How long to wait for another member to get a snapshot that only the primary has. */
 const PRIMARY_LAST_MS = 10_000;
 /** A download fails if its member is unreachable for this long. */
-const BREAK_MS = 30_000;
+const UNREACHABLE_TIMEOUT_MS = 30_000;
 /** Chunk size for reading a snapshot's header. */
 const HEAD_BYTES = 64 * 1024;
 
@@ -37,11 +37,11 @@ export interface SourceFile {
   readonly sizeBytes: number;
 }
 
-export interface ShardFacts {
+export interface SourceState {
   /** The slots that the shard owns now. */
   readonly slots: readonly SlotRange[];
   /** True if a slot migration from or to the shard is running or requested. */
-  readonly isMoving: boolean;
+  readonly isMigrating: boolean;
   /** Memory usage of the shard's content. */
   readonly memoryBytes: number;
 }
@@ -62,26 +62,26 @@ export class ShardSource {
   readonly name: string;
   readonly #clients: readonly SourceClient[];
   /** The slots in the bootstrap record. The shard owns them until its log records a change. */
-  #given: readonly SlotRange[];
+  #bootstrapSlots: readonly SlotRange[];
   /** The term in which a checkpoint was last requested. The request does not survive a failover. */
   #askedTerm = 0;
 
   constructor({ name, slots }: ShardAccess, clients: readonly SourceClient[]) {
     this.name = name;
-    this.#given = slots;
+    this.#bootstrapSlots = slots;
     this.#clients = clients;
   }
 
   /** Returns the shard's state according to the reachable members. */
-  async facts(): Promise<ShardFacts> {
-    const seen = await this.#look();
+  async observe(): Promise<SourceState> {
+    const seen = await this.#pollMembers();
     const statuses = seen.map(({ status }) => status);
     const newest = statuses.toSorted((one, other) => other.term - one.term).at(0);
     const best = primaryOf(seen)?.status ?? newest;
     const moves = best?.moves ?? null;
     return {
       slots: joined((best?.slots ?? []).map(rangeOf)),
-      isMoving:
+      isMigrating:
         moves !== null && (moves.moving !== null || moves.importing > 0 || moves.slotsToGo > 0),
       memoryBytes: Math.max(0, ...statuses.map(({ memoryBytes }) => memoryBytes)),
     };
@@ -89,14 +89,14 @@ export class ShardSource {
 
   /** Returns the slots of the snapshot with this header. The members' current slots may differ. */
   slotsIn({ ownership }: Pick<SnapshotHead, 'ownership'>): readonly SlotRange[] {
-    if (ownership.length === 0) return joined(this.#given);
+    if (ownership.length === 0) return joined(this.#bootstrapSlots);
     const ranges = decodeSlots(new ByteReader(ownership));
     return joined(ranges.map(({ first, last }) => [first, last]));
   }
 
   /** Waits for a snapshot that covers `index` and returns its slots. */
   async slotsAt(index: number): Promise<readonly SlotRange[]> {
-    return await this.#patiently(async () => {
+    return await this.#retryUntilTimeout(async () => {
       const file = await this.find(index, true);
       try {
         return this.slotsIn(await this.#headOf(file));
@@ -109,28 +109,28 @@ export class ShardSource {
 
   /** Requests a snapshot. One that covers the returned index has every write that was acknowledged before the call. */
   async cut(): Promise<number> {
-    return await this.#patiently(async () => {
-      const primary = primaryOf(await this.#look());
-      return primary === undefined ? null : await this.#ask(primary);
+    return await this.#retryUntilTimeout(async () => {
+      const primary = primaryOf(await this.#pollMembers());
+      return primary === undefined ? null : await this.#requestCheckpoint(primary);
     });
   }
 
   /**
    * Waits for a snapshot file that covers `index`.
-   * @param little true if the caller reads only a few bytes, so there is no need to avoid the primary.
+   * @param headerOnly true if the caller reads only a few bytes, so there is no need to avoid the primary.
    */
-  async find(index: number, little = false): Promise<SourceFile> {
+  async find(index: number, headerOnly = false): Promise<SourceFile> {
     let firstMs = Infinity;
-    return await this.#patiently(async () => {
-      const seen = await this.#look();
+    return await this.#retryUntilTimeout(async () => {
+      const seen = await this.#pollMembers();
       const primary = primaryOf(seen);
       if (primary !== undefined && primary.status.term !== this.#askedTerm)
-        await this.#ask(primary);
+        await this.#requestCheckpoint(primary);
       const holders = await this.#holders(seen, index);
       const nowMs = performance.now();
       if (holders.length > 0) firstMs = Math.min(firstMs, nowMs);
       const [best] = holders;
-      const waits = !little && best?.rank === 2 && nowMs - firstMs < PRIMARY_LAST_MS;
+      const waits = !headerOnly && best?.rank === 2 && nowMs - firstMs < PRIMARY_LAST_MS;
       return best === undefined || waits ? null : best.file;
     });
   }
@@ -173,7 +173,7 @@ export class ShardSource {
     offset: number,
     mostBytes = MAX_PIECE_BYTES,
   ): Promise<Uint8Array> {
-    const deadlineMs = performance.now() + BREAK_MS;
+    const deadlineMs = performance.now() + UNREACHABLE_TIMEOUT_MS;
     for (;;) {
       try {
         const bytes = await client.snapshotPiece(index, offset, mostBytes);
@@ -181,13 +181,13 @@ export class ShardSource {
         throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
       } catch (error) {
         if (!isUnreachable(error) || performance.now() > deadlineMs) throw error;
-        await sleep(LOOK_AGAIN_MS);
+        await sleep(POLL_INTERVAL_MS);
       }
     }
   }
 
   /** Requests a checkpoint. Returns null if the member is unreachable or no longer the primary. */
-  async #ask({ client, status }: Seen): Promise<number | null> {
+  async #requestCheckpoint({ client, status }: Seen): Promise<number | null> {
     try {
       const { index } = await client.checkpoint();
       this.#askedTerm = status.term;
@@ -196,7 +196,7 @@ export class ShardSource {
       if (!(error instanceof NodeClientError)) throw error;
       if (error.status !== 404) return null;
       const what = `${status.member} runs version ${status.version}, which does not support backups`;
-      throw new CourierError('WrongMember', what);
+      throw new BackupJobError('WrongMember', what);
     }
   }
 
@@ -222,7 +222,7 @@ export class ShardSource {
     return found.sort((one, other) => one.rank - other.rank);
   }
 
-  async #look(): Promise<Seen[]> {
+  async #pollMembers(): Promise<Seen[]> {
     const seen = await Promise.all(
       this.#clients.map(async (client) => {
         try {
@@ -235,20 +235,20 @@ export class ShardSource {
     );
     const found = seen.flat();
     const record = found.find(({ status }) => status.record)?.status.record;
-    if (record) this.#given = record.slots;
+    if (record) this.#bootstrapSlots = record.slots;
     return found;
   }
 
-  async #patiently<T>(attempt: () => Promise<T | null>): Promise<T> {
-    const deadlineMs = performance.now() + PATIENCE_MS;
+  async #retryUntilTimeout<T>(attempt: () => Promise<T | null>): Promise<T> {
+    const deadlineMs = performance.now() + SNAPSHOT_TIMEOUT_MS;
     for (;;) {
       const result = await attempt();
       if (result !== null) return result;
       if (performance.now() > deadlineMs) {
-        const what = `shard ${this.name} created no snapshot within ${PATIENCE_MS / 1000} s; check that it is healthy`;
-        throw new CourierError('NoSnapshot', what);
+        const what = `shard ${this.name} created no snapshot within ${SNAPSHOT_TIMEOUT_MS / 1000} s; check that it is healthy`;
+        throw new BackupJobError('NoSnapshot', what);
       }
-      await sleep(LOOK_AGAIN_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 }

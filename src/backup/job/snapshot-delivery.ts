@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ShardAccess } from '#backup/catalog/task.ts';
 import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 
 /** If a member is unreachable for this long, the restore fails and must start over. */
-const BREAK_MS = 60_000;
-const LOOK_AGAIN_MS = 250;
+const UNREACHABLE_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 250;
 
-export class SeedDelivery {
+export class SnapshotDelivery {
   readonly shard: ShardAccess;
   readonly #clients: readonly NodeClient[];
   #pending: Uint8Array[] = [];
@@ -25,15 +25,15 @@ export class SeedDelivery {
   async check(): Promise<void> {
     for (const [i, client] of this.#clients.entries()) {
       const { memberId, name } = this.shard.members[i];
-      const status = await patiently(() => client.status());
+      const status = await retryWhileUnreachable(() => client.status());
       if (status.memberId !== memberId) {
-        throw new CourierError(
+        throw new BackupJobError(
           'WrongMember',
           `the disk of ${name} was replaced after the restore started`,
         );
       }
       if (!status.formed) continue;
-      throw new CourierError('WrongMember', `${name} already belongs to a shard`);
+      throw new BackupJobError('WrongMember', `${name} already belongs to a shard`);
     }
   }
 
@@ -70,16 +70,18 @@ export class SeedDelivery {
     await Promise.all(
       this.#clients.map(async (client, i) => {
         for (;;) {
-          const answer = await patiently(() => client.finishSeed(this.#sentBytes));
+          const answer = await retryWhileUnreachable(() =>
+            client.finishInitialSnapshot(this.#sentBytes),
+          );
           if ('digest' in answer) {
             if (answer.digest === digest) return;
             const { name } = this.shard.members[i];
-            throw new CourierError(
+            throw new BackupJobError(
               'Damaged',
               `the snapshot that ${name} received differs from the one that was sent`,
             );
           }
-          await sleep(LOOK_AGAIN_MS);
+          await sleep(POLL_INTERVAL_MS);
         }
       }),
     );
@@ -91,9 +93,9 @@ export class SeedDelivery {
 }
 
 async function put(client: NodeClient, offset: number, piece: Uint8Array): Promise<void> {
-  await patiently(async () => {
+  await retryWhileUnreachable(async () => {
     try {
-      await client.putSeed(offset, piece);
+      await client.putInitialSnapshot(offset, piece);
     } catch (error) {
       // The chunk may have arrived even though its response was lost.
       const there = error instanceof NodeClientError && error.code === 'WrongOffset';
@@ -102,14 +104,14 @@ async function put(client: NodeClient, offset: number, piece: Uint8Array): Promi
   });
 }
 
-async function patiently<T>(attempt: () => Promise<T>): Promise<T> {
-  const deadlineMs = performance.now() + BREAK_MS;
+async function retryWhileUnreachable<T>(attempt: () => Promise<T>): Promise<T> {
+  const deadlineMs = performance.now() + UNREACHABLE_TIMEOUT_MS;
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
       if (!isUnreachable(error) || performance.now() > deadlineMs) throw error;
-      await sleep(LOOK_AGAIN_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 }

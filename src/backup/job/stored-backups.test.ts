@@ -27,20 +27,20 @@ const FOREIGN = [
 ];
 
 let root: string;
-let place: string;
+let location: string;
 let copy: CopyTask;
 
 beforeEach(() => {
   root = fs.mkdtempSync(join(tmpdir(), 'holdfast-shelf-'));
-  place = join(root, 'place');
+  location = join(root, 'place');
   const { object } = makeBackup(join(root, 'source'), 'sunday');
   const from = folderAt(join(root, 'source'));
-  copy = { ...folderAt(place), task: 'copy', from, manifest: object, backup: 'monday' };
+  copy = { ...folderAt(location), task: 'copy', from, manifest: object, backup: 'monday' };
 });
 afterEach(() => fs.rmSync(root, { recursive: true }));
 
 function plantOld(names: readonly string[]): void {
-  for (const path of names.map((name) => join(place, name))) {
+  for (const path of names.map((name) => join(location, name))) {
     fs.mkdirSync(dirname(path), { recursive: true });
     fs.writeFileSync(path, 'content');
     fs.utimesSync(path, 1, 1);
@@ -48,11 +48,11 @@ function plantOld(names: readonly string[]): void {
 }
 
 function existing(names: readonly string[]): readonly string[] {
-  return names.filter((name) => fs.existsSync(join(place, name)));
+  return names.filter((name) => fs.existsSync(join(location, name)));
 }
 
 function remove(manifest: string): Promise<unknown> {
-  return lastReport({ ...folderAt(place), task: 'remove', manifest });
+  return lastReport({ ...folderAt(location), task: 'remove', manifest });
 }
 
 test('writing, exporting and removing a backup delete only files that Holdfast wrote', async () => {
@@ -67,7 +67,7 @@ test('writing, exporting and removing a backup delete only files that Holdfast w
   if (report?.type !== 'backup') throw new Error(JSON.stringify(report));
   expect(existing(abandoned)).toEqual([]);
   const { object, manifest } = report;
-  await lastReport({ ...folderAt(place), task: 'export', manifest: object, version: 11 });
+  await lastReport({ ...folderAt(location), task: 'export', manifest: object, version: 11 });
   const written = [object, 'shop/id/monday.rdb', ...manifest.parts.map((part) => part.object)];
   expect(existing(written)).toEqual(written);
   expect(await remove(object)).toEqual({ type: 'removed' });
@@ -86,25 +86,25 @@ test('a copy of a manifest that is outside a cluster folder cleans up nothing', 
 test('cleanup follows no symbolic link out of the cluster folder', async () => {
   const outside = [`../outside/${PART}`, `../outside/${TEMPORARY}`];
   plantOld([...outside, 'shop/id/.notes']);
-  fs.symlinkSync(join(root, 'outside'), join(place, 'shop/id/linked'));
+  fs.symlinkSync(join(root, 'outside'), join(location, 'shop/id/linked'));
   expect(await lastReport(copy)).toMatchObject({ type: 'backup' });
   expect(await remove('shop/id/linked.json')).toEqual({ type: 'removed' });
   expect(existing(outside)).toEqual(outside);
 });
 
 test('unreadable folders fail neither a backup nor the list of backups', async () => {
-  const closed = ['lost+found', 'private', 'shop/id/private'].map((name) => join(place, name));
+  const closed = ['lost+found', 'private', 'shop/id/private'].map((name) => join(location, name));
   for (const folder of closed) fs.mkdirSync(folder, { recursive: true });
-  for (const folder of [root, place, join(place, 'shop/id')]) fs.chmodSync(folder, 0o777);
+  for (const folder of [root, location, join(location, 'shop/id')]) fs.chmodSync(folder, 0o777);
   for (const folder of closed) fs.chmodSync(folder, 0);
   // Root can read everything, so the child process gives up that user once its code is loaded.
   const script = `
     const { run } = await import(${JSON.stringify(join(import.meta.dirname, 'run-task.ts'))});
     if (process.getuid() === 0) process.setuid(65534);
     for (const task of JSON.parse(process.argv[1])) await run(task, (report) => console.log(JSON.stringify(report)));`;
-  const tasks = JSON.stringify([copy, { ...folderAt(place), task: 'list' }]);
-  const words = ['--input-type=module', '-e', script, tasks];
-  const { stdout } = await promisify(execFile)(process.execPath, words);
+  const tasks = JSON.stringify([copy, { ...folderAt(location), task: 'list' }]);
+  const args = ['--input-type=module', '-e', script, tasks];
+  const { stdout } = await promisify(execFile)(process.execPath, args);
   for (const folder of closed) fs.chmodSync(folder, 0o700);
   expect(stdout).not.toContain('"failed"');
   expect(JSON.parse(stdout.trim().split('\n').at(-1) ?? '')).toMatchObject({

@@ -17,12 +17,12 @@ import type { ListedBackup } from '#backup/catalog/task.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#node/snapshot/format.ts';
 import type { SnapshotReader } from '#node/snapshot/reader.ts';
-import { CourierError } from './errors.ts';
+import { BackupJobError } from './errors.ts';
 
 /** Larger than a manifest of 500 shards. */
-const MOST_MANIFEST_BYTES = 4 << 20;
+const MAX_MANIFEST_BYTES = 4 << 20;
 /** Errors that can affect one object while the others remain readable. */
-const OF_ONE_OBJECT: ReadonlySet<StoreErrorCode> = new Set([
+const PER_OBJECT_ERRORS: ReadonlySet<StoreErrorCode> = new Set([
   'Damaged',
   'Denied',
   'Failed',
@@ -35,13 +35,13 @@ export async function readManifest(store: Store, object: string): Promise<Manife
   let text = '';
   for await (const piece of store.read(object)) {
     text += decoder.decode(piece, { stream: true });
-    if (text.length > MOST_MANIFEST_BYTES) break;
+    if (text.length > MAX_MANIFEST_BYTES) break;
   }
   const manifest = decodeManifest(text);
   if (typeof manifest !== 'string') return manifest;
-  throw new CourierError(
+  throw new BackupJobError(
     'Damaged',
-    `${object} in ${store.place} is not a valid backup: ${manifest}`,
+    `${object} in ${store.location} is not a valid backup: ${manifest}`,
   );
 }
 
@@ -92,8 +92,8 @@ export async function* checked(
     throw damaged(store, part, 'its checksum does not match the manifest');
 }
 
-export function damaged(store: Store, { object }: Part, why: string): CourierError {
-  return new CourierError('Damaged', `${object} in ${store.place} is damaged: ${why}`);
+export function damaged(store: Store, { object }: Part, why: string): BackupJobError {
+  return new BackupJobError('Damaged', `${object} in ${store.location} is damaged: ${why}`);
 }
 
 /** Reads a part with `reader` and verifies it against the manifest. Rejects with `Damaged`. */
@@ -133,8 +133,8 @@ export async function listBackups(
 
 /** Returns the message of an error that affects only this manifest. Rethrows any other error. */
 function whyUnreadable(error: unknown): string {
-  const own = error instanceof StoreError && OF_ONE_OBJECT.has(error.code);
-  if (own || error instanceof CourierError) return error.message;
+  const own = error instanceof StoreError && PER_OBJECT_ERRORS.has(error.code);
+  if (own || error instanceof BackupJobError) return error.message;
   throw error;
 }
 

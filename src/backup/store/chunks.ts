@@ -61,11 +61,11 @@ export async function sendInPieces(
   content: AsyncIterable<Uint8Array>,
   { sizeBytes, pieceBytes, buffers, send }: Sending,
 ): Promise<void> {
-  const underWay: Promise<Buffer>[] = [];
+  const inFlight: Promise<Buffer>[] = [];
   const aborting = new AbortController();
   let made = 0;
   const nextBuffer = async (): Promise<Buffer> => {
-    const oldest = made < buffers ? undefined : underWay.shift();
+    const oldest = made < buffers ? undefined : inFlight.shift();
     if (oldest !== undefined) return await oldest;
     made += 1;
     return Buffer.allocUnsafeSlow(pieceBytes);
@@ -76,13 +76,13 @@ export async function sendInPieces(
       const sent = send(piece, number, aborting.signal).then(() => piece);
       // The promise is awaited later. Prevent an unhandled rejection until then.
       sent.catch(() => undefined);
-      underWay.push(sent);
+      inFlight.push(sent);
       number += 1;
     }
-    await Promise.all(underWay);
+    await Promise.all(inFlight);
   } catch (error) {
     aborting.abort();
-    await Promise.allSettled(underWay);
+    await Promise.allSettled(inFlight);
     throw error;
   }
 }

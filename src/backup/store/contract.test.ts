@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
-import type { StorePlace } from '#backup/catalog/task.ts';
+import type { StoreLocation } from '#backup/catalog/task.ts';
 import { openStore } from './open.ts';
 import type { Store } from './store.ts';
 import { digestOf, noise, pieces, textOf } from './testing/content.ts';
-import { placeAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
+import { locationAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
 import { S3Server, VERSITY } from './testing/s3-server.ts';
 
 const MIB = 1 << 20;
@@ -45,22 +45,22 @@ describe('a folder, encrypted', () => {
 });
 
 describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () => {
-  behaveAsStore(async () => placeAt(await startServer('http')));
+  behaveAsStore(async () => locationAt(await startServer('http')));
 });
 
 describe.skipIf(VERSITY === undefined)(
   'a bucket over TLS, encrypted (needs versitygw on PATH)',
   () => {
-    behaveAsStore(async () => placeAt(await startWithTls(), { prefix: '' }), KEY_LINE);
+    behaveAsStore(async () => locationAt(await startWithTls(), { prefix: '' }), KEY_LINE);
   },
 );
 
-function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
+function behaveAsStore(location: () => Promise<StoreLocation>, keyLine = ''): void {
   let store: Store;
   beforeAll(async () => {
     const encryptionKeyFile = keyLine === '' ? '' : join(root, 'keys');
     writeFileSync(join(root, 'keys'), keyLine);
-    store = await openStore({ store: await place(), encryptionKeyFile });
+    store = await openStore({ store: await location(), encryptionKeyFile });
     expect(store.keyId).toBe(keyLine.split(' ')[0]);
   });
   afterAll(() => store.close());

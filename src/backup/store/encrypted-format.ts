@@ -77,7 +77,7 @@ export class ObjectCipher {
     header.write(keyId, ID_AT, 'latin1');
     const made = new ObjectCipher(header, key);
     const cipher = createCipheriv(CIPHER, made.#secret, nonceOf(0, HEADER));
-    cipher.setAAD(knownOf(header, name)).final();
+    cipher.setAAD(associatedData(header, name)).final();
     cipher.getAuthTag().copy(header, HEADER_TAG_AT);
     return made;
   }
@@ -87,8 +87,8 @@ export class ObjectCipher {
     const made = new ObjectCipher(header, key);
     const tag = header.subarray(HEADER_TAG_AT);
     const decipher = createDecipheriv(CIPHER, made.#secret, nonceOf(0, HEADER), TAG);
-    decipher.setAAD(knownOf(header, name)).setAuthTag(tag);
-    return isRight(decipher) ? made : null;
+    decipher.setAAD(associatedData(header, name)).setAuthTag(tag);
+    return isAuthentic(decipher) ? made : null;
   }
 
   /** Encrypts a frame. Returns the ciphertext, which is valid until the next call, and its tag. */
@@ -107,7 +107,7 @@ export class ObjectCipher {
     const decipher = createDecipheriv(CIPHER, this.#secret, nonce, TAG);
     decipher.setAuthTag(frame.subarray(end));
     const plain = decipher.update(frame.subarray(0, end));
-    return isRight(decipher) ? plain : null;
+    return isAuthentic(decipher) ? plain : null;
   }
 }
 
@@ -128,7 +128,7 @@ export function isKnownVersion(version: number): boolean {
   return version === VERSION;
 }
 
-function knownOf(header: Buffer, name: string): Buffer {
+function associatedData(header: Buffer, name: string): Buffer {
   return Buffer.concat([header.subarray(0, HEADER_TAG_AT), Buffer.from(name, 'latin1')]);
 }
 
@@ -139,7 +139,7 @@ function nonceOf(number: number, kind: number): Buffer {
   return nonce;
 }
 
-function isRight(decipher: ReturnType<typeof createDecipheriv>): boolean {
+function isAuthentic(decipher: ReturnType<typeof createDecipheriv>): boolean {
   try {
     decipher.final();
     return true;

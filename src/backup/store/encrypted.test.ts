@@ -129,7 +129,7 @@ test('an unencrypted object is refused if a key file is configured', async () =>
 });
 
 test('an invalid key file is reported by name and line, without its content', async () => {
-  await expect(open('old 0123')).rejects.toThrow(/keys: line 1 is not a key id/);
+  await expect(open('old 0123')).rejects.toThrow(/keys: line 1 must be a key id/);
   const missing = openStore({
     store: { kind: 'folder', path: root },
     encryptionKeyFile: join(root, 'none'),

@@ -19,8 +19,8 @@ import {
 } from './encrypted-format.ts';
 import { type Store, StoreError, type StoredObject } from './store.ts';
 
-export class SealedStore implements Store {
-  readonly place: string;
+export class EncryptedStore implements Store {
+  readonly location: string;
   readonly keyId: string;
   readonly #inner: Store;
   readonly #keys: Keys;
@@ -28,7 +28,7 @@ export class SealedStore implements Store {
   constructor(inner: Store, keys: Keys) {
     this.#inner = inner;
     this.#keys = keys;
-    this.place = inner.place;
+    this.location = inner.location;
     this.keyId = keys.currentId;
   }
 
@@ -79,31 +79,31 @@ export class SealedStore implements Store {
   }
 
   #cipherOf(name: string, header: Buffer): ObjectCipher {
-    const what = `cannot read ${name} in ${this.place}`;
-    const said = readHeader(header);
-    if (said === null) {
+    const what = `cannot read ${name} in ${this.location}`;
+    const parsed = readHeader(header);
+    if (parsed === null) {
       const why =
         'it is not encrypted, or it is damaged. To read an unencrypted backup, omit the key file';
       throw new StoreError('Denied', `${what}: ${why}`);
     }
-    if (!isKnownVersion(said.version)) {
+    if (!isKnownVersion(parsed.version)) {
       throw new StoreError('Failed', `${what}: it was encrypted by a newer version of Holdfast`);
     }
     const { file, byId } = this.#keys;
-    const key = byId.get(said.keyId);
+    const key = byId.get(parsed.keyId);
     if (key === undefined) {
-      throw new StoreError('Denied', `${what}: its key ${said.keyId} is not in ${file}`);
+      throw new StoreError('Denied', `${what}: its key ${parsed.keyId} is not in ${file}`);
     }
     const cipher = ObjectCipher.of(name, header, key);
     if (cipher === null) {
-      const why = `the key ${said.keyId} in ${file} is not the one that encrypted it, or the object was renamed`;
+      const why = `the key ${parsed.keyId} in ${file} is not the one that encrypted it, or the object was renamed`;
       throw new StoreError('Damaged', `${what}: ${why}`);
     }
     return cipher;
   }
 
   #damaged(name: string, at: number): StoreError {
-    const text = `${name} in ${this.place} is damaged at or after byte ${at}`;
+    const text = `${name} in ${this.location} is damaged at or after byte ${at}`;
     return new StoreError('Damaged', text);
   }
 }

@@ -57,7 +57,7 @@ test('an incomplete write leaves no file', async () => {
   await expect(store.create('a', 2, pieces('1'))).rejects.toThrow(
     'received 1 bytes for an object of 2 bytes',
   );
-  expect(readdirSync(store.place)).toEqual([]);
+  expect(readdirSync(store.location)).toEqual([]);
 });
 
 test('the error for a read-only folder names the folder', async () => {
@@ -65,7 +65,7 @@ test('the error for a read-only folder names the folder', async () => {
   chmodSync(root, 0o500);
   const why = store.create('a', 1, pieces('1'));
   await expect(why).rejects.toMatchObject({ code: 'Denied' });
-  await expect(why).rejects.toThrow(store.place);
+  await expect(why).rejects.toThrow(store.location);
 });
 
 test('invalid names, including names outside the store, are rejected', async () => {

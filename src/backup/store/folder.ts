@@ -57,13 +57,13 @@ const OLD_TEMPORARY = /^[^/]+\/[^/]+\/[^/]+\/[0-9a-f]{12}\/\.[0-9a-f]{16}$/;
 const LOST_AND_FOUND = 'lost+found';
 
 export class FolderStore implements Store {
-  readonly place: string;
+  readonly location: string;
   readonly keyId = '';
   readonly #swept = new Set<string>();
 
   /** @param path is created if it does not exist. */
   constructor(path: string) {
-    this.place = path;
+    this.location = path;
   }
 
   async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -104,7 +104,7 @@ export class FolderStore implements Store {
         onSkipped?.(name);
         continue;
       }
-      const found = await stat(join(this.place, name)).catch(() => null);
+      const found = await stat(join(this.location, name)).catch(() => null);
       if (found?.isDirectory() === true) onSkipped?.(`${name}/`);
       else if (found?.isFile() !== true || !isObjectName(name)) onSkipped?.(name);
       else yield { name, sizeBytes: found.size, modifiedMs: found.mtimeMs };
@@ -136,7 +136,7 @@ export class FolderStore implements Store {
     const beforeMs = Date.now() - ABANDONED_MS;
     for (const name of await this.#entries(folder)) {
       if (!TEMPORARY.test(name) && !OLD_TEMPORARY.test(name)) continue;
-      const path = join(this.place, name);
+      const path = join(this.location, name);
       const found = await lstat(path);
       if (found.isFile() && found.mtimeMs < beforeMs) await unlink(path);
     }
@@ -153,7 +153,7 @@ export class FolderStore implements Store {
     const folders = [top];
     for (let folder = folders.pop(); folder !== undefined; folder = folders.pop()) {
       try {
-        for (const entry of await readdir(join(this.place, folder), { withFileTypes: true })) {
+        for (const entry of await readdir(join(this.location, folder), { withFileTypes: true })) {
           const name = folder + entry.name;
           if (!name.startsWith(prefix) || entry.name === LOST_AND_FOUND) continue;
           if (!entry.isDirectory()) names.push(name);
@@ -170,7 +170,7 @@ export class FolderStore implements Store {
 
   #pathOf(name: string): string {
     checkName(name);
-    return join(this.place, ...name.split('/'));
+    return join(this.location, ...name.split('/'));
   }
 
   #describe(error: unknown, what: string): unknown {
@@ -180,7 +180,7 @@ export class FolderStore implements Store {
     if (code === undefined || !(error as object).hasOwnProperty('errno')) return error;
     const reason =
       code === 'EISDIR' ? 'it is a folder; end the name of a folder with "/"' : message;
-    const text = `cannot ${what} in ${this.place}: ${reason}`;
+    const text = `cannot ${what} in ${this.location}: ${reason}`;
     return new StoreError(CODES[code] ?? 'Failed', text, { cause: error });
   }
 }

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { openStore } from './open.ts';
-import type { BucketPlace } from './s3-bucket.ts';
+import type { BucketLocation } from './s3-bucket.ts';
 import { listen } from './testing/listen.ts';
-import { placeAt, setAwsEnvironment } from './testing/s3-access.ts';
+import { locationAt, setAwsEnvironment } from './testing/s3-access.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-open-'));
 const running: Server[] = [];
@@ -31,12 +31,15 @@ const noteKey: RequestListener = (request, response) => {
   request.resume().on('end', () => response.writeHead(404).end());
 };
 
-function stand(server: Server, scheme: 'http' | 'https'): Promise<{ readonly endpoint: string }> {
+function startServer(
+  server: Server,
+  scheme: 'http' | 'https',
+): Promise<{ readonly endpoint: string }> {
   running.push(server);
   return listen(server, scheme);
 }
 
-async function codeAt(store: BucketPlace): Promise<string> {
+async function codeAt(store: BucketLocation): Promise<string> {
   const opened = await openStore({ store, encryptionKeyFile: '' });
   try {
     for await (const piece of opened.read('a')) return `${piece.length} bytes`;
@@ -55,11 +58,11 @@ test('a location with a variable prefix uses the credentials in the prefixed var
   });
   setAwsEnvironment(keys('', 'mine'));
   Object.assign(process.env, keys('SOURCE_', 'theirs'));
-  const server = await stand(createPlain(noteKey), 'http');
-  expect(await codeAt(placeAt(server, { variablePrefix: 'SOURCE_' }))).toBe('Missing');
+  const server = await startServer(createPlain(noteKey), 'http');
+  expect(await codeAt(locationAt(server, { variablePrefix: 'SOURCE_' }))).toBe('Missing');
   expect(new Set(asked)).toEqual(new Set(['theirs']));
   asked = [];
-  expect(await codeAt(placeAt(server))).toBe('Missing');
+  expect(await codeAt(locationAt(server))).toBe('Missing');
   expect(new Set(asked)).toEqual(new Set(['mine']));
 });
 
@@ -71,8 +74,8 @@ test("a location's CA is trusted in addition to the existing CAs", async () => {
     const [cert, key] = ['tls.crt', 'tls.key'].map((name) => readFileSync(join(folder, name)));
     const caFile = join(folder, 'store-ca.crt');
     writeFileSync(caFile, ca.pem);
-    const server = await stand(createSecure({ cert, key }, noteKey), 'https');
-    return placeAt(server, { caFile });
+    const server = await startServer(createSecure({ cert, key }, noteKey), 'https');
+    return locationAt(server, { caFile });
   };
   const first = await start('here');
   const { caFile: _, ...unknown } = first;

@@ -1,25 +1,25 @@
 /** Opens the store that a task names. */
 import { readFile } from 'node:fs/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import type { Access, StorePlace } from '#backup/catalog/task.ts';
+import type { Access, StoreLocation } from '#backup/catalog/task.ts';
 import { FolderStore } from './folder.ts';
 import { readKeys } from './keys.ts';
-import { SealedStore } from './encrypted.ts';
+import { EncryptedStore } from './encrypted.ts';
 import { type Store, StoreError } from './store.ts';
 
 /** Rejects with `StoreError` if the location or the keys are invalid. Sends no request yet. */
-export async function openStore({ store: place, encryptionKeyFile }: Access): Promise<Store> {
-  if (encryptionKeyFile === '') return await openPlace(place);
+export async function openStore({ store: location, encryptionKeyFile }: Access): Promise<Store> {
+  if (encryptionKeyFile === '') return await openLocation(location);
   const keys = await readKeys(encryptionKeyFile);
-  return new SealedStore(await openPlace(place), keys);
+  return new EncryptedStore(await openLocation(location), keys);
 }
 
-async function openPlace(place: StorePlace): Promise<Store> {
-  if (place.kind === 'folder') return new FolderStore(place.path);
-  if (place.caFile !== undefined) await trust(place.caFile);
+async function openLocation(location: StoreLocation): Promise<Store> {
+  if (location.kind === 'folder') return new FolderStore(location.path);
+  if (location.caFile !== undefined) await trust(location.caFile);
   // Imported lazily, because the AWS SDK takes almost a second to load.
   const { S3Store } = await import('./s3.ts');
-  return new S3Store(place);
+  return new S3Store(location);
 }
 
 /** Adds this CA to the trusted CAs of the whole process. */

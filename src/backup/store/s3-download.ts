@@ -80,7 +80,7 @@ async function readPiece(bucket: Bucket, wanted: Wanted): Promise<Piece> {
     const { Body, ContentRange, ETag } = await bucket.client.send(command, { abortSignal: signal });
     const range = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(ContentRange ?? '');
     if (range === null || Number(range[1]) !== from + filled) {
-      throw new StoreError('Failed', `${bucket.place} did not return the requested byte range`);
+      throw new StoreError('Failed', `${bucket.location} did not return the requested byte range`);
     }
     if (filled === 0) {
       const pieceBytes = Number(range[2]) + 1 - from;
@@ -94,12 +94,12 @@ async function readPiece(bucket: Bucket, wanted: Wanted): Promise<Piece> {
     if (filled < bytes.length) throw new StoreError('Unreachable', `${name} ended early`);
   };
   try {
-    await bucket.ask(`read ${name}`, ask, signal);
+    await bucket.request(`read ${name}`, ask, signal);
   } catch (error) {
     const { code, cause } = error as StoreError;
     if ((cause as Error | undefined)?.name === 'InvalidRange') return { bytes, sizeBytes, etag };
     if (code !== 'Exists') throw error;
-    const text = `${name} in ${bucket.place} was replaced while it was being read`;
+    const text = `${name} in ${bucket.location} was replaced while it was being read`;
     throw new StoreError('Missing', text, { cause: error });
   }
   return { bytes, sizeBytes, etag };
@@ -112,12 +112,13 @@ async function take(body: Readable, each: (chunk: Buffer) => void): Promise<void
 }
 
 async function compare(bucket: Bucket, name: string, etag: string, sum: number): Promise<void> {
-  const said = await bucket.head(name);
+  const metadata = await bucket.head(name);
   // A composite checksum of a multipart upload, which ends in `-N`, cannot be compared.
-  if (said === null || said.ETag !== etag || !/^[^-]+$/.test(said.ChecksumCRC32 ?? '')) return;
-  const stored = Buffer.from(said.ChecksumCRC32 ?? '', 'base64').readUInt32BE();
+  if (metadata === null || metadata.ETag !== etag || !/^[^-]+$/.test(metadata.ChecksumCRC32 ?? ''))
+    return;
+  const stored = Buffer.from(metadata.ChecksumCRC32 ?? '', 'base64').readUInt32BE();
   if (stored !== sum) {
-    const text = `${name} in ${bucket.place} was read with checksum ${sum}, but stored with ${stored}`;
+    const text = `${name} in ${bucket.location} was read with checksum ${sum}, but stored with ${stored}`;
     throw new StoreError('Damaged', text);
   }
 }

@@ -2,8 +2,8 @@
 import { StoreError, type StoreErrorCode } from './store.ts';
 
 /** The details of a bucket that error messages include. */
-export interface BucketWords {
-  readonly place: string;
+export interface BucketDetails {
+  readonly location: string;
   readonly bucket: string;
   readonly region: string;
   /** A URL; '' for AWS itself. */
@@ -23,14 +23,14 @@ interface ServiceError extends Error {
 interface Meaning {
   readonly code: StoreErrorCode;
   /** Replaces the store's own error message. */
-  readonly advice?: string | ((words: BucketWords, error: ServiceError) => string);
+  readonly advice?: string | ((details: BucketDetails, error: ServiceError) => string);
 }
 
 const NO_KEYS =
   'no credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the service account a role ' +
   '(AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE, or AWS_CONTAINER_CREDENTIALS_FULL_URI). The metadata service of ' +
   'EC2 is used only if AWS_EC2_METADATA_DISABLED=false';
-const RIGHTS =
+const PERMISSIONS =
   'access denied. The credentials need s3:ListBucket and s3:ListBucketMultipartUploads on the bucket, and ' +
   's3:GetObject, s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload on its objects';
 const SECRET = 'the secret key does not match the access key: check AWS_SECRET_ACCESS_KEY';
@@ -39,10 +39,10 @@ const CLOCK = 'the clock of this machine is off by minutes: correct the system t
 const CERTIFICATE =
   'its certificate is signed by an unknown CA. Set NODE_EXTRA_CA_CERTS to a file with that CA';
 
-const at = ({ endpoint, region }: BucketWords): string => endpoint || `AWS, region ${region}`;
+const at = ({ endpoint, region }: BucketDetails): string => endpoint || `AWS, region ${region}`;
 
 const unreachable: Meaning = { code: 'Unreachable' };
-const denied: Meaning = { code: 'Denied', advice: RIGHTS };
+const denied: Meaning = { code: 'Denied', advice: PERMISSIONS };
 const unknownKey: Meaning = {
   code: 'Denied',
   advice: 'unknown access key: check AWS_ACCESS_KEY_ID',
@@ -53,19 +53,19 @@ const expired: Meaning = { code: 'Denied', advice: EXPIRED };
 const certificate: Meaning = { code: 'Failed', advice: CERTIFICATE };
 const noBucket: Meaning = {
   code: 'NoPlace',
-  advice: (words) => `there is no bucket ${words.bucket} at ${at(words)}`,
+  advice: (details) => `there is no bucket ${details.bucket} at ${at(details)}`,
 };
 const region: Meaning = {
   code: 'NoPlace',
-  advice: (words, error) => {
+  advice: (details, error) => {
     const right = error.Region ?? error.$response?.headers?.['x-amz-bucket-region'];
     const where = right === undefined ? 'in another region' : `in region ${right}`;
-    return `the bucket is ${where}, not in ${words.region}`;
+    return `the bucket is ${where}, not in ${details.region}`;
   },
 };
 const noHost: Meaning = {
   code: 'Unreachable',
-  advice: (words) => `cannot resolve the host name of ${at(words)}`,
+  advice: (details) => `cannot resolve the host name of ${at(details)}`,
 };
 
 /** Keyed by the S3 error name or the Node.js error code. */
@@ -111,7 +111,10 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   TimeoutError: unreachable,
   ENOTFOUND: noHost,
   EAI_AGAIN: noHost,
-  ECONNREFUSED: { code: 'Unreachable', advice: (words) => `connection refused by ${at(words)}` },
+  ECONNREFUSED: {
+    code: 'Unreachable',
+    advice: (details) => `connection refused by ${at(details)}`,
+  },
   ECONNRESET: unreachable,
   EPIPE: unreachable,
   ETIMEDOUT: unreachable,
@@ -124,11 +127,11 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: certificate,
   EPROTO: {
     code: 'Failed',
-    advice: (words) => `${at(words)} does not use TLS: try http instead of https`,
+    advice: (details) => `${at(details)} does not use TLS: try http instead of https`,
   },
   HPE_INVALID_CONSTANT: {
     code: 'Failed',
-    advice: (words) => `${at(words)} does not use plain HTTP: try https instead of http`,
+    advice: (details) => `${at(details)} does not use plain HTTP: try https instead of http`,
   },
 };
 
@@ -146,13 +149,15 @@ const BY_STATUS: Readonly<Record<number, Meaning>> = {
 };
 
 /** @param what the failed operation, such as `write shop/a.json`. */
-export function describe(error: unknown, what: string, words: BucketWords): StoreError {
+export function describe(error: unknown, what: string, details: BucketDetails): StoreError {
   if (error instanceof StoreError) return error;
-  const told = error as ServiceError;
-  const meaning = meaningOf(told);
-  const { advice = told.message || told.name } = meaning;
-  const why = typeof advice === 'string' ? advice : advice(words, told);
-  return new StoreError(meaning.code, `cannot ${what} in ${words.place}: ${why}`, { cause: error });
+  const serviceError = error as ServiceError;
+  const meaning = meaningOf(serviceError);
+  const { advice = serviceError.message || serviceError.name } = meaning;
+  const why = typeof advice === 'string' ? advice : advice(details, serviceError);
+  return new StoreError(meaning.code, `cannot ${what} in ${details.location}: ${why}`, {
+    cause: error,
+  });
 }
 
 function meaningOf(error: ServiceError): Meaning {

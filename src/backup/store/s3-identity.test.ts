@@ -11,7 +11,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { S3Store } from './s3.ts';
 import { pieces, textOf } from './testing/content.ts';
 import { listen } from './testing/listen.ts';
-import { placeAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
+import { locationAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
 
 const ROLE = 'arn:aws:iam::000000000000:role/backups';
 const MINUTE_MS = 60_000;
@@ -76,7 +76,7 @@ test('a ServiceAccount token is exchanged for role credentials, which sign the r
     AWS_REGION: 'eu-central-1',
   });
   const { endpoint, asked } = await bucket();
-  const store = new S3Store(placeAt({ endpoint }));
+  const store = new S3Store(locationAt({ endpoint }));
   for (const name of ['a', 'b']) {
     await expect(textOf(store.read(name))).rejects.toMatchObject({ code: 'Missing' });
   }
@@ -103,7 +103,7 @@ test("the EKS Pod Identity agent is called with the pod's token", async () => {
     AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: tokenFile,
   });
   const { endpoint, asked } = await bucket();
-  const store = new S3Store(placeAt({ endpoint }));
+  const store = new S3Store(locationAt({ endpoint }));
   await expect(textOf(store.read('a'))).rejects.toMatchObject({ code: 'Missing' });
   store.close();
   expect(tokens).toEqual(['token-of-the-pod']);
@@ -115,7 +115,7 @@ test("a write requests the location's server-side encryption and KMS key", async
   setAwsEnvironment(TEST_KEYS);
   const { endpoint, asked } = await bucket();
   const encryption = { serverSideEncryption: 'aws:kms', kmsKeyId: 'alias/backups' } as const;
-  const store = new S3Store(placeAt({ endpoint }, encryption));
+  const store = new S3Store(locationAt({ endpoint }, encryption));
   await store.create('shop/id/a', 1, pieces('1'));
   store.close();
   const written = asked.filter(

@@ -23,7 +23,7 @@ import { StoreError } from './store.ts';
 export const PIECE_BYTES = 8 << 20;
 const BUFFERS = 4;
 /** S3's limit on the number of parts of one object. */
-const MOST_PIECES = 10_000;
+const MAX_PARTS = 10_000;
 const OLD_MS = 24 * 3600_000;
 
 export interface Upload {
@@ -42,7 +42,7 @@ export async function uploadInPieces(
   const key = { Bucket: bucket.name, Key: bucket.keyOf(name) };
   const sums = (await bucket.client.config.requestChecksumCalculation()) === 'WHEN_SUPPORTED';
   const kind = sums ? ({ ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' } as const) : {};
-  const { UploadId } = await bucket.ask(what, async () => {
+  const { UploadId } = await bucket.request(what, async () => {
     const made = { ...key, ...kind, ...bucket.encryption, Metadata: metadata };
     return await bucket.client.send(new CreateMultipartUploadCommand(made));
   });
@@ -64,20 +64,20 @@ export async function uploadInPieces(
           const command = new UploadPartCommand({ ...upload, ...part, Body: piece });
           return await bucket.client.send(command, { abortSignal: signal });
         };
-        const { ETag } = await bucket.ask(what, ask, signal);
+        const { ETag } = await bucket.request(what, ask, signal);
         parts[number] = { ...part, ETag };
       },
     });
     // Some stores honor `If-None-Match` only for single-request writes.
     if ((await bucket.head(name)) !== null) {
-      throw new StoreError('Exists', `cannot ${what} in ${bucket.place}: it already exists`);
+      throw new StoreError('Exists', `cannot ${what} in ${bucket.location}: it already exists`);
     }
     const whole = sums
       ? ({ ChecksumCRC32: base64Of(sum), ChecksumType: 'FULL_OBJECT' } as const)
       : {};
     const complete = { ...upload, ...whole, MultipartUpload: { Parts: parts }, IfNoneMatch: '*' };
-    await bucket.ask(what, async () => {
-      await bucket.patientClient.send(new CompleteMultipartUploadCommand(complete));
+    await bucket.request(what, async () => {
+      await bucket.longTimeoutClient.send(new CompleteMultipartUploadCommand(complete));
     });
   } catch (error) {
     // If the abort fails, a later cleanup removes the upload.
@@ -87,7 +87,7 @@ export async function uploadInPieces(
 }
 
 function pieceBytesFor(sizeBytes: number): number {
-  const megabytes = Math.ceil(sizeBytes / MOST_PIECES / (1 << 20));
+  const megabytes = Math.ceil(sizeBytes / MAX_PARTS / (1 << 20));
   return Math.max(PIECE_BYTES, megabytes * (1 << 20));
 }
 

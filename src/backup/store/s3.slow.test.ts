@@ -12,10 +12,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { SmallDisk, whyNoSmallDisks } from '../../../test/crash/small-disk.ts';
 import { S3Store } from './s3.ts';
-import { BadLine } from './testing/flaky-proxy.ts';
+import { FlakyProxy } from './testing/flaky-proxy.ts';
 import { digestOf, noise, pieces, textOf } from './testing/content.ts';
 import { listen } from './testing/listen.ts';
-import { placeAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
+import { locationAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
 import { S3Server, VERSITY } from './testing/s3-server.ts';
 
 const MIB = 1 << 20;
@@ -28,7 +28,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () => {
   const folder = join(root, 'server');
   let server: S3Server;
-  let line: BadLine;
+  let line: FlakyProxy;
   let client: S3Client;
 
   beforeAll(async () => {
@@ -37,7 +37,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     client = new S3Client({ endpoint, region: 'us-east-1', forcePathStyle: true });
   });
   beforeEach(async () => {
-    line = await BadLine.to(server.port);
+    line = await FlakyProxy.to(server.port);
   });
   afterEach(() => line.close());
   afterAll(async () => {
@@ -51,7 +51,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   }
 
   test('a read resumes after each broken connection', async () => {
-    const store = new S3Store(placeAt(line));
+    const store = new S3Store(locationAt(line));
     const sizeBytes = 20 * MIB;
     await store.create('read/id/a', sizeBytes, noise(1, sizeBytes));
     for (const afterBytes of [5, 100_000, 5 * MIB, 7 * MIB]) {
@@ -63,7 +63,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   });
 
   test('an upload survives broken connections', async () => {
-    const store = new S3Store(placeAt(line));
+    const store = new S3Store(locationAt(line));
     await store.create('write/id/small', 1, pieces('1'));
     for (const afterBytes of [MIB, 3 * MIB, 8 * MIB]) {
       line.cuts.push({ direction: 'request', afterBytes });
@@ -76,7 +76,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   });
 
   test('a writer whose response was lost recognizes its own object', async () => {
-    const store = new S3Store(placeAt(line));
+    const store = new S3Store(locationAt(line));
     await store.create('lost/id/first', 1, pieces('1'));
     line.cuts.push({ direction: 'answer', afterBytes: 0 });
     await store.create('lost/id/a', 1, pieces('2'));
@@ -89,7 +89,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   });
 
   test('an upload waits for a server that restarts during the write', async () => {
-    const store = new S3Store(placeAt(server));
+    const store = new S3Store(locationAt(server));
     const sizeBytes = 30 * MIB;
     let restarted = Promise.resolve(server);
     async function* content(): AsyncIterable<Uint8Array> {
@@ -109,7 +109,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   });
 
   test('a failed upload leaves nothing, and an abandoned upload is aborted after a day', async () => {
-    const store = new S3Store(placeAt(server));
+    const store = new S3Store(locationAt(server));
     const sizeBytes = 10 * MIB;
     const short = store.create('swept/id/a', sizeBytes, noise(1, 9 * MIB));
     await expect(short).rejects.toThrow('bytes for an object of');
@@ -119,7 +119,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     for (const Key of ['team/prod/swept/id/b/0123456789ab/0001.snapshot', ...foreign]) {
       await client.send(new CreateMultipartUploadCommand({ Bucket: 'backups', Key }));
     }
-    const young = new S3Store(placeAt(server));
+    const young = new S3Store(locationAt(server));
     await young.create('swept/id/young', sizeBytes, noise(1, sizeBytes));
     expect(await uploads()).toHaveLength(3);
     const yesterday = new Date(Date.now() - 25 * 3600_000);
@@ -127,14 +127,14 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     for (const name of readdirSync(making, { recursive: true, encoding: 'utf8' })) {
       utimesSync(join(making, name), yesterday, yesterday);
     }
-    const next = new S3Store(placeAt(server));
+    const next = new S3Store(locationAt(server));
     await next.create('swept/id/next', sizeBytes, noise(1, sizeBytes));
     expect(new Set(await uploads())).toEqual(new Set(foreign));
     for (const used of [store, young, next]) used.close();
   });
 
   test('bytes that were changed in the store are reported as Damaged', async () => {
-    const store = new S3Store(placeAt(server));
+    const store = new S3Store(locationAt(server));
     for (const sizeBytes of [1000, 10 * MIB]) {
       const name = `changed/id/${sizeBytes}`;
       await store.create(name, sizeBytes, noise(1, sizeBytes));
@@ -147,7 +147,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   test.skipIf(noDisks !== null)('a full disk in the store is reported as Full', async () => {
     const disk = new SmallDisk(join(root, 'small'), 24 * MIB);
     const small = await S3Server.start({ folder: disk.path, buckets: ['backups'] });
-    const store = new S3Store(placeAt(small));
+    const store = new S3Store(locationAt(small));
     try {
       await store.create('full/id/a', 1, pieces('1'));
       for (const sizeBytes of [7 * MIB, 40 * MIB]) {
@@ -173,7 +173,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     ['secret', {}, { AWS_SECRET_ACCESS_KEY: 'x' }, 'Denied', 'check AWS_SECRET_ACCESS_KEY'],
   ])('the error for a wrong %s names the cause', async (_, change, environment, code, text) => {
     setAwsEnvironment({ ...TEST_KEYS, ...environment });
-    const store = new S3Store(placeAt(server, change));
+    const store = new S3Store(locationAt(server, change));
     const tries = [
       () => store.create('shop/id/a', 1, pieces('1')),
       () => textOf(store.read('shop/id/a')),
@@ -190,19 +190,19 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   test('the errors for an unknown CA and for TLS to a plain HTTP server name the cause', async () => {
     const tlsFolder = writeTls(await issue(await makeCa()), mkdtempSync(join(root, 'tls-')));
     const secure = await S3Server.start({ folder: join(root, 'tls'), buckets: [], tlsFolder });
-    const tell = async (endpoint: string) => {
-      const store = new S3Store(placeAt({ endpoint }));
+    const errorAt = async (endpoint: string) => {
+      const store = new S3Store(locationAt({ endpoint }));
       const error = await textOf(store.read('a')).catch(({ message }: Error) => message);
       store.close();
       return error;
     };
-    expect(await tell(secure.endpoint)).toContain('Set NODE_EXTRA_CA_CERTS');
-    expect(await tell(server.endpoint.replace('http:', 'https:'))).toContain(
+    expect(await errorAt(secure.endpoint)).toContain('Set NODE_EXTRA_CA_CERTS');
+    expect(await errorAt(server.endpoint.replace('http:', 'https:'))).toContain(
       'try http instead of https',
     );
     await secure.kill();
-    expect(await tell(secure.endpoint)).toContain(`connection refused by ${secure.endpoint}`);
-    expect(() => new S3Store(placeAt({ endpoint: 'store:9000' }))).toThrow('must be a URL');
+    expect(await errorAt(secure.endpoint)).toContain(`connection refused by ${secure.endpoint}`);
+    expect(() => new S3Store(locationAt({ endpoint: 'store:9000' }))).toThrow('must be a URL');
   });
 });
 
@@ -217,7 +217,7 @@ function answerAll(status: number, asked: string[]): Server {
 test('a store that ignores If-None-Match is refused', async () => {
   const asked: string[] = [];
   const server = answerAll(200, asked);
-  const store = new S3Store(placeAt(await listen(server)));
+  const store = new S3Store(locationAt(await listen(server)));
   const why = store.create('shop/id/a', 1, pieces('1'));
   await expect(why).rejects.toThrow('this store ignores If-None-Match and overwrites objects');
   expect(asked).toHaveLength(2);
@@ -231,7 +231,7 @@ test('without credentials, the error names the variables to set and no metadata 
   const metadata = answerAll(404, asked);
   const { endpoint } = await listen(metadata);
   setAwsEnvironment({ AWS_EC2_METADATA_SERVICE_ENDPOINT: endpoint });
-  const store = new S3Store(placeAt({ endpoint }));
+  const store = new S3Store(locationAt({ endpoint }));
   const why = textOf(store.read('a'));
   await expect(why).rejects.toMatchObject({ code: 'Denied' });
   await expect(why).rejects.toThrow('Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');

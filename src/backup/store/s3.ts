@@ -2,7 +2,7 @@
 import { DeleteObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import { randomBytes } from 'node:crypto';
 import { gather } from './chunks.ts';
-import { Bucket, type BucketPlace, PATIENCE_MS } from './s3-bucket.ts';
+import { Bucket, type BucketLocation, RETRY_MS } from './s3-bucket.ts';
 import { download } from './s3-download.ts';
 import { PIECE_BYTES, sweepUploads, uploadInPieces } from './s3-upload.ts';
 import { checkName, isObjectName, type Store, StoreError, type StoredObject } from './store.ts';
@@ -16,15 +16,15 @@ const REMOVED_AT_ONCE = 8;
 const HIDDEN_OR_FOLDER = /(^|\/)(\.|$)/;
 
 export class S3Store implements Store {
-  readonly place: string;
+  readonly location: string;
   readonly keyId = '';
   readonly #bucket: Bucket;
   readonly #swept = new Set<string>();
   #probed: Promise<void> | null = null;
 
-  constructor(place: BucketPlace, patienceMs = PATIENCE_MS) {
-    this.#bucket = new Bucket(place, patienceMs);
-    this.place = this.#bucket.place;
+  constructor(location: BucketLocation, retryMs = RETRY_MS) {
+    this.#bucket = new Bucket(location, retryMs);
+    this.location = this.#bucket.location;
   }
 
   async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -56,7 +56,7 @@ export class S3Store implements Store {
     let ContinuationToken: string | undefined;
     do {
       const command = new ListObjectsV2Command({ ...listed, ContinuationToken });
-      const page = await this.#bucket.ask('list objects', () => client.send(command));
+      const page = await this.#bucket.request('list objects', () => client.send(command));
       for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {
         const name = this.#bucket.nameOf(Key);
         if (isObjectName(name)) {
@@ -75,7 +75,7 @@ export class S3Store implements Store {
       const removed = names.slice(at, at + REMOVED_AT_ONCE).map(async (name) => {
         checkName(name);
         const command = new DeleteObjectCommand({ Bucket, Key: this.#bucket.keyOf(name) });
-        await this.#bucket.ask(`remove ${name}`, () => client.send(command));
+        await this.#bucket.request(`remove ${name}`, () => client.send(command));
       });
       await Promise.all(removed);
     }
@@ -94,7 +94,7 @@ export class S3Store implements Store {
     const { client, name: Bucket, encryption } = this.#bucket;
     const object = { Bucket, Key: this.#bucket.keyOf(name), ...encryption, Metadata: metadata };
     const command = new PutObjectCommand({ ...object, Body: body, IfNoneMatch: '*' });
-    await this.#bucket.ask(what, () => client.send(command));
+    await this.#bucket.request(what, () => client.send(command));
   }
 
   /** Refuses a store that lets a second writer overwrite an object, because a backup could be lost there. */
@@ -111,7 +111,7 @@ export class S3Store implements Store {
     const why = 'this store ignores If-None-Match and overwrites objects';
     throw new StoreError(
       'Failed',
-      `cannot ${what} in ${this.place}: ${why}; use a store that supports conditional writes`,
+      `cannot ${what} in ${this.location}: ${why}; use a store that supports conditional writes`,
     );
   }
 

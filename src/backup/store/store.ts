@@ -9,7 +9,7 @@
  */
 export interface Store {
   /** The location for messages: a path or `s3://bucket/prefix`. It contains no secrets. */
-  readonly place: string;
+  readonly location: string;
   /** ID of the key for client-side encryption; '' for none. */
   readonly keyId: string;
   /**

@@ -1,6 +1,6 @@
 /** The backup subcommands that need no Kubernetes: `backups`, `export`, and the local `backup` and `restore`. */
 import { resolve } from 'node:path';
-import { parsePlace } from '#backup/catalog/location.ts';
+import { parseLocation } from '#backup/catalog/location.ts';
 import type { Access, Expiry, Report, Task } from '#backup/catalog/task.ts';
 import {
   type CommandForm,
@@ -222,7 +222,7 @@ function requireOperands(operands: readonly string[], names: readonly string[]):
 
 function accessOf(location: string, options: ParsedFlags): Access {
   const { endpoint = '', region = 'us-east-1', 'key-file': keyFile = '' } = options;
-  const store = parsePlace(location, { endpoint: String(endpoint), region: String(region) });
+  const store = parseLocation(location, { endpoint: String(endpoint), region: String(region) });
   if (store === null)
     throw new UsageError(`${location} is not a valid bucket URL: use s3://BUCKET/PREFIX`);
   return {

@@ -190,7 +190,7 @@ async function followManifests(
   over: AbortSignal,
 ): Promise<void> {
   while (!over.aborted) {
-    const saved = watch.look();
+    const saved = watch.poll();
     if (saved !== null) await follow(clusters, saved);
     await sleep(WATCH_MS, undefined, { ref: false });
   }
@@ -252,7 +252,7 @@ async function startCluster(
   if (definition.inactive.length > 0) {
     console.log(`${definition.name}: ignored fields: ${definition.inactive.join(', ')}`);
   }
-  for (const oddity of definition.oddities) console.log(`${definition.name}: ${oddity}`);
+  for (const oddity of definition.warnings) console.log(`${definition.name}: ${oddity}`);
   await cluster.start();
   console.log(`${definition.name}: ready after ${seconds(performance.now() - startedAtMs)}`);
   await printMembers(cluster);

@@ -1,6 +1,6 @@
 /** `holdfast recover`: forces a local shard that permanently lost its majority to continue with one member. */
 import { type Subcommand, UsageError } from '#cli/subcommand.ts';
-import { orderRecovery } from '#local/recovery.ts';
+import { requestRecovery } from '#local/recovery.ts';
 import { DATA_FLAG } from './local.ts';
 
 export const recover: Subcommand = {
@@ -16,7 +16,7 @@ export const recover: Subcommand = {
   run({ data = '.data' }, [cluster, survivor]) {
     if (survivor === undefined)
       throw new UsageError('recover requires CLUSTER and SHARD/MEMBER:ENTRY');
-    if (!orderRecovery(String(data), cluster, survivor)) {
+    if (!requestRecovery(String(data), cluster, survivor)) {
       throw new UsageError(
         `cluster ${cluster} not found in ${String(data)}: check the name and --data`,
       );

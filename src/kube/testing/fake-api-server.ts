@@ -75,7 +75,7 @@ export class FakeApiServer {
   }
 
   /** Stores an object as another client would, and notifies the watches. */
-  put(collection: string, object: KubeObject, told = true): KubeObject {
+  put(collection: string, object: KubeObject, notifies = true): KubeObject {
     const path = `${collection}/${object.metadata.name}`;
     const before = this.#objects.get(path);
     const version = ++this.#version;
@@ -88,21 +88,21 @@ export class FakeApiServer {
       },
     };
     this.#objects.set(path, stored);
-    if (told) this.#tell(collection, before === undefined ? 'ADDED' : 'MODIFIED', stored);
+    if (notifies) this.#notify(collection, before === undefined ? 'ADDED' : 'MODIFIED', stored);
     return stored;
   }
 
-  remove(collection: string, name: string, told = true): void {
+  remove(collection: string, name: string, notifies = true): void {
     const path = `${collection}/${name}`;
     const object = this.#objects.get(path);
     if (object === undefined) return;
     this.#objects.delete(path);
     const metadata = { ...object.metadata, resourceVersion: String(++this.#version) };
-    if (told) this.#tell(collection, 'DELETED', { ...object, metadata });
+    if (notifies) this.#notify(collection, 'DELETED', { ...object, metadata });
   }
 
   bookmark(collection: string): void {
-    this.#tell(collection, 'BOOKMARK', {
+    this.#notify(collection, 'BOOKMARK', {
       apiVersion: 'v1',
       kind: 'Bookmark',
       metadata: { name: '', resourceVersion: String(++this.#version) },
@@ -131,7 +131,7 @@ export class FakeApiServer {
     }
   }
 
-  #tell(collection: string, type: string, object: KubeObject): void {
+  #notify(collection: string, type: string, object: KubeObject): void {
     const line = JSON.stringify({ type, object });
     this.#history.push({ collection, version: Number(object.metadata.resourceVersion), line });
     this.raw(collection, line);

@@ -177,7 +177,7 @@ test('stringData overrides data, and a trailing newline in a password is reporte
   const both = 'data: {password: b3RoZXI=}\nstringData: {password: "correct-horse-battery\\n"}';
   const text = CLUSTER.replace('stringData: {password: correct-horse-battery}', both);
   const [shop] = defineClusters(parseManifests('x', text));
-  expect(shop.oddities).toEqual([
+  expect(shop.warnings).toEqual([
     'Secret app-user-password, key password: the password ends with a newline, which clients have to send as well',
   ]);
 });
@@ -257,8 +257,8 @@ test("a Snapshot uses its own backup location or its cluster's, with credentials
   expect(problems(withSnapshot('{clusterName: none}'))).toEqual([
     'Snapshot/monday: spec.clusterName: there is no MemoryCluster none',
   ]);
-  const noPlace = withSnapshot('{clusterName: shop}').replace(/\{backups: .*\}\}/, '{}');
-  expect(problems(noPlace).join()).toMatch(/no backup location: set spec\.backups/);
+  const noLocation = withSnapshot('{clusterName: shop}').replace(/\{backups: .*\}\}/, '{}');
+  expect(problems(noLocation).join()).toMatch(/no backup location: set spec\.backups/);
 });
 
 test('an error names file, line, object, field, value and rule', () => {

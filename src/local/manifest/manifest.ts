@@ -55,7 +55,7 @@ interface Source {
 
 /** Reads and validates the files. Throws a {@link ManifestError} with the problems of all files. */
 export function loadManifests(paths: readonly string[]): Manifests {
-  return judgeManifests(readManifestFiles(paths));
+  return validateManifests(readManifestFiles(paths));
 }
 
 /** The content of a file, or the reason why it cannot be read. */
@@ -75,7 +75,7 @@ export function readManifestFiles(paths: readonly string[]): readonly ManifestFi
 }
 
 /** Like {@link loadManifests}, for files that were already read. */
-export function judgeManifests(files: readonly ManifestFile[]): Manifests {
+export function validateManifests(files: readonly ManifestFile[]): Manifests {
   const collector = new Collector();
   for (const read of files) {
     if ('problem' in read) {
@@ -153,7 +153,7 @@ class Collector {
   }
 
   add(value: unknown, source: Source): void {
-    const where = placeOf(source, '');
+    const where = positionOf(source, '');
     if (!isRecord(value) || typeof value['kind'] !== 'string') {
       this.problem(`${where}: not a Kubernetes object: it has no kind`);
       return;
@@ -178,7 +178,7 @@ class Collector {
     }
     this.#seen.set(what, where);
     const report = (field: string, text: string): void => {
-      this.problem(`${placeOf(source, field)}: ${what}: ${text}`);
+      this.problem(`${positionOf(source, field)}: ${what}: ${text}`);
     };
     // In local mode, a volume claim for backups is just a folder.
     if (kind === 'PersistentVolumeClaim' && apiVersion === 'v1') return;
@@ -253,7 +253,7 @@ class Collector {
 type Report = (field: string, text: string) => void;
 
 /** Returns the file and line of a field of the object. */
-function placeOf({ file, document, prefix }: Source, field: string): string {
+function positionOf({ file, document, prefix }: Source, field: string): string {
   return `${file}:${document.lineOf(prefix + field)}`;
 }
 

@@ -27,8 +27,8 @@ function watching(path: string): ManifestWatch {
 
 /** Returns the shard counts or problems that three polls report. */
 function news(watch: ManifestWatch): readonly (number | string)[] {
-  const told = [watch.look(), watch.look(), watch.look()].filter((saved) => saved !== null);
-  return told.map((saved) =>
+  const reported = [watch.poll(), watch.poll(), watch.poll()].filter((saved) => saved !== null);
+  return reported.map((saved) =>
     'problems' in saved ? saved.problems.join() : saved.definitions[0].spec.numShards,
   );
 }
@@ -47,7 +47,7 @@ test('each atomic replacement is reported once, and a new comment is not reporte
 test('a partially written file is ignored, even if its start is valid', () => {
   const watch = watching(file);
   writeFileSync(file, manifest(12).slice(0, -2));
-  expect(watch.look()).toBeNull();
+  expect(watch.poll()).toBeNull();
   writeFileSync(file, manifest(12));
   expect(news(watch)).toEqual([12]);
 });

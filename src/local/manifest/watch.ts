@@ -8,7 +8,12 @@
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
-import { judgeManifests, ManifestError, type ManifestFile, readManifestFiles } from './manifest.ts';
+import {
+  validateManifests,
+  ManifestError,
+  type ManifestFile,
+  readManifestFiles,
+} from './manifest.ts';
 
 export type Saved =
   | { readonly definitions: readonly ClusterDefinition[] }
@@ -25,35 +30,35 @@ export function canWatch(paths: readonly string[]): boolean {
 export class ManifestWatch {
   readonly #paths: readonly string[];
   #seen: readonly ManifestFile[] | null = null;
-  #isJudged = false;
-  #told: Saved;
+  #isEvaluated = false;
+  #reported: Saved;
 
   /** @param definitions the definitions from the first read. The files may have changed since. */
   constructor(paths: readonly string[], definitions: readonly ClusterDefinition[]) {
     this.#paths = paths;
-    this.#told = { definitions };
+    this.#reported = { definitions };
   }
 
   /** Polls the files. Returns their new definitions or problems, or null if there is nothing new. */
-  look(): Saved | null {
+  poll(): Saved | null {
     const files = readManifestFiles(this.#paths);
     if (!isDeepStrictEqual(files, this.#seen)) {
       this.#seen = files;
-      this.#isJudged = false;
+      this.#isEvaluated = false;
       return null;
     }
-    if (this.#isJudged) return null;
-    this.#isJudged = true;
-    const saved = judge(files);
-    if (isDeepStrictEqual(saved, this.#told)) return null;
-    this.#told = saved;
+    if (this.#isEvaluated) return null;
+    this.#isEvaluated = true;
+    const saved = evaluate(files);
+    if (isDeepStrictEqual(saved, this.#reported)) return null;
+    this.#reported = saved;
     return saved;
   }
 }
 
-function judge(files: readonly ManifestFile[]): Saved {
+function evaluate(files: readonly ManifestFile[]): Saved {
   try {
-    return { definitions: defineClusters(judgeManifests(files)) };
+    return { definitions: defineClusters(validateManifests(files)) };
   } catch (error) {
     if (error instanceof ManifestError) return { problems: error.problems };
     throw error;

@@ -15,13 +15,13 @@ export interface Alert {
   readonly description: string;
   readonly runbook: Runbook;
   /** The alert is about the operator of the same Helm release, and requires that operator's metrics. */
-  readonly ofOperator?: true;
+  readonly isOperatorAlert?: true;
 }
 
 /** The sections of a runbook, in Markdown. */
 export interface Runbook {
-  readonly means: string;
-  readonly look: readonly string[];
-  readonly act: readonly string[];
-  readonly leave: string;
+  readonly meaning: string;
+  readonly diagnose: readonly string[];
+  readonly fix: readonly string[];
+  readonly whenToIgnore: string;
 }

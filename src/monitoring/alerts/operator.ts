@@ -17,17 +17,17 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     description:
       'The last automatic snapshot failed, did not pass verification, or is more than two days old. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
     runbook: {
-      means:
+      meaning:
         'If the cluster were lost now, you would have to restore an older backup. `holdfast_operator_memorycluster_backup_timestamp_seconds` shows the time of that backup.',
-      look: [
+      diagnose: [
         'Run `kubectl describe memorycluster <cluster>` and read the `BackupHealthy` condition.',
         'Run `kubectl describe snapshot <name>` on the failed Snapshot to see the error from the object store.',
       ],
-      act: [
+      fix: [
         'Fix the error. The usual causes are expired credentials and a full bucket.',
         'Create a Snapshot manually to confirm the fix ([BACKUP.md](BACKUP.md)). The alert resolves after the next successful automatic snapshot.',
       ],
-      leave:
+      whenToIgnore:
         'If you can recreate the data from another source. In that case, set `snapshotRetentionLimit` to 0.',
     },
   },
@@ -40,17 +40,18 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     description:
       'Clusters keep serving and fail over automatically, but no members are replaced, no certificates are renewed and no backups are created. Check its pods: kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=holdfast-operator',
     runbook: {
-      means: 'No operator replica is the leader, or Prometheus cannot reach the leader.',
-      look: [
+      meaning: 'No operator replica is the leader, or Prometheus cannot reach the leader.',
+      diagnose: [
         'Run `kubectl get pods -l app.kubernetes.io/name=holdfast-operator` in the namespace of the operator, and read the log of one pod.',
         'If the pods are running and one logs `elected`, check that your Prometheus selects the ServiceMonitor.',
       ],
-      act: [
+      fix: [
         'Fix the error in the log. If permissions are missing or the API server is unreachable, the operator keeps retrying.',
         'If the chart was uninstalled, install it again. The operator resumes managing the existing clusters.',
       ],
-      leave: 'For a few hours, if all members are running and no certificate is about to expire.',
+      whenToIgnore:
+        'For a few hours, if all members are running and no certificate is about to expire.',
     },
-    ofOperator: true,
+    isOperatorAlert: true,
   },
 ];

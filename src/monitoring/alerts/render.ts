@@ -27,7 +27,7 @@ export interface RuleGroup {
 /** Returns the rule groups in the format shared by Prometheus rule files and the PrometheusRule resource. */
 export function ruleGroups(alerts = ALERTS): { readonly groups: readonly RuleGroup[] } {
   const rulesOf = (ofOperator: boolean): readonly Rule[] =>
-    alerts.filter((alert) => (alert.ofOperator === true) === ofOperator).map(ruleOf);
+    alerts.filter((alert) => (alert.isOperatorAlert === true) === ofOperator).map(ruleOf);
   return {
     groups: [
       { name: 'holdfast', rules: rulesOf(false) },
@@ -65,24 +65,24 @@ export function renderAlerts(): string {
     lines.push(`| [${name}](#${name.toLowerCase()}) | ${severity} | ${duration} |`);
   }
   for (const { name, runbook } of ALERTS) {
-    const { means, look, act, leave } = runbook;
+    const { meaning, diagnose, fix, whenToIgnore } = runbook;
     lines.push(
       '',
       `## ${name}`,
       '',
-      means,
+      meaning,
       '',
       '**Diagnose:**',
       '',
-      ...look.map((line) => `- ${line}`),
+      ...diagnose.map((line) => `- ${line}`),
     );
     lines.push(
       '',
       '**Fix:**',
       '',
-      ...act.map((line) => `- ${line}`),
+      ...fix.map((line) => `- ${line}`),
       '',
-      `**When to ignore:** ${leave}`,
+      `**When to ignore:** ${whenToIgnore}`,
     );
   }
   return `${lines.join('\n')}\n`;

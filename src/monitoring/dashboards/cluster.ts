@@ -50,7 +50,7 @@ const now: Row = {
       width: 5,
       query: `min(${shardStates(CHOSEN)})`,
       unit: 'none',
-      words: SHARD_STATES,
+      valueMappings: SHARD_STATES,
       none: ['no metrics', 'red'],
     },
     {
@@ -61,7 +61,7 @@ const now: Row = {
       width: 4,
       query: `max(holdfast_operator_memorycluster_stalled{${CLUSTER}})`,
       unit: 'none',
-      words: { 0: ['OK', 'green'], 1: ['stalled', 'red'] },
+      valueMappings: { 0: ['OK', 'green'], 1: ['stalled', 'red'] },
       none: ['not scraped', 'gray'],
     },
     {
@@ -73,7 +73,7 @@ const now: Row = {
       query: `max(holdfast_oldest_uncommitted_seconds{${CHOSEN}})`,
       unit: 's',
       levels: ['green', [1, 'orange'], [5, 'red']],
-      words: { 0: ['none', 'green'] },
+      valueMappings: { 0: ['none', 'green'] },
     },
     {
       kind: 'figure',
@@ -82,7 +82,7 @@ const now: Row = {
       width: 4,
       query: `clamp_max(sum(${each('log_usual_sync_seconds')} >= bool ${SLOW_SYNC_SECONDS}), 2)`,
       unit: 'none',
-      words: {
+      valueMappings: {
         0: ['OK', 'green'],
         1: ['one slow', 'orange'],
         2: ['several slow', 'orange'],
@@ -119,13 +119,13 @@ const now: Row = {
       width: 24,
       height: 6,
       labels: { shard: 'Shard' },
-      leastFirst: 'State',
+      sortBy: 'State',
       columns: [
         {
           heading: 'State',
           query: `min by (shard) (${shardStates(CHOSEN)})`,
           unit: 'none',
-          words: SHARD_STATES,
+          valueMappings: SHARD_STATES,
         },
         {
           heading: 'Primary',
@@ -165,7 +165,7 @@ const roles: Row = {
         'The role of each member over time. A gap means that the member could not be scraped. Vertical lines in all graphs mark elections.',
       width: 24,
       unit: 'none',
-      words: {
+      valueMappings: {
         0: ['joining', 'purple'],
         1: ['log', 'gray'],
         2: ['replica', 'blue'],
@@ -381,22 +381,22 @@ export const CLUSTER_DASHBOARD: Dashboard = {
       name: 'namespace',
       label: 'Namespace',
       query: NAMESPACES,
-      several: false,
+      multiple: false,
     },
     {
       name: 'memorycluster',
       label: 'Cluster',
       query: `label_values(${EITHER}, memorycluster)`,
-      several: false,
+      multiple: false,
     },
     {
       name: 'shard',
       label: 'Shard',
       query: `label_values(holdfast_info{${CLUSTER}}, shard)`,
-      several: true,
+      multiple: true,
     },
   ],
-  marks: [
+  annotations: [
     {
       name: 'Elections',
       query: `max by (shard) (changes(holdfast_raft_term{${CHOSEN}}[1m])) > 0`,

@@ -10,7 +10,7 @@ export interface Dashboard {
   readonly description: string;
   readonly variables: readonly Variable[];
   /** Annotations that are shown in every graph. */
-  readonly marks?: readonly Mark[];
+  readonly annotations?: readonly Annotation[];
   readonly links: readonly Link[];
   readonly rows: readonly Row[];
 }
@@ -21,10 +21,10 @@ export interface Variable {
   readonly label: string;
   readonly query: string;
   /** Whether the user can select several values, or all. */
-  readonly several: boolean;
+  readonly multiple: boolean;
 }
 
-export interface Mark {
+export interface Annotation {
   readonly name: string;
   readonly query: string;
   readonly text: string;
@@ -40,7 +40,7 @@ export interface Row {
   readonly panels: readonly Panel[];
 }
 
-interface PanelBase extends Look {
+interface PanelBase extends Display {
   readonly title: string;
   readonly description: string;
   /** The width in columns of the 24-column grid. */
@@ -48,16 +48,16 @@ interface PanelBase extends Look {
 }
 
 /** The display settings of a value. */
-export interface Look {
+export interface Display {
   /** A Grafana unit ID. */
   readonly unit: string;
   readonly decimals?: number;
   /** Color thresholds. Without them, the value is not colored. */
   readonly levels?: Levels;
   /** Value mappings: the text and color to show for specific values. */
-  readonly words?: Words;
+  readonly valueMappings?: ValueMappings;
   /** The text and color to show if there is no data. Without its own color, it would get the color of 0. */
-  readonly none?: Word;
+  readonly none?: ValueText;
 }
 
 export type Color = 'green' | 'orange' | 'red' | 'blue' | 'purple' | 'gray' | 'transparent';
@@ -65,8 +65,8 @@ export type Color = 'green' | 'orange' | 'red' | 'blue' | 'purple' | 'gray' | 't
 /** The base color, followed by thresholds in ascending order. */
 export type Levels = readonly [Color, ...(readonly [from: number, color: Color])[]];
 
-export type Word = readonly [text: string, color: Color];
-export type Words = Readonly<Record<number, Word>>;
+export type ValueText = readonly [text: string, color: Color];
+export type ValueMappings = Readonly<Record<number, ValueText>>;
 
 export interface Query {
   readonly query: string;
@@ -75,7 +75,7 @@ export interface Query {
 }
 
 /** A stat panel, which shows one large value. */
-export interface Figure extends PanelBase {
+export interface Stat extends PanelBase {
   readonly kind: 'figure';
   readonly query: string;
 }
@@ -90,29 +90,29 @@ export interface Graph extends PanelBase {
 }
 
 /** A state timeline panel, which shows one colored band for each series. */
-export interface Bands extends PanelBase {
+export interface StateTimeline extends PanelBase {
   readonly kind: 'bands';
   readonly queries: readonly Query[];
 }
 
 /** A table panel with one row for each object and its current values. */
-export interface Table extends Omit<PanelBase, keyof Look> {
+export interface Table extends Omit<PanelBase, keyof Display> {
   readonly kind: 'table';
   /** The labels that join the columns, with their headings. */
   readonly labels: Readonly<Record<string, string>>;
   readonly columns: readonly Column[];
   /** The heading of the column to sort by, in ascending order. */
-  readonly leastFirst?: string;
+  readonly sortBy?: string;
   /** The link on the cells of the first label. */
   readonly link?: Link;
   readonly height?: number;
 }
 
-export interface Column extends Look {
+export interface Column extends Display {
   readonly heading: string;
   readonly query: string;
   /** Shows this label of the query result instead of its value. */
   readonly shows?: string;
 }
 
-export type Panel = Figure | Graph | Bands | Table;
+export type Panel = Stat | Graph | StateTimeline | Table;

@@ -48,7 +48,7 @@ export const OPERATOR: Dashboard = {
           query: 'sum(holdfast_operator_is_leader)',
           unit: 'none',
           levels: ['red'],
-          words: { 0: ['no leader', 'red'], 1: ['running', 'green'] },
+          valueMappings: { 0: ['no leader', 'red'], 1: ['running', 'green'] },
           none: ['not running, or not scraped', 'red'],
         },
         {
@@ -61,7 +61,7 @@ export const OPERATOR: Dashboard = {
           unit: 'percentunit',
           decimals: 0,
           levels: ['green', [0.1, 'orange'], [0.5, 'red']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
           none: ['no reconciles', 'gray'],
         },
         {
@@ -73,7 +73,7 @@ export const OPERATOR: Dashboard = {
           query: 'sum(holdfast_operator_workqueue_depth)',
           unit: 'none',
           levels: ['green', [20, 'orange']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
           none: ['none', 'green'],
         },
         {
@@ -85,7 +85,7 @@ export const OPERATOR: Dashboard = {
           query: `sum(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled))`,
           unit: 'none',
           levels: ['green', [1, 'red']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
           none: ['no clusters', 'gray'],
         },
         {
@@ -95,20 +95,20 @@ export const OPERATOR: Dashboard = {
             'The state of each cluster as the operator reports it. Clusters that are not ready are listed first.',
           width: 24,
           labels: { memorycluster: 'Cluster', namespace: 'Namespace' },
-          leastFirst: 'Ready',
+          sortBy: 'Ready',
           link: TO_CLUSTER,
           columns: [
             {
               heading: 'Ready',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_ready)`,
               unit: 'none',
-              words: { 0: ['not ready', 'red'], 1: ['ready', 'green'] },
+              valueMappings: { 0: ['not ready', 'red'], 1: ['ready', 'green'] },
             },
             {
               heading: 'Operator',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled)`,
               unit: 'none',
-              words: { 0: ['OK', 'transparent'], 1: ['stalled', 'red'] },
+              valueMappings: { 0: ['OK', 'transparent'], 1: ['stalled', 'red'] },
             },
             {
               heading: 'Serving shards',
@@ -125,7 +125,7 @@ export const OPERATOR: Dashboard = {
               heading: 'Backups',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_backup_healthy)`,
               unit: 'none',
-              words: { 0: ['failing', 'red'], 1: ['OK', 'transparent'] },
+              valueMappings: { 0: ['failing', 'red'], 1: ['OK', 'transparent'] },
               none: ['not automatic', 'transparent'],
             },
           ],

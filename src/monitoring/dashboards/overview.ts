@@ -36,7 +36,7 @@ export function usage(by: string, chosen: string): Column[] {
       heading: 'When full',
       query: `min by (${by}) (holdfast_eviction_enabled{${chosen}})`,
       unit: 'none',
-      words: { 0: ['rejects writes', 'transparent'], 1: ['evicts keys', 'transparent'] },
+      valueMappings: { 0: ['rejects writes', 'transparent'], 1: ['evicts keys', 'transparent'] },
     },
     {
       heading: 'Log free space',
@@ -63,7 +63,7 @@ export const OVERVIEW: Dashboard = {
       name: 'namespace',
       label: 'Namespace',
       query: NAMESPACES,
-      several: true,
+      multiple: true,
     },
   ],
   links: [{ title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' }],
@@ -80,7 +80,7 @@ export const OVERVIEW: Dashboard = {
           query: `count(${STATES} < 2) or vector(0)`,
           unit: 'none',
           levels: ['green', [1, 'red']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
         },
         {
           kind: 'figure',
@@ -91,7 +91,7 @@ export const OVERVIEW: Dashboard = {
           query: `count(${STATES} == 2) or vector(0)`,
           unit: 'none',
           levels: ['green', [1, 'orange']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
         },
         {
           kind: 'figure',
@@ -102,7 +102,7 @@ export const OVERVIEW: Dashboard = {
           query: `sum(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled{${CHOSEN}}))`,
           unit: 'none',
           levels: ['green', [1, 'red']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
           none: ['operator not scraped', 'gray'],
         },
         {
@@ -114,7 +114,7 @@ export const OVERVIEW: Dashboard = {
           query: `count(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_backup_healthy{${CHOSEN}}) == 0) or 0 * count(holdfast_operator_is_leader)`,
           unit: 'none',
           levels: ['green', [1, 'red']],
-          words: { 0: ['none', 'green'] },
+          valueMappings: { 0: ['none', 'green'] },
           none: ['operator not scraped', 'gray'],
         },
         {
@@ -125,14 +125,14 @@ export const OVERVIEW: Dashboard = {
           width: 24,
           height: 8,
           labels: { memorycluster: 'Cluster', namespace: 'Namespace' },
-          leastFirst: 'State',
+          sortBy: 'State',
           link: TO_CLUSTER,
           columns: [
             {
               heading: 'State',
               query: `min by (${CLUSTER_LABELS}) (${STATES})`,
               unit: 'none',
-              words: SHARD_STATES,
+              valueMappings: SHARD_STATES,
             },
             ...usage(CLUSTER_LABELS, CHOSEN),
             {
@@ -164,7 +164,7 @@ export const OVERVIEW: Dashboard = {
             memorycluster: 'Cluster',
             shard: 'Shard',
           },
-          leastFirst: 'For',
+          sortBy: 'For',
           columns: [
             {
               heading: 'For',

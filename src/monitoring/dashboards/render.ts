@@ -4,20 +4,20 @@ import type {
   Dashboard,
   Graph,
   Levels,
-  Look,
-  Mark,
+  Display,
+  Annotation,
   Panel,
   Query,
   Row,
   Table,
   Variable,
-  Word,
-  Words,
+  ValueText,
+  ValueMappings,
 } from './dashboard.ts';
 
 const SOURCE = { type: 'prometheus', uid: '${datasource}' };
-const UNKNOWN: Word = ['no data', 'gray'];
-const EMPTY: Word = ['–', 'transparent'];
+const UNKNOWN: ValueText = ['no data', 'gray'];
+const EMPTY: ValueText = ['–', 'transparent'];
 const COLUMNS = 24;
 const HEIGHTS = { figure: 4, graph: 8, bands: 8, table: 7 };
 
@@ -33,7 +33,7 @@ export function renderDashboard(dashboard: Dashboard): string {
     refresh: '30s',
     time: { from: 'now-1h', to: 'now' },
     timezone: 'browser',
-    annotations: { list: (dashboard.marks ?? []).map(annotation) },
+    annotations: { list: (dashboard.annotations ?? []).map(annotation) },
     links: dashboard.links.map((link) => ({
       type: 'link',
       icon: 'dashboard',
@@ -45,7 +45,7 @@ export function renderDashboard(dashboard: Dashboard): string {
       ...link,
     })),
     templating: { list: [dataSource(), ...dashboard.variables.map(variable)] },
-    panels: placed(dashboard.rows),
+    panels: layOut(dashboard.rows),
   };
   return `${JSON.stringify(json, null, 1)}\n`;
 }
@@ -63,7 +63,7 @@ function dataSource(): object {
   };
 }
 
-function variable({ name, label, query, several }: Variable): object {
+function variable({ name, label, query, multiple }: Variable): object {
   return {
     type: 'query',
     name,
@@ -76,13 +76,13 @@ function variable({ name, label, query, several }: Variable): object {
     hide: 0,
     regex: '',
     current: {},
-    ...(several
+    ...(multiple
       ? { multi: true, includeAll: true, allValue: '.+', current: { text: 'All', value: '$__all' } }
       : {}),
   };
 }
 
-function annotation({ name, query, text }: Mark): object {
+function annotation({ name, query, text }: Annotation): object {
   return {
     name,
     datasource: SOURCE,
@@ -95,14 +95,14 @@ function annotation({ name, query, text }: Mark): object {
 }
 
 /** Lays out the panels from left to right below the title of their row. */
-function placed(rows: readonly Row[]): object[] {
+function layOut(rows: readonly Row[]): object[] {
   const all: object[] = [];
-  const place = (panel: object, x: number, y: number, w: number, h: number): void => {
+  const addPanel = (panel: object, x: number, y: number, w: number, h: number): void => {
     all.push({ id: all.length + 1, ...panel, gridPos: { x, y, w, h } });
   };
   let y = 0;
   for (const { title, panels } of rows) {
-    place({ type: 'row', title, collapsed: false, panels: [] }, 0, y, COLUMNS, 1);
+    addPanel({ type: 'row', title, collapsed: false, panels: [] }, 0, y, COLUMNS, 1);
     y += 1;
     let x = 0;
     let tallest = 0;
@@ -113,7 +113,7 @@ function placed(rows: readonly Row[]): object[] {
         x = 0;
         tallest = 0;
       }
-      place(rendered(panel), x, y, panel.width, height);
+      addPanel(rendered(panel), x, y, panel.width, height);
       x += panel.width;
       tallest = Math.max(tallest, height);
     }
@@ -131,7 +131,7 @@ function rendered(panel: Panel): object {
         ...common,
         type: 'stat',
         targets: [target({ query: panel.query, name: title }, 0, { instant: true })],
-        fieldConfig: { defaults: look({ none: UNKNOWN, ...panel }), overrides: [] },
+        fieldConfig: { defaults: display({ none: UNKNOWN, ...panel }), overrides: [] },
         options: {
           colorMode: 'background',
           graphMode: 'none',
@@ -144,10 +144,10 @@ function rendered(panel: Panel): object {
         ...common,
         type: 'timeseries',
         targets: panel.queries.map((query, index) =>
-          target(query, index, { range: true, ...pace(panel) }),
+          target(query, index, { range: true, ...minInterval(panel) }),
         ),
         fieldConfig: {
-          defaults: { ...look(panel), ...lines(panel.levels, panel.max) },
+          defaults: { ...display(panel), ...lines(panel.levels, panel.max) },
           overrides: [],
         },
         options: {
@@ -161,7 +161,7 @@ function rendered(panel: Panel): object {
         type: 'state-timeline',
         targets: panel.queries.map((query, index) => target(query, index, { range: true })),
         fieldConfig: {
-          defaults: { ...look(panel), custom: { fillOpacity: 80, lineWidth: 0 } },
+          defaults: { ...display(panel), custom: { fillOpacity: 80, lineWidth: 0 } },
           overrides: [],
         },
         options: {
@@ -182,7 +182,7 @@ function target({ query, name }: Query, index: number, kind: object): object {
 }
 
 /** Sets the minimum interval, so that rate windows span several scrapes. */
-function pace({ interval }: Graph): object {
+function minInterval({ interval }: Graph): object {
   return interval === undefined ? {} : { interval };
 }
 
@@ -203,20 +203,26 @@ function lines(levels: Levels | undefined, max: number | undefined): object {
   };
 }
 
-function look({ unit, decimals, levels, words, none }: Look): Record<string, unknown> {
+function display({
+  unit,
+  decimals,
+  levels,
+  valueMappings,
+  none,
+}: Display): Record<string, unknown> {
   return {
     unit,
     ...(decimals === undefined ? {} : { decimals }),
     color: { mode: 'thresholds' },
     thresholds: { mode: 'absolute', steps: steps(levels ?? ['transparent']) },
     mappings: [
-      ...(words === undefined ? [] : [mapping(words)]),
-      ...(none === undefined ? [] : [{ type: 'special', options: nothing(none) }]),
+      ...(valueMappings === undefined ? [] : [mapping(valueMappings)]),
+      ...(none === undefined ? [] : [{ type: 'special', options: noDataMapping(none) }]),
     ],
   };
 }
 
-function nothing([text, color]: Word): object {
+function noDataMapping([text, color]: ValueText): object {
   return { match: 'null+nan', result: { text, color } };
 }
 
@@ -224,7 +230,7 @@ function steps([first, ...others]: Levels): object[] {
   return [{ value: null, color: first }, ...others.map(([value, color]) => ({ value, color }))];
 }
 
-function mapping(words: Words): object {
+function mapping(words: ValueMappings): object {
   const options = Object.entries(words).map(([value, [text, color]], index) => [
     value,
     { text, color, index },
@@ -233,7 +239,7 @@ function mapping(words: Words): object {
 }
 
 /** One instant query for each column, joined by their labels. */
-function table({ labels, columns, leastFirst, link }: Table): object {
+function table({ labels, columns, sortBy, link }: Table): object {
   const values = columns.map((_, at) => (columns.length === 1 ? 'Value' : `Value #${refId(at)}`));
   const hidden = values.filter((_, index) => columns[index].shows !== undefined);
   const headings = columns.map(({ heading, shows }, index) => [shows ?? values[index], heading]);
@@ -268,15 +274,15 @@ function table({ labels, columns, leastFirst, link }: Table): object {
     },
     options: {
       showHeader: true,
-      sortBy: leastFirst === undefined ? [] : [{ displayName: leastFirst, desc: false }],
+      sortBy: sortBy === undefined ? [] : [{ displayName: sortBy, desc: false }],
     },
   };
 }
 
 function override(column: Column): object {
-  const colored = column.words !== undefined || column.levels !== undefined;
+  const colored = column.valueMappings !== undefined || column.levels !== undefined;
   const cellOptions = colored ? { type: 'color-background', mode: 'basic' } : { type: 'auto' };
-  const properties = Object.entries(look({ none: EMPTY, ...column })).map(([id, value]) => ({
+  const properties = Object.entries(display({ none: EMPTY, ...column })).map(([id, value]) => ({
     id,
     value,
   }));

@@ -1,8 +1,8 @@
 /** Builds the PromQL that summarizes the health of each shard as one number, for the top row of the dashboards. */
-import type { Words } from './dashboard.ts';
+import type { ValueMappings } from './dashboard.ts';
 
 /** A lower value is less healthy. */
-export const SHARD_STATES: Words = {
+export const SHARD_STATES: ValueMappings = {
   0: ['no primary', 'red'],
   1: ['no majority: writes wait', 'red'],
   2: ['at risk: no spare voter', 'orange'],

@@ -30,7 +30,7 @@ export interface AclLogEntry extends AclRefusal {
 
 export class AclLog {
   /** Redis' `acllog-max-len`. */
-  mostEntries = 128;
+  maxEntries = 128;
   #entries: AclLogEntry[] = [];
   #nextId = 0;
   /** Denials since startup, for INFO and metrics. */
@@ -65,7 +65,7 @@ export class AclLog {
       createdMs: nowMs,
       updatedMs: nowMs,
     });
-    if (this.#entries.length > this.mostEntries) this.#entries.length = this.mostEntries;
+    if (this.#entries.length > this.maxEntries) this.#entries.length = this.maxEntries;
   }
 
   /** The newest `count` entries. */

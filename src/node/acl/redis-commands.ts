@@ -22,7 +22,7 @@ export interface RedisCommand {
   readonly arity: number;
   readonly categories: readonly AclCategoryName[];
   /** Key and channel positions, in the notation of the file header. */
-  readonly places: readonly string[];
+  readonly argumentSpecs: readonly string[];
 }
 
 const TABLE = `
@@ -400,13 +400,13 @@ zunionstore -4 write,sortedset,slow w:1 r:2#`;
 export const REDIS_COMMANDS: readonly RedisCommand[] = TABLE.trim()
   .split('\n')
   .map((line) => {
-    const [name, arity, categories, ...places] = line.split(' ');
+    const [name, arity, categories, ...argumentSpecs] = line.split(' ');
     return {
       name,
       container: name.includes('|') ? name.slice(0, name.indexOf('|')) : null,
       arity: Number(arity),
       categories: categories.split(',') as AclCategoryName[],
-      places,
+      argumentSpecs,
     };
   });
 

@@ -89,12 +89,12 @@ export class UserTable {
   constructor(revision = 0, users: ReadonlyMap<string, User> = new Map()) {
     this.revision = revision;
     this.#users = users;
-    this.default = users.get(DEFAULT_USER) ?? UserTable.nobody;
+    this.default = users.get(DEFAULT_USER) ?? UserTable.disabledDefault;
     this.isOpen = this.default.on && this.default.noPassword;
   }
 
   /** Substitutes for a missing `default` user. It has no permissions, and no client can authenticate as it. */
-  static readonly nobody: User = new User(
+  static readonly disabledDefault: User = new User(
     { name: DEFAULT_USER, on: false, passwordSha256: [], noPassword: false, accessString: '' },
     [new Selector(new CommandCatalog([]))],
   );

@@ -64,15 +64,15 @@ class Recorder implements AdminHandler {
   bootstrap = (record: unknown) => this.#call('bootstrap', record, {});
   join = (record: unknown) => this.#call('join', record, {});
   changeMembership = (request: unknown) => this.#call('changeMembership', request, { index: 12 });
-  setAside = (request: unknown) => this.#call('setAside', request, {});
+  archiveData = (request: unknown) => this.#call('setAside', request, {});
   recover = (request: unknown) => this.#call('recover', request, {});
-  putMoves = (request: unknown) => this.#call('putMoves', request, {});
+  putMigrations = (request: unknown) => this.#call('putMoves', request, {});
   retire = () => this.#call('retire', null, {});
   slotSizes = () => this.#call('slotSizes', null, { measuredPercentage: 40 });
   putPeers = (peers: unknown) => this.#call('putPeers', peers, {});
   putSettings = (settings: unknown) =>
     this.#call('putSettings', settings, { revision: 3, index: 17 });
-  handOver = (request: unknown) => this.#call('handOver', request, { refusedWriteMs: 61 });
+  switchover = (request: unknown) => this.#call('handOver', request, { refusedWriteMs: 61 });
   digest = () => this.#call('digest', null, { index: 9, digest: 'ab' });
   checkpoint = () => this.#call('checkpoint', null, { index: 21 });
   snapshots = () => this.#call('snapshots', null, { files: [] });
@@ -81,9 +81,10 @@ class Recorder implements AdminHandler {
       sizeBytes: 6,
       octets: this.octets(),
     });
-  putSeed = (offset: number, octets: Uint8Array) =>
+  putInitialSnapshot = (offset: number, octets: Uint8Array) =>
     this.#call('putSeed', [offset, Buffer.from(octets).toString()], {});
-  finishSeed = (sizeBytes: number) => this.#call('finishSeed', sizeBytes, { checkedBytes: 7 });
+  finishInitialSnapshot = (sizeBytes: number) =>
+    this.#call('finishSeed', sizeBytes, { checkedBytes: 7 });
   octets = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('pie');
     yield Buffer.from('ces');
@@ -184,8 +185,8 @@ test("every request reaches the handler with its body, and the handler's answer 
     term: 4,
   };
   expect((await ask('POST', '/v1/membership', change)).json).toEqual({ index: 12 });
-  const aside = { memberId: '00000000000000a4', reason: 'removed', configIndex: 12, term: 4 };
-  expect((await ask('POST', '/v1/set-aside', aside)).json).toEqual({});
+  const archive = { memberId: '00000000000000a4', reason: 'removed', configIndex: 12, term: 4 };
+  expect((await ask('POST', '/v1/set-aside', archive)).json).toEqual({});
   expect((await ask('GET', '/v1/digest')).json).toEqual({ index: 9, digest: 'ab' });
   expect(await ask('GET', '/v1/slot-sizes')).toMatchObject({
     status: 202,
@@ -199,7 +200,7 @@ test("every request reaches the handler with its body, and the handler's answer 
     ['handOver', { configIndex: 7, term: 4 }],
     ['join', RECORD],
     ['changeMembership', change],
-    ['setAside', aside],
+    ['setAside', archive],
     ['digest', null],
     ['slotSizes', null],
   ]);
@@ -450,13 +451,14 @@ test("only this cluster's operator has full access, and certificates reload with
   const refused = await askTls(port, { leaf: await issue(ca, [member]) });
   expect(refused.status).toBe(403);
   expect(JSON.parse(refused.body)).toMatchObject({ error: 'WrongIdentity' });
-  const courier = await issue(ca, [`holdfast://${CLUSTER}/courier`]);
-  const ofCourier = async (path: string) => (await askTls(port, { leaf: courier, path })).status;
-  expect(await ofCourier('/v1/status')).toBe(200);
-  expect(await ofCourier('/v1/snapshots')).toBe(200);
-  expect(await ofCourier('/v1/snapshots/3')).toBe(200);
-  expect(await ofCourier('/v1/digest')).toBe(403);
-  expect(await ofCourier('/v1/settings')).toBe(403);
+  const backupJob = await issue(ca, [`holdfast://${CLUSTER}/courier`]);
+  const statusForBackupJob = async (path: string) =>
+    (await askTls(port, { leaf: backupJob, path })).status;
+  expect(await statusForBackupJob('/v1/status')).toBe(200);
+  expect(await statusForBackupJob('/v1/snapshots')).toBe(200);
+  expect(await statusForBackupJob('/v1/snapshots/3')).toBe(200);
+  expect(await statusForBackupJob('/v1/digest')).toBe(403);
+  expect(await statusForBackupJob('/v1/settings')).toBe(403);
   const other = await issue(ca, ['holdfast://another/operator', 'holdfast://another/courier']);
   expect((await askTls(port, { leaf: other })).status).toBe(403);
   await expect(askTls(port, {})).rejects.toThrow(/certificate required|ECONNRESET|hang up/);

@@ -13,7 +13,7 @@ import type { TLSSocket } from 'node:tls';
 import { InvariantError } from '#base/invariant.ts';
 import type { AdminHandler } from './handler.ts';
 import { createServer as createHttpServer } from './http.ts';
-import { failure, type Question, type Reply, ROUTES, splitPath } from './routes.ts';
+import { failure, type ParsedRequest, type Reply, ROUTES, splitPath } from './routes.ts';
 
 /** Certificates that can change at run time. `TlsFiles` in `#node/net` implements this interface. */
 export interface AdminTls {
@@ -128,29 +128,29 @@ export class AdminServer {
     const methods = Object.hasOwn(ROUTES, path) ? ROUTES[path] : {};
     const method = request.method ?? '';
     const route = Object.hasOwn(methods, method) ? methods[method] : null;
-    const refusal = this.#identityRefusal(request, route?.forCourier === true);
+    const refusal = this.#identityRefusal(request, route?.allowsBackupJob === true);
     if (refusal !== null) return refusal;
     if (!Object.hasOwn(ROUTES, path)) return failure(404, 'NotFound', `unknown path ${path}`);
     if (route === null) {
       const allowed = Object.keys(methods).join(', ');
       return failure(405, 'MethodNotAllowed', `${path} takes ${allowed}, not ${method}`);
     }
-    const question: Question = { index, query, json: null, octets: NO_OCTETS };
-    if (route.body === 'none') return route.answer(this.#handler, question);
+    const parsed: ParsedRequest = { index, query, json: null, octets: NO_OCTETS };
+    if (route.body === 'none') return route.answer(this.#handler, parsed);
     const maxBytes = this.#options.maxBodyBytes ?? 4 * 1024 * 1024;
     const octets = await readBody(request, maxBytes);
     if (octets === null) return failure(413, 'TooLarge', `the body exceeds ${maxBytes} bytes`);
-    if (route.body === 'octets') return route.answer(this.#handler, { ...question, octets });
+    if (route.body === 'octets') return route.answer(this.#handler, { ...parsed, octets });
     let json: unknown;
     try {
       json = JSON.parse(octets.toString('utf8'));
     } catch (error) {
       return failure(400, 'BadRequest', `the body is not JSON: ${(error as Error).message}`);
     }
-    return route.answer(this.#handler, { ...question, json });
+    return route.answer(this.#handler, { ...parsed, json });
   }
 
-  #identityRefusal(request: IncomingMessage, forCourier: boolean): Reply | null {
+  #identityRefusal(request: IncomingMessage, allowsBackupJob: boolean): Reply | null {
     const { tls, clusterId } = this.#options;
     if (tls === null) return null;
     const certificate = (request.socket as TLSSocket).getPeerX509Certificate();
@@ -159,7 +159,7 @@ export class AdminServer {
     const text = certificate?.subjectAltName ?? '';
     const names = text.includes('"') ? [] : text.split(', ');
     if (names.includes(`URI:${operator}`)) return null;
-    if (forCourier && names.includes(`URI:holdfast://${clusterId}/courier`)) return null;
+    if (allowsBackupJob && names.includes(`URI:holdfast://${clusterId}/courier`)) return null;
     return failure(403, 'WrongIdentity', `the client's certificate is not for ${operator}`);
   }
 }

@@ -6,12 +6,12 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import type {
   BootstrapRecord,
   BootstrapVoter,
-  HandOverRequest,
+  SwitchoverRequest,
   MembershipRequest,
-  MovesRequest,
+  MigrationRequest,
   PeerHint,
   RecoverRequest,
-  SetAsideRequest,
+  ArchiveDataRequest,
   SettingsRequest,
   UserSettings,
 } from './handler.ts';
@@ -51,7 +51,7 @@ export function bootstrapBody(json: unknown): Body<BootstrapRecord> {
       }),
     ),
     slots: body.pairs('slots', SLOT_COUNT - 1),
-    ...seedOf(body),
+    ...initialSnapshotOf(body),
   };
   const ids = new Set(record.voters.map(({ memberId }) => memberId));
   if (record.voters.length % 2 === 0) problems.push('voters must be an odd number');
@@ -62,13 +62,13 @@ export function bootstrapBody(json: unknown): Body<BootstrapRecord> {
   return problems.length > 0 ? { problems } : { value: record };
 }
 
-function seedOf(body: Fields): Pick<BootstrapRecord, 'seed'> {
+function initialSnapshotOf(body: Fields): Pick<BootstrapRecord, 'seed'> {
   const seed = body.optionalObject('seed');
   if (seed === undefined) return {};
   return { seed: { digest: seed.text('digest', /^[0-9a-f]{32}$/, '32 hexadecimal digits') } };
 }
 
-export function seedBody(json: unknown): Body<{ readonly sizeBytes: number }> {
+export function initialSnapshotBody(json: unknown): Body<{ readonly sizeBytes: number }> {
   const problems: string[] = [];
   const body = new Fields(json, '', problems);
   const seed = { sizeBytes: body.number('sizeBytes', 1, Number.MAX_SAFE_INTEGER) };
@@ -118,11 +118,11 @@ export function settingsBody(json: unknown): Body<SettingsRequest> {
   return problems.length > 0 ? { problems } : { value: settings };
 }
 
-export function handOverBody(json: unknown): Body<HandOverRequest> {
+export function switchoverBody(json: unknown): Body<SwitchoverRequest> {
   const problems: string[] = [];
   const body = new Fields(json, '', problems);
   const target = body.optionalText('target', ID, ID_RULE);
-  const request: HandOverRequest = {
+  const request: SwitchoverRequest = {
     configIndex: body.number('configIndex', 0, Number.MAX_SAFE_INTEGER),
     term: body.number('term', 0, Number.MAX_SAFE_INTEGER),
     ...(target === undefined ? {} : { target }),
@@ -142,10 +142,10 @@ export function membershipBody(json: unknown): Body<MembershipRequest> {
   return problems.length > 0 ? { problems } : { value: request };
 }
 
-export function movesBody(json: unknown): Body<MovesRequest> {
+export function migrationsBody(json: unknown): Body<MigrationRequest> {
   const problems: string[] = [];
   const body = new Fields(json, '', problems);
-  const request: MovesRequest = {
+  const request: MigrationRequest = {
     to: body.list('to', MAX_MEMBERS).map((one) => ({
       shard: one.text('shard', /^[a-z0-9]{1,16}$/, '1 to 16 lower-case letters and digits'),
       slots: one.pairs('slots', SLOT_COUNT - 1),
@@ -154,10 +154,10 @@ export function movesBody(json: unknown): Body<MovesRequest> {
   return problems.length > 0 ? { problems } : { value: request };
 }
 
-export function setAsideBody(json: unknown): Body<SetAsideRequest> {
+export function archiveDataBody(json: unknown): Body<ArchiveDataRequest> {
   const problems: string[] = [];
   const body = new Fields(json, '', problems);
-  const request: SetAsideRequest = {
+  const request: ArchiveDataRequest = {
     memberId: body.text('memberId', ID, ID_RULE),
     reason: body.word('reason', ['removed', 'lost-log', 'damaged']),
     configIndex: body.number('configIndex', 0, Number.MAX_SAFE_INTEGER),

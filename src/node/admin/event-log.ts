@@ -3,11 +3,11 @@ import type { Logger } from 'pino';
 import { latin1 } from '#base/bytes.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
 
-const MOST_KEY_BYTES = 256;
+const MAX_KEY_BYTES = 256;
 
 /** The start of a key's name in printable ASCII, with other bytes as `\xNN`. */
 function printableKey(key: Uint8Array): string {
-  const name = latin1(key.subarray(0, MOST_KEY_BYTES));
+  const name = latin1(key.subarray(0, MAX_KEY_BYTES));
   return name.replace(
     /[^ -[\]-~]/g,
     (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`,

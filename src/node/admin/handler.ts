@@ -73,7 +73,7 @@ export interface MemberStatus {
   /** The shard no longer accepts slots. */
   readonly retired: boolean;
   /** The stored initial snapshot; null if there is none or the member already belongs to a shard. */
-  readonly seed: HeldSeed | null;
+  readonly seed: HeldInitialSnapshot | null;
   readonly lastFailover?: {
     readonly cause: string;
     readonly refusedWriteMs: number;
@@ -148,7 +148,7 @@ export interface SettingsRequest {
 }
 
 /** The body of POST /v1/hand-over, which starts a switchover. Refused if `configIndex` or `term` is stale. */
-export interface HandOverRequest {
+export interface SwitchoverRequest {
   readonly configIndex: number;
   readonly term: number;
   /** The memberId of the new primary. Defaults to the most up-to-date voter. */
@@ -175,7 +175,7 @@ export interface MembershipRequest {
  * - `lost-log`: see {@link FollowerStatus.lostLog}.
  * - `damaged`: see {@link MemberStatus.damage}.
  */
-export interface SetAsideRequest {
+export interface ArchiveDataRequest {
   readonly memberId: string;
   readonly reason: 'removed' | 'lost-log' | 'damaged';
   readonly configIndex: number;
@@ -203,7 +203,7 @@ export interface RecoverRequest {
  * replaces the previous request. It does not survive a failover, so the operator repeats it on every reconcile. It does
  * not stop a migration in progress.
  */
-export interface MovesRequest {
+export interface MigrationRequest {
   readonly to: readonly {
     readonly shard: string;
     /** Inclusive ranges, ascending and disjoint. */
@@ -226,18 +226,18 @@ export interface Piece {
 }
 
 /** Describes the content of a shard's initial snapshot. */
-export interface Seed {
+export interface InitialSnapshot {
   readonly digest: string;
   readonly records: number;
 }
 
-export interface HeldSeed extends Seed {
+export interface HeldInitialSnapshot extends InitialSnapshot {
   /** The memberIds of the voters that the snapshot was created for. */
   readonly voters: readonly string[];
 }
 
 /** The progress of verifying an initial snapshot that is not durable yet. */
-export interface SeedCheck {
+export interface InitialSnapshotCheck {
   readonly checkedBytes: number;
 }
 
@@ -272,9 +272,9 @@ export interface AdminHandler {
   /** Makes an unformed member join the shard of `record`. The record must not list the member as a voter. */
   join(record: BootstrapRecord): Promise<Answer<Record<string, never>>>;
   changeMembership(request: MembershipRequest): Promise<Answer<{ readonly index: number }>>;
-  setAside(request: SetAsideRequest): Promise<Answer<Record<string, never>>>;
+  archiveData(request: ArchiveDataRequest): Promise<Answer<Record<string, never>>>;
   recover(request: RecoverRequest): Promise<Answer<Record<string, never>>>;
-  putMoves(request: MovesRequest): Promise<Answer<Record<string, never>>>;
+  putMigrations(request: MigrationRequest): Promise<Answer<Record<string, never>>>;
   /** Retires a shard that has no slots: it stops accepting slots, and the other shards learn that it is gone. */
   retire(): Promise<Answer<Record<string, never>>>;
   /** The caller polls until the answer contains the sizes. */
@@ -283,14 +283,14 @@ export interface AdminHandler {
   putSettings(
     settings: SettingsRequest,
   ): Promise<Answer<{ readonly revision: number; readonly index: number }>>;
-  handOver(request: HandOverRequest): Promise<Answer<{ readonly refusedWriteMs: number }>>;
+  switchover(request: SwitchoverRequest): Promise<Answer<{ readonly refusedWriteMs: number }>>;
   digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>>;
   /** Requests a snapshot. A file that covers `index` contains every write that was acknowledged before the call. */
   checkpoint(): Promise<Answer<{ readonly index: number }>>;
   snapshots(): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>>;
   /** Stores the next chunk of the initial snapshot. Offset 0 restarts the upload. */
-  putSeed(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;
+  putInitialSnapshot(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;
   /** Completes the upload. The caller polls until the answer describes the stored snapshot. */
-  finishSeed(sizeBytes: number): Promise<Answer<Seed | SeedCheck>>;
+  finishInitialSnapshot(sizeBytes: number): Promise<Answer<InitialSnapshot | InitialSnapshotCheck>>;
 }

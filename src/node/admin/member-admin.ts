@@ -1,6 +1,6 @@
 /**
  * Implements the admin API for the member in this process; `admin.ts` serves it over HTTP. Before bootstrap there is no
- * member, only a disk with a memberId. The server code creates the member through {@link NodeFacts.form}.
+ * member, only a disk with a memberId. The server code creates the member through {@link AdminNode.form}.
  */
 import { generationOf } from '#base/generation.ts';
 import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
@@ -10,18 +10,18 @@ import type {
   Answer,
   BootstrapRecord,
   FollowerStatus,
-  HandOverRequest,
-  HeldSeed,
+  SwitchoverRequest,
+  HeldInitialSnapshot,
   MembershipRequest,
   MemberStatus,
-  MovesRequest,
+  MigrationRequest,
   PeerHint,
   Piece,
   RecoverRequest,
   Refusal,
-  Seed,
-  SeedCheck,
-  SetAsideRequest,
+  InitialSnapshot,
+  InitialSnapshotCheck,
+  ArchiveDataRequest,
   SettingsRequest,
   SlotSizes,
   SlotSizesProgress,
@@ -30,16 +30,16 @@ import type {
 import { SlotSurvey } from './slot-survey.ts';
 
 /** Stores the initial snapshot until the shard is formed. */
-export interface SeedKeeper {
-  readonly held: HeldSeed | null;
+export interface InitialSnapshotStore {
+  readonly held: HeldInitialSnapshot | null;
   put(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;
-  finish(sizeBytes: number): Promise<Answer<Seed | SeedCheck>>;
+  finish(sizeBytes: number): Promise<Answer<InitialSnapshot | InitialSnapshotCheck>>;
   /** Returns why the stored snapshot does not match `record`, or null if it matches. */
-  misfit(record: BootstrapRecord): string | null;
+  mismatch(record: BootstrapRecord): string | null;
 }
 
 /** The state and operations that the node's server code provides to the admin API. */
-export interface NodeFacts {
+export interface AdminNode {
   readonly name: string;
   readonly memberId: string;
   /** From the bootstrap record, or else from the peer certificate. */
@@ -58,7 +58,7 @@ export interface NodeFacts {
   /** This disk ever belonged to a shard. */
   readonly everFormed: boolean;
   /** Null on a disk that ever belonged to a shard. */
-  readonly seeds: SeedKeeper | null;
+  readonly initialSnapshots: InitialSnapshotStore | null;
   readonly disk: {
     readonly healthy: boolean;
     readonly freeBytes: number;
@@ -75,7 +75,7 @@ export interface NodeFacts {
   form(record: BootstrapRecord): Promise<void>;
   keepPeers(peers: readonly PeerHint[]): Promise<void>;
   /** Archives the data, gives up the memberId permanently and exits the process. */
-  setAside(): void;
+  archiveData(): void;
   /** Reads bytes of a snapshot file without blocking. Throws if the file is missing or damaged. */
   readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array>;
   /** The name of a member of this shard, '' when unknown. */
@@ -88,35 +88,35 @@ const NOT_FORMED: Refusal = {
   message: 'this member does not belong to a shard yet',
 };
 
-const NO_SEEDS = refuse('AlreadyFormed', 'this disk belongs, or belonged, to a shard');
+const NO_INITIAL_SNAPSHOTS = refuse('AlreadyFormed', 'this disk belongs, or belonged, to a shard');
 
 export class MemberAdmin implements AdminHandler {
-  readonly #facts: NodeFacts;
+  readonly #node: AdminNode;
   #survey: SlotSurvey | null = null;
   /** Damaged data was archived, and the process is about to exit. */
   #isRestarting = false;
 
-  constructor(facts: NodeFacts) {
-    this.#facts = facts;
+  constructor(node: AdminNode) {
+    this.#node = node;
   }
 
   status(): MemberStatus {
-    const facts = this.#facts;
-    const { member, record, damage } = facts;
+    const node = this.#node;
+    const { member, record, damage } = node;
     const raft = member?.raft;
     return {
-      member: facts.name,
-      memberId: facts.memberId,
-      clusterId: record?.clusterId ?? (damage === null ? '' : facts.clusterId),
-      shard: facts.shard,
-      kind: facts.kind,
-      version: facts.version,
+      member: node.name,
+      memberId: node.memberId,
+      clusterId: record?.clusterId ?? (damage === null ? '' : node.clusterId),
+      shard: node.shard,
+      kind: node.kind,
+      version: node.version,
       formed: record !== null || damage !== null,
       record,
       damage,
-      disk: { everFormed: facts.everFormed, ...facts.disk },
-      role: roleOf(member, facts.kind),
-      ready: facts.ready,
+      disk: { everFormed: node.everFormed, ...node.disk },
+      role: roleOf(member, node.kind),
+      ready: node.ready,
       term: raft?.term ?? 0,
       leader: raft?.leaderId ?? '',
       lease: member?.leaseHolds() ?? false,
@@ -127,53 +127,55 @@ export class MemberAdmin implements AdminHandler {
       configIndex: raft?.configIndex ?? 0,
       voters: raft?.membership.voters ?? [],
       learners: raft?.membership.learners ?? [],
-      followers: followersOf(facts),
+      followers: followersOf(node),
       slots: (member?.ownership.spans ?? []).map(([first, last]) => `${first}-${last}`),
       settingsRevision: member?.settings?.revision ?? 0,
       refusedUsers: member?.refusedUsers ?? [],
-      quorum: facts.quorum,
+      quorum: node.quorum,
       keys: member?.keyspace.size ?? 0,
       furtherKeys: member === null ? 0 : member.keyspace.size - member.keyspace.sizeOf(0),
       memoryBytes: member?.keyspace.memoryBytes ?? 0,
-      maxmemoryBytes: facts.maxmemoryBytes,
-      clientHost: facts.clientHost,
-      certificates: facts.certificates,
-      moves: member?.state === 'primary' ? member.slotMoves.status() : null,
-      retired: member?.slotMoves.ledger.retired ?? false,
-      seed: facts.seeds?.held ?? null,
+      maxmemoryBytes: node.maxmemoryBytes,
+      clientHost: node.clientHost,
+      certificates: node.certificates,
+      moves: member?.state === 'primary' ? member.slotMigration.status() : null,
+      retired: member?.slotMigration.ledger.retired ?? false,
+      seed: node.initialSnapshots?.held ?? null,
     };
   }
 
   async bootstrap(record: BootstrapRecord): Promise<Answer<Record<string, never>>> {
-    const facts = this.#facts;
-    const refusal = unfit(facts, record);
+    const node = this.#node;
+    const refusal = refusalFor(node, record);
     if (refusal !== null) return refusal;
-    if (facts.record !== null) return { ok: {} };
-    if (!record.voters.some(({ memberId }) => memberId === facts.memberId)) {
-      return refuse('NotAVoter', `memberId ${facts.memberId} is not among the record's voters`);
+    if (node.record !== null) return { ok: {} };
+    if (!record.voters.some(({ memberId }) => memberId === node.memberId)) {
+      return refuse('NotAVoter', `memberId ${node.memberId} is not among the record's voters`);
     }
     if (record.seed !== undefined) {
-      const misfit =
-        facts.seeds === null ? 'this disk belonged to a shard before' : facts.seeds.misfit(record);
-      if (misfit !== null) return refuse('OtherSeed', misfit);
+      const mismatch =
+        node.initialSnapshots === null
+          ? 'this disk belonged to a shard before'
+          : node.initialSnapshots.mismatch(record);
+      if (mismatch !== null) return refuse('OtherSeed', mismatch);
     }
-    await facts.form(record);
+    await node.form(record);
     return { ok: {} };
   }
 
   async join(record: BootstrapRecord): Promise<Answer<Record<string, never>>> {
-    const facts = this.#facts;
-    if (record.voters.some(({ memberId }) => memberId === facts.memberId)) {
-      return refuse('AVoter', `memberId ${facts.memberId} is among the record's first voters`);
+    const node = this.#node;
+    if (record.voters.some(({ memberId }) => memberId === node.memberId)) {
+      return refuse('AVoter', `memberId ${node.memberId} is among the record's first voters`);
     }
-    const refusal = unfit(facts, record);
+    const refusal = refusalFor(node, record);
     if (refusal !== null) return refusal;
-    if (facts.record === null) await facts.form(record);
+    if (node.record === null) await node.form(record);
     return { ok: {} };
   }
 
   async changeMembership(request: MembershipRequest): Promise<Answer<{ readonly index: number }>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return { refusal: NOT_FORMED };
     const { change: kind, memberId: id, configIndex, term } = request;
     const result = await member.changeMembership({ kind, id }, configIndex, term);
@@ -190,12 +192,12 @@ export class MemberAdmin implements AdminHandler {
     return { refusal: { status: 503, error: 'OutcomeUnknown', message } };
   }
 
-  setAside(request: SetAsideRequest): Promise<Answer<Record<string, never>>> {
-    return Promise.resolve(this.#setAside(request));
+  archiveData(request: ArchiveDataRequest): Promise<Answer<Record<string, never>>> {
+    return Promise.resolve(this.#archiveData(request));
   }
 
-  #setAside(request: SetAsideRequest): Answer<Record<string, never>> {
-    const { member, memberId, damage } = this.#facts;
+  #archiveData(request: ArchiveDataRequest): Answer<Record<string, never>> {
+    const { member, memberId, damage } = this.#node;
     if (member === null && damage === null) return { refusal: NOT_FORMED };
     if (request.memberId !== memberId) {
       return refuse('WrongMember', `this member is ${memberId}, not ${request.memberId}`);
@@ -203,7 +205,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) {
       if (this.#isRestarting) return refuse('Restarting', 'the data is already being archived');
       this.#isRestarting = true;
-      this.#facts.setAside();
+      this.#node.archiveData();
       return { ok: {} };
     }
     if (request.reason === 'damaged')
@@ -211,7 +213,7 @@ export class MemberAdmin implements AdminHandler {
     const { raft } = member;
     if (generationOf(request.term) > generationOf(raft.term)) {
       // The shard was recovered into a new generation, so this member's own state is irrelevant.
-      this.#facts.setAside();
+      this.#node.archiveData();
       return { ok: {} };
     }
     if (raft.role === 'leader') return refuse('Leads', 'this member is the leader of its shard');
@@ -220,17 +222,17 @@ export class MemberAdmin implements AdminHandler {
         term: raft.term,
       });
     }
-    if (request.reason === 'removed' && knowsBetter(member, request)) {
+    if (request.reason === 'removed' && hasNewerConfig(member, request)) {
       const { configIndex } = raft;
       const message = `the configuration at index ${configIndex} includes this member`;
       return refuse('StaleConfig', message, { configIndex });
     }
-    this.#facts.setAside();
+    this.#node.archiveData();
     return { ok: {} };
   }
 
   async recover(request: RecoverRequest): Promise<Answer<Record<string, never>>> {
-    const { member, memberId, record, quorum } = this.#facts;
+    const { member, memberId, record, quorum } = this.#node;
     if (member === null || record === null) return { refusal: NOT_FORMED };
     if (request.clusterId !== record.clusterId || request.shard !== record.shard) {
       const message = `this member belongs to shard ${record.shard} of cluster ${record.clusterId}`;
@@ -250,43 +252,43 @@ export class MemberAdmin implements AdminHandler {
     return refuse(refused, WHY_NOT_RECOVERED[refused](lastIndex), details);
   }
 
-  putMoves({ to }: MovesRequest): Promise<Answer<Record<string, never>>> {
-    const { member, shard } = this.#facts;
+  putMigrations({ to }: MigrationRequest): Promise<Answer<Record<string, never>>> {
+    const { member, shard } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
-    if (to.length > 0 && !member.slotMoves.mayBegin) {
+    if (to.length > 0 && !member.slotMigration.mayBegin) {
       const message = 'a member of this shard runs a version that does not support slot migration';
       return Promise.resolve(refuse('OlderMembers', message));
     }
-    member.slotMoves.moves.setGoal(to.filter((goal) => goal.shard !== shard));
+    member.slotMigration.migrations.setGoal(to.filter((goal) => goal.shard !== shard));
     return Promise.resolve({ ok: {} });
   }
 
   slotSizes(): Promise<Answer<SlotSizes | SlotSizesProgress>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
-    this.#survey ??= new SlotSurvey(member.keyspace, () => this.#facts.monotonicMs());
+    this.#survey ??= new SlotSurvey(member.keyspace, () => this.#node.monotonicMs());
     return Promise.resolve({ ok: this.#survey.ask() });
   }
 
   async retire(): Promise<Answer<Record<string, never>>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return { refusal: NOT_FORMED };
     if (member.state !== 'primary') return notPrimary(member);
-    if (await member.slotMoves.retire()) return { ok: {} };
+    if (await member.slotMigration.retire()) return { ok: {} };
     return refuse('HasSlots', 'the shard still owns slots or has a migration in progress');
   }
 
   async putPeers(peers: readonly PeerHint[]): Promise<Answer<Record<string, never>>> {
-    await this.#facts.keepPeers(peers);
+    await this.#node.keepPeers(peers);
     return { ok: {} };
   }
 
   async putSettings(
     settings: SettingsRequest,
   ): Promise<Answer<{ readonly revision: number; readonly index: number }>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return { refusal: NOT_FORMED };
     const applied = member.settings;
     if (applied !== null && settings.revision < applied.revision) {
@@ -302,10 +304,12 @@ export class MemberAdmin implements AdminHandler {
     return { ok: { revision: settings.revision, index } };
   }
 
-  async handOver(request: HandOverRequest): Promise<Answer<{ readonly refusedWriteMs: number }>> {
-    const { member, handOverTimeoutMs } = this.#facts;
+  async switchover(
+    request: SwitchoverRequest,
+  ): Promise<Answer<{ readonly refusedWriteMs: number }>> {
+    const { member, handOverTimeoutMs } = this.#node;
     if (member === null) return { refusal: NOT_FORMED };
-    const result = await member.handOver({
+    const result = await member.switchover({
       configIndex: request.configIndex,
       term: request.term,
       target: request.target ?? '',
@@ -319,7 +323,7 @@ export class MemberAdmin implements AdminHandler {
   }
 
   digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     const digest = member.digest();
     if (digest !== null) return Promise.resolve({ ok: digest });
@@ -328,14 +332,14 @@ export class MemberAdmin implements AdminHandler {
   }
 
   checkpoint(): Promise<Answer<{ readonly index: number }>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     const index = member.checkpoint();
     return Promise.resolve(index === null ? notPrimary(member) : { ok: { index } });
   }
 
   snapshots(): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     const files = member.snapshots.files.map(({ index, term, sizeBytes }) => ({
       index,
@@ -346,7 +350,7 @@ export class MemberAdmin implements AdminHandler {
   }
 
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>> {
-    const { member } = this.#facts;
+    const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     const file = member.snapshots.hold(index);
     if (file === null) {
@@ -358,14 +362,20 @@ export class MemberAdmin implements AdminHandler {
     return Promise.resolve({ ok: { sizeBytes, octets } });
   }
 
-  putSeed(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>> {
-    const { seeds } = this.#facts;
-    return seeds === null ? Promise.resolve(NO_SEEDS) : seeds.put(offset, octets);
+  putInitialSnapshot(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>> {
+    const { initialSnapshots } = this.#node;
+    return initialSnapshots === null
+      ? Promise.resolve(NO_INITIAL_SNAPSHOTS)
+      : initialSnapshots.put(offset, octets);
   }
 
-  finishSeed(sizeBytes: number): Promise<Answer<Seed | SeedCheck>> {
-    const { seeds } = this.#facts;
-    return seeds === null ? Promise.resolve(NO_SEEDS) : seeds.finish(sizeBytes);
+  finishInitialSnapshot(
+    sizeBytes: number,
+  ): Promise<Answer<InitialSnapshot | InitialSnapshotCheck>> {
+    const { initialSnapshots } = this.#node;
+    return initialSnapshots === null
+      ? Promise.resolve(NO_INITIAL_SNAPSHOTS)
+      : initialSnapshots.finish(sizeBytes);
   }
 
   async *#readSnapshot(
@@ -375,7 +385,7 @@ export class MemberAdmin implements AdminHandler {
     maxBytes: number,
   ): AsyncGenerator<Uint8Array, void, undefined> {
     try {
-      yield* this.#facts.readSnapshot(index, offset, maxBytes);
+      yield* this.#node.readSnapshot(index, offset, maxBytes);
     } catch (error) {
       // Drop the file, so that a retry gets `SnapshotGone`.
       if ((error as { code?: string }).code === 'SNAPSHOT_DAMAGED') {
@@ -404,8 +414,11 @@ export function roleOf(member: Member | null, kind: 'data' | 'log'): MemberStatu
 }
 
 /** Returns why this disk cannot accept `record`, or null if it can or already has it. */
-function unfit(facts: NodeFacts, record: BootstrapRecord): { readonly refusal: Refusal } | null {
-  const { record: known, damage } = facts;
+function refusalFor(
+  node: AdminNode,
+  record: BootstrapRecord,
+): { readonly refusal: Refusal } | null {
+  const { record: known, damage } = node;
   if (damage !== null) return refuse('Damaged', damage.message);
   if (known !== null) {
     if (sameRecord(known, record)) return null;
@@ -414,12 +427,12 @@ function unfit(facts: NodeFacts, record: BootstrapRecord): { readonly refusal: R
       shard: known.shard,
     });
   }
-  if (record.shard === facts.shard) return null;
-  return refuse('WrongShard', `this member belongs to shard ${facts.shard}, not ${record.shard}`);
+  if (record.shard === node.shard) return null;
+  return refuse('WrongShard', `this member belongs to shard ${node.shard}, not ${record.shard}`);
 }
 
 /** Returns whether the member's own configuration includes it and may be newer than the one in the request. */
-function knowsBetter({ raft }: Member, request: SetAsideRequest): boolean {
+function hasNewerConfig({ raft }: Member, request: ArchiveDataRequest): boolean {
   const { voters, learners } = raft.membership;
   if (!voters.includes(raft.id) && !learners.includes(raft.id)) return false;
   if (request.configIndex > raft.configIndex) return false;
@@ -427,11 +440,11 @@ function knowsBetter({ raft }: Member, request: SetAsideRequest): boolean {
   return raft.configIndex <= raft.commitIndex || request.term <= raft.termAt(raft.configIndex);
 }
 
-function followersOf(facts: NodeFacts): FollowerStatus[] {
-  const progress = facts.member?.raft.progress() ?? [];
+function followersOf(node: AdminNode): FollowerStatus[] {
+  const progress = node.member?.raft.progress() ?? [];
   return progress.map(({ id, caughtUp, lostLog }) => ({
     memberId: id,
-    name: facts.nameOf(id),
+    name: node.nameOf(id),
     caughtUp,
     lostLog,
   }));

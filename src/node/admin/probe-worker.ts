@@ -12,7 +12,7 @@ import { createServer } from './http.ts';
 import type { ProbeAnswer, ProbeQuestion, ProbeWorkerData } from './probes.ts';
 
 /** The number of times that the counter is checked within the liveness timeout. */
-const LOOKS = 8;
+const CHECKS = 8;
 /** The maximum number of requests that wait for the command thread. Further requests are rejected. */
 const MAX_WAITING = 64;
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -35,7 +35,7 @@ class Probes {
   readonly #counter: Int32Array;
   readonly #waiting = new Map<number, Waiting>();
   #lastCount: number;
-  #lastLookMs = performance.now();
+  #lastCheckMs = performance.now();
   #silentMs = 0;
   #lastId = 0;
 
@@ -44,8 +44,8 @@ class Probes {
     this.#port = port;
     this.#counter = new Int32Array(data.beat);
     this.#lastCount = Atomics.load(this.#counter, 0);
-    const everyMs = data.livenessSilenceMs / LOOKS;
-    setInterval(() => this.#look(everyMs), everyMs);
+    const everyMs = data.livenessSilenceMs / CHECKS;
+    setInterval(() => this.#check(everyMs), everyMs);
     port.on('message', (answer: ProbeAnswer) => this.#answered(answer));
     this.#listen();
   }
@@ -68,18 +68,18 @@ class Probes {
     );
     server.maxConnections = 256;
     server.once('error', (error: NodeJS.ErrnoException) => {
-      this.#tell({ failed: error.message, code: error.code ?? '' });
+      this.#send({ failed: error.message, code: error.code ?? '' });
     });
     const { host, port } = this.#data;
     server.listen({ host, port }, () => {
-      this.#tell({ listening: (server.address() as AddressInfo).port });
+      this.#send({ listening: (server.address() as AddressInfo).port });
     });
   }
 
-  #look(everyMs: number): void {
+  #check(everyMs: number): void {
     const nowMs = performance.now();
-    const passedMs = Math.min(nowMs - this.#lastLookMs, 2 * everyMs);
-    this.#lastLookMs = nowMs;
+    const passedMs = Math.min(nowMs - this.#lastCheckMs, 2 * everyMs);
+    this.#lastCheckMs = nowMs;
     const count = Atomics.load(this.#counter, 0);
     this.#silentMs = count === this.#lastCount ? this.#silentMs + passedMs : 0;
     this.#lastCount = count;
@@ -104,7 +104,7 @@ class Probes {
       reply(response, 503, `the command thread did not answer within ${answerTimeoutMs} ms\n`);
     }, answerTimeoutMs);
     this.#waiting.set(id, { response, timer, type });
-    this.#tell({ id, ask: what });
+    this.#send({ id, ask: what });
   }
 
   #answered({ id, status, body }: ProbeAnswer): void {
@@ -115,7 +115,7 @@ class Probes {
     reply(asked.response, status, body, asked.type);
   }
 
-  #tell(question: ProbeQuestion): void {
+  #send(question: ProbeQuestion): void {
     this.#port.postMessage(question);
   }
 }

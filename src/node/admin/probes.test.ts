@@ -174,8 +174,12 @@ async function start(source: Partial<ProbeSource>, options: Partial<ProbeOptions
     },
   );
   cleanups.push(() => server.close());
-  const guest = server.guest();
-  const thread = new Worker(HOST, { eval: true, workerData: guest, transferList: [guest.port] });
+  const workerSpec = server.workerSpec();
+  const thread = new Worker(HOST, {
+    eval: true,
+    workerData: workerSpec,
+    transferList: [workerSpec.port],
+  });
   cleanups.push(() => thread.terminate());
   const port = await server.start();
   const get = async (path: string, method = 'GET') => {

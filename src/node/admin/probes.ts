@@ -3,7 +3,7 @@
  * (`probe-worker.ts`), so that liveness passes while the command thread is busy for seconds but fails if it hangs.
  *
  * This side increments a counter in shared memory and answers the worker's requests. The worker runs as a
- * {@link ProbeGuest} on an existing thread, because a dedicated thread would cost each member 10 MiB.
+ * {@link ProbeWorkerSpec} on an existing thread, because a dedicated thread would cost each member 10 MiB.
  */
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { InvariantError } from '#base/invariant.ts';
@@ -43,7 +43,7 @@ export interface ProbeWorkerData {
 }
 
 /** The arguments with which a thread runs the probe worker: `(await import(program)).run(data, port)`. */
-export interface ProbeGuest {
+export interface ProbeWorkerSpec {
   readonly program: string;
   readonly data: ProbeWorkerData;
   readonly port: MessagePort;
@@ -79,7 +79,7 @@ export class ProbeServer {
   }
 
   /** Returns the arguments for the next thread that serves the port, and disconnects the previous one. */
-  guest(): ProbeGuest {
+  workerSpec(): ProbeWorkerSpec {
     const { host, port, livenessSilenceMs, answerTimeoutMs = 5000 } = this.#options;
     const { port1, port2 } = new MessageChannel();
     port1.on('message', (question: ProbeQuestion) => this.#take(question));

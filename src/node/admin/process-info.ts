@@ -1,13 +1,13 @@
 /** Collects the process-level values that INFO reports, such as CPU time, memory and uptime. */
 import { release, totalmem, type } from 'node:os';
 import type { Options } from '#node/config/options.ts';
-import type { ProcessFacts } from '#node/shard/options.ts';
+import type { ProcessInfo } from '#node/shard/options.ts';
 
-export function processFacts(
+export function processInfo(
   runId: string,
   options: Options,
   clients: { readonly accepted: number; readonly rejected: number },
-): ProcessFacts {
+): ProcessInfo {
   const cpu = process.cpuUsage();
   const main = process.threadCpuUsage();
   return {

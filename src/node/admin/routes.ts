@@ -1,14 +1,14 @@
 /** Defines the routes of the admin API: the path, method, body type and authorized callers of each request. */
 import {
   bootstrapBody,
-  handOverBody,
+  switchoverBody,
   membershipBody,
-  movesBody,
+  migrationsBody,
   peersBody,
   pieceQuery,
   recoverBody,
-  seedBody,
-  setAsideBody,
+  initialSnapshotBody,
+  archiveDataBody,
   settingsBody,
 } from './bodies.ts';
 import type { Body } from './bodies.ts';
@@ -19,7 +19,7 @@ export type Reply =
   | { readonly sizeBytes: number; readonly octets: AsyncIterable<Uint8Array> };
 
 /** The parsed parts of a request other than its method and path. */
-export interface Question {
+export interface ParsedRequest {
   /** The number in the path; -1 when it has none. */
   readonly index: number;
   readonly query: URLSearchParams;
@@ -30,8 +30,8 @@ export interface Question {
 interface Route {
   readonly body: 'none' | 'json' | 'octets';
   /** A backup job may also call this route. */
-  readonly forCourier?: true;
-  answer(handler: AdminHandler, question: Question): Promise<Reply>;
+  readonly allowsBackupJob?: true;
+  answer(handler: AdminHandler, question: ParsedRequest): Promise<Reply>;
 }
 
 const NUMBERED = /^(\/v1\/snapshots\/)(\d{1,15})$/;
@@ -40,7 +40,7 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
   '/v1/status': {
     GET: {
       body: 'none',
-      forCourier: true,
+      allowsBackupJob: true,
       answer: async (handler) => ({ status: 200, body: handler.status() }),
     },
   },
@@ -55,12 +55,14 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
     POST: withJson(membershipBody, (handler, request) => handler.changeMembership(request)),
   },
   '/v1/set-aside': {
-    POST: withJson(setAsideBody, (handler, request) => handler.setAside(request)),
+    POST: withJson(archiveDataBody, (handler, request) => handler.archiveData(request)),
   },
   '/v1/recover': {
     POST: withJson(recoverBody, (handler, request) => handler.recover(request)),
   },
-  '/v1/moves': { PUT: withJson(movesBody, (handler, request) => handler.putMoves(request)) },
+  '/v1/moves': {
+    PUT: withJson(migrationsBody, (handler, request) => handler.putMigrations(request)),
+  },
   '/v1/slot-sizes': {
     GET: {
       body: 'none',
@@ -79,26 +81,26 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
     PUT: withJson(settingsBody, (handler, settings) => handler.putSettings(settings)),
   },
   '/v1/hand-over': {
-    POST: withJson(handOverBody, (handler, request) => handler.handOver(request)),
+    POST: withJson(switchoverBody, (handler, request) => handler.switchover(request)),
   },
   '/v1/checkpoint': {
     POST: {
       body: 'json',
-      forCourier: true,
+      allowsBackupJob: true,
       answer: async (handler) => answered(await handler.checkpoint()),
     },
   },
   '/v1/snapshots': {
     GET: {
       body: 'none',
-      forCourier: true,
+      allowsBackupJob: true,
       answer: async (handler) => answered(await handler.snapshots()),
     },
   },
   '/v1/snapshots/<index>': {
     GET: {
       body: 'none',
-      forCourier: true,
+      allowsBackupJob: true,
       answer: (handler, { index, query }) =>
         checked(pieceQuery(query), async ({ offset, bytes }) => {
           const answer = await handler.snapshotPiece(index, offset, bytes);
@@ -109,18 +111,18 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
   '/v1/seed': {
     PUT: {
       body: 'octets',
-      forCourier: true,
+      allowsBackupJob: true,
       answer: (handler, { query, octets }) =>
         checked(pieceQuery(query), async ({ offset }) =>
-          answered(await handler.putSeed(offset, octets)),
+          answered(await handler.putInitialSnapshot(offset, octets)),
         ),
     },
     POST: {
       body: 'json',
-      forCourier: true,
+      allowsBackupJob: true,
       answer: (handler, { json }) =>
-        checked(seedBody(json), async ({ sizeBytes }) => {
-          const answer = await handler.finishSeed(sizeBytes);
+        checked(initialSnapshotBody(json), async ({ sizeBytes }) => {
+          const answer = await handler.finishInitialSnapshot(sizeBytes);
           const underWay = 'ok' in answer && 'checkedBytes' in answer.ok;
           return underWay ? { status: 202, body: answer.ok } : answered(answer);
         }),
@@ -129,7 +131,7 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
 };
 
 /** Splits a URL into the route's path (with `<index>` in place of a number), that number and the query. */
-export function splitPath(url: string): Pick<Question, 'index' | 'query'> & { path: string } {
+export function splitPath(url: string): Pick<ParsedRequest, 'index' | 'query'> & { path: string } {
   const [path, query = ''] = url.split('?', 2);
   const match = NUMBERED.exec(path);
   return {

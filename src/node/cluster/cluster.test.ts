@@ -175,7 +175,7 @@ test('a removed shard is not listed, but is remembered so that its older descrip
 });
 
 /** Simulated members whose messages wait in one queue, so that a test controls delivery. */
-class Town {
+class GossipNetwork {
   readonly nodes = new Map<string, { map: SlotMap; gossip: Gossip; changes: number }>();
   queue: { from: string; to: string; bytes: Uint8Array }[] = [];
   readonly random: Prng;
@@ -225,60 +225,60 @@ class Town {
 }
 
 test('a descriptor is sent to every linked member immediately, and only if it has changed', () => {
-  const town = new Town(5, new Prng(seed));
+  const network = new GossipNetwork(5, new Prng(seed));
   const own = shard('0001', [{ first: 0, last: 100, epoch: 1 }]);
-  town.node(0).gossip.publish(own);
-  expect(town.deliver()).toBe(4);
-  for (const { map } of town.nodes.values()) expect(map.ownerOf(5)?.shard).toBe('0001');
-  expect(town.node(1).changes).toBe(1);
-  expect(town.node(0).changes).toBe(0);
-  town.node(0).gossip.publish(own);
-  expect(town.queue).toEqual([]);
+  network.node(0).gossip.publish(own);
+  expect(network.deliver()).toBe(4);
+  for (const { map } of network.nodes.values()) expect(map.ownerOf(5)?.shard).toBe('0001');
+  expect(network.node(1).changes).toBe(1);
+  expect(network.node(0).changes).toBe(0);
+  network.node(0).gossip.publish(own);
+  expect(network.queue).toEqual([]);
 });
 
 test('all members learn all descriptors even if most messages are lost', () => {
   const random = new Prng(seed);
-  const town = new Town(12, random);
+  const network = new GossipNetwork(12, random);
   for (let index = 0; index < 12; index++) {
     const name = `00${index + 10}`;
     const range = { first: index * 10, last: index * 10 + 9, epoch: 1 };
-    town.node(index).gossip.publish(shard(name, [range], { term: index + 1 }));
+    network.node(index).gossip.publish(shard(name, [range], { term: index + 1 }));
   }
-  town.deliver(0.95);
+  network.deliver(0.95);
   const complete = (): boolean =>
-    [...town.nodes.values()].every(({ map }) => map.descriptors().length === 12);
+    [...network.nodes.values()].every(({ map }) => map.descriptors().length === 12);
   let nowMs = 0;
   for (; nowMs < 60_000 && !complete(); nowMs += 1000) {
-    for (const { gossip } of town.nodes.values()) gossip.tick(nowMs);
-    town.deliver(0.6);
+    for (const { gossip } of network.nodes.values()) gossip.tick(nowMs);
+    network.deliver(0.6);
   }
   expect(complete(), `seed ${seed}`).toBe(true);
 });
 
 test('without changes, each node sends only a few digests per second and no descriptors', () => {
-  const town = new Town(8, new Prng(seed));
-  town.node(0).gossip.publish(shard('0001', []));
-  town.deliver();
-  for (const { gossip } of town.nodes.values()) gossip.tick(5000);
-  expect(town.deliver()).toBe(8 * 3);
-  for (const { gossip } of town.nodes.values()) gossip.tick(5500);
-  expect(town.queue).toEqual([]);
+  const network = new GossipNetwork(8, new Prng(seed));
+  network.node(0).gossip.publish(shard('0001', []));
+  network.deliver();
+  for (const { gossip } of network.nodes.values()) gossip.tick(5000);
+  expect(network.deliver()).toBe(8 * 3);
+  for (const { gossip } of network.nodes.values()) gossip.tick(5500);
+  expect(network.queue).toEqual([]);
 });
 
 test('a new link synchronizes descriptors immediately in both directions', () => {
-  const town = new Town(2, new Prng(seed));
-  town.node(0).map.apply(shard('0001', [], { term: 1 }));
-  town.node(1).map.apply(shard('0002', [], { term: 7 }));
-  town.node(0).gossip.linkUp('node-1');
-  town.deliver();
-  expect(town.node(0).map.descriptors()).toEqual(town.node(1).map.descriptors());
-  expect(town.node(0).map.descriptors()).toHaveLength(2);
+  const network = new GossipNetwork(2, new Prng(seed));
+  network.node(0).map.apply(shard('0001', [], { term: 1 }));
+  network.node(1).map.apply(shard('0002', [], { term: 7 }));
+  network.node(0).gossip.linkUp('node-1');
+  network.deliver();
+  expect(network.node(0).map.descriptors()).toEqual(network.node(1).map.descriptors());
+  expect(network.node(0).map.descriptors()).toHaveLength(2);
 });
 
 test('a malformed message throws and changes nothing', () => {
-  const town = new Town(2, new Prng(seed));
-  const { gossip, map } = town.node(0);
-  expect(() => gossip.receive('node-1', Uint8Array.of(1, 255))).toThrow('bytes wanted');
+  const network = new GossipNetwork(2, new Prng(seed));
+  const { gossip, map } = network.node(0);
+  expect(() => gossip.receive('node-1', Uint8Array.of(1, 255))).toThrow('truncated input');
   expect(() => gossip.receive('node-1', Uint8Array.of(2, 0, 0, 0, 0, 9))).toThrow('too many');
   gossip.receive('node-1', Uint8Array.of(77));
   expect(map.descriptors()).toEqual([]);

@@ -167,9 +167,9 @@ function encodeMember(member: MemberDescriptor, writer: ByteWriter): void {
 function decodeMember(reader: ByteReader): MemberDescriptor {
   const memberId = reader.string();
   const name = reader.string();
-  const kind = word(KINDS, reader.uint8());
-  const role = word(ROLES, reader.uint8());
-  const state = word(STATES, reader.uint8());
+  const kind = enumValue(KINDS, reader.uint8());
+  const role = enumValue(ROLES, reader.uint8());
+  const state = enumValue(STATES, reader.uint8());
   const peerHost = reader.string();
   const peerPort = reader.uint16();
   const endpoints: Endpoint[] = [];
@@ -184,7 +184,7 @@ function decodeMember(reader: ByteReader): MemberDescriptor {
   return { memberId, name, kind, role, state, peerHost, peerPort, endpoints };
 }
 
-function word<T>(words: readonly T[], index: number): T {
+function enumValue<T>(words: readonly T[], index: number): T {
   if (index >= words.length) throw new DescriptorError(`unknown enum value ${index}`);
   return words[index];
 }

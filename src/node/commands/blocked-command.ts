@@ -16,7 +16,7 @@ import { mayHoldKeys } from './memory-limits.ts';
 import type { CommandContext } from './spec.ts';
 
 /** Waits until effects are stored on a given number of disks. */
-export interface Copies {
+export interface DurabilityTarget {
   /** The last batch that must be stored (`SessionPort.lastWrite`). */
   readonly write: number;
   /** 1 if this member must have the effects on disk, otherwise 0. */
@@ -37,18 +37,18 @@ export interface KeyChanges {
   /** A change triggers a retry only if the key has this type afterward. */
   readonly type: KeyType;
   /** If true, deleting the key or changing its type also triggers a retry. */
-  readonly orLost: boolean;
+  readonly wakeOnDelete: boolean;
 }
 
 export interface BlockedCommand {
-  readonly awaits: Copies | KeyChanges;
+  readonly awaits: DurabilityTarget | KeyChanges;
   /**
    * Writes the reply or an error and returns true if the command can complete now. Otherwise writes nothing and returns
    * false.
    */
   tryAnswer(context: CommandContext): boolean;
   /** Writes the reply for a timeout. */
-  giveUp(context: CommandContext): void;
+  onTimeout(context: CommandContext): void;
 }
 
 /**
@@ -61,23 +61,23 @@ export function answerOrBlock(
   timeoutMs: number,
 ): void {
   if (command.tryAnswer(context)) return;
-  if (!context.session.mayBlock) command.giveUp(context);
+  if (!context.session.mayBlock) command.onTimeout(context);
   else if (mayHoldKeys(context, context.args.count)) context.session.block(command, timeoutMs);
 }
 
 /**
  * Like {@link answerOrBlock}, for a command that waits for keys. Argument `timeoutAt` is the timeout in seconds. On
- * timeout the reply is a null array, unless `giveUp` writes a different one.
+ * timeout the reply is a null array, unless `onTimeout` writes a different one.
  */
 export function answerWithin(
   context: CommandContext,
   awaits: KeyChanges,
   timeoutAt: number,
   tryAnswer: (context: CommandContext) => boolean,
-  giveUp: (context: CommandContext) => void = replyNullArray,
+  onTimeout: (context: CommandContext) => void = replyNullArray,
 ): void {
   const timeoutMs = secondsArgument(context, timeoutAt);
-  if (timeoutMs !== undefined) answerOrBlock(context, { awaits, tryAnswer, giveUp }, timeoutMs);
+  if (timeoutMs !== undefined) answerOrBlock(context, { awaits, tryAnswer, onTimeout }, timeoutMs);
 }
 
 function replyNullArray({ reply }: CommandContext): void {

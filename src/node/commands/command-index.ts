@@ -53,7 +53,7 @@ const ABOUT_ALL_CLIENTS: ReadonlySet<string> = new Set([
   'client|unblock',
   'client|unpause',
 ]);
-const GROUPS_OF_PRIMARY: ReadonlySet<string> = new Set(['pubsub', 'scripting', 'transactions']);
+const PRIMARY_ONLY_GROUPS: ReadonlySet<string> = new Set(['pubsub', 'scripting', 'transactions']);
 
 /** An upper bound on the argument count. Unlike Infinity, it is a small integer in V8. */
 const ANY_COUNT = 0x7fff_ffff;
@@ -163,14 +163,14 @@ export class CommandEntry {
       !this.touchesKeyspace &&
       !this.hasKeys &&
       !this.waitsForOwnWrites &&
-      !GROUPS_OF_PRIMARY.has(spec.group) &&
+      !PRIMARY_ONLY_GROUPS.has(spec.group) &&
       !ABOUT_ALL_CLIENTS.has(this.fullName);
     this.whileBusy = flags.has('allow_busy') && !this.touchesKeyspace;
     this.notInScripts = flags.has('noscript');
     this.mayReplicate = flags.has('may_replicate');
     this.readsWhole = spec.scope === 'whole';
-    this.keyAt = placeOfOnlyKey(spec);
-    this.keyCountAt = placeOfKeyCount(spec);
+    this.keyAt = onlyKeyIndex(spec);
+    this.keyCountAt = keyCountIndex(spec);
     const [key] = spec.keys;
     const isPlain = this.keyAt > 0 && key.flagsFor === undefined && !key.flags.includes('not_key');
     this.keyAccess = isPlain ? accessOf(key.flags) : -1;
@@ -197,7 +197,7 @@ export class CommandEntry {
 /**
  * Returns the argument index of the key if the command has exactly one key at a fixed position. Otherwise returns 0.
  */
-function placeOfOnlyKey({ keys, arity }: CommandSpec): number {
+function onlyKeyIndex({ keys, arity }: CommandSpec): number {
   if (keys.length !== 1) return 0;
   const [{ begin, find }] = keys;
   if (!('index' in begin) || !('last' in find) || find.last !== 0) return 0;
@@ -205,7 +205,7 @@ function placeOfOnlyKey({ keys, arity }: CommandSpec): number {
 }
 
 /** Returns the argument index of the key count if all keys directly follow it. Otherwise returns 0. */
-function placeOfKeyCount({ keys }: CommandSpec): number {
+function keyCountIndex({ keys }: CommandSpec): number {
   if (keys.length !== 1) return 0;
   const [{ begin, find }] = keys;
   if (!('index' in begin) || !('keyNumIndex' in find)) return 0;

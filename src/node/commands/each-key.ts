@@ -3,13 +3,13 @@ import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
 import type { CommandContext } from './spec.ts';
 
 /** Processes the key in argument `i`. Returns true if the key should be counted. */
-export type KeyVisit = (context: CommandContext, i: number) => boolean;
+export type KeyVisitor = (context: CommandContext, i: number) => boolean;
 
 /**
  * Visits argument 1 and every `step`th argument after it, in order, and returns the number of counted keys. Keys are
  * prefetched in groups, so that their CPU cache misses overlap.
  */
-export function countKeys(context: CommandContext, step: number, visit: KeyVisit): number {
+export function countKeys(context: CommandContext, step: number, visit: KeyVisitor): number {
   const { args, keyspace } = context;
   // A single key may already have been prefetched with the rest of its pipeline.
   if (args.count <= 1 + step) return visit(context, 1) ? 1 : 0;

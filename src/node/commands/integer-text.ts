@@ -5,12 +5,12 @@ import { DOUBLE_BYTES, writeDouble } from '#node/resp/double.ts';
 import type { Int64 } from '#node/resp/number.ts';
 
 /** At or above this magnitude, {@link writeDouble} may use an exponent. */
-const PLAIN_LIMIT = 2 ** 52;
+const NO_EXPONENT_LIMIT = 2 ** 52;
 
 /** Replaces the content of `scratch` with the decimal digits of `value`. */
 export function putInteger(scratch: ByteWriter, value: Int64): void {
   scratch.clear();
-  if (typeof value === 'number' && value > -PLAIN_LIMIT && value < PLAIN_LIMIT) {
+  if (typeof value === 'number' && value > -NO_EXPONENT_LIMIT && value < NO_EXPONENT_LIMIT) {
     scratch.reserve(DOUBLE_BYTES);
     scratch.length = writeDouble(scratch.bytes, 0, value);
   } else {

@@ -90,13 +90,13 @@ export function mayWrite(context: CommandContext, growthBytes: number, effectByt
  * They may run until the overshoot is used up. After that, writes an error and returns false.
  */
 export function mayGrow(context: CommandContext): boolean {
-  if (roomToGrow(context) > 0) return true;
+  if (remainingGrowthBytes(context) > 0) return true;
   context.reply.error(ERRORS.outOfMemory);
   return false;
 }
 
 /** Returns the number of bytes that such a command may still add. */
-export function roomToGrow({ keyspace, node, session }: Context): number {
+export function remainingGrowthBytes({ keyspace, node, session }: Context): number {
   const { maxmemoryBytes } = node.settings;
   if (maxmemoryBytes === 0) return Number.POSITIVE_INFINITY;
   return maxmemoryBytes + session.limits.overshootBytes - keyspace.memoryBytes;

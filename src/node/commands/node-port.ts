@@ -72,7 +72,7 @@ export interface PublisherPort {
   /** The subscriptions of this member's connections. */
   readonly subscriptions: Pick<Subscriptions<Subscriber>, 'count' | 'topic' | 'topics'>;
   /** Returns true if `count` more subscriptions, whose names total `nameBytes`, fit within the limit. */
-  hasRoom(count: number, nameBytes: number): boolean;
+  hasCapacity(count: number, nameBytes: number): boolean;
   /**
    * Publishes to the subscribers of a channel on all members, or to the subscribers of a shard channel on the members
    * of this shard. Returns the number of receiving subscriptions on this member.
@@ -104,7 +104,7 @@ export interface NodePort {
   /** The time of this member's last snapshot, in seconds since the Unix epoch, or 0 if there is none. */
   readonly lastSnapshotSeconds: number;
   /** Collects the data for INFO. This iterates over every connection. */
-  facts(): InfoData;
+  infoData(): InfoData;
   /** Returns `count` cryptographically secure random bytes. */
   randomBytes(count: number): Uint8Array;
   /** The INFO text of `sections` ('default', 'all', 'everything' or names), CRLF line ends. */

@@ -37,10 +37,10 @@ export function raiseStored(
   context: CommandContext,
   event: KeyEvent,
   count: number,
-  wasThere: boolean,
+  keyExisted: boolean,
   keyAt = 1,
 ): void {
   context.keyspace.events.replacing = false;
   if (count > 0) raise(context, event, keyAt);
-  else if (wasThere) raise(context, 'del', keyAt);
+  else if (keyExisted) raise(context, 'del', keyAt);
 }

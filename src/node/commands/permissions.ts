@@ -14,7 +14,7 @@ export type Denial = 'command' | 'key' | 'channel';
 /** Ranks denials by how many checks the selector passed first. */
 const PROGRESS: Readonly<Record<Denial, number>> = { command: 0, key: 1, channel: 2 };
 
-/** The index of the argument that the last {@link checkRights} denied, for a `key` or `channel` denial. */
+/** The index of the argument that the last {@link checkPermissions} denied, for a `key` or `channel` denial. */
 export interface DeniedAt {
   argument: number;
 }
@@ -23,7 +23,7 @@ export interface DeniedAt {
  * The command properties that a permission check needs. They come from a {@link CommandEntry} or describe a command
  * that only Redis has.
  */
-export type JudgedCommand = Pick<
+export type CheckedCommand = Pick<
   CommandEntry,
   'id' | 'fullName' | 'withoutAuth' | 'hasKeys' | 'keyAt' | 'keyAccess'
 > & { readonly spec: Pick<CommandSpec, 'arity' | 'keys' | 'channels'> };
@@ -34,9 +34,9 @@ const positions = new KeyPositions();
  * Returns null if `user` may run the command. Otherwise returns the denial of the selector that passed the most checks,
  * as Redis does, and sets `at` to the denied argument (0 for the command itself).
  */
-export function checkRights(
+export function checkPermissions(
   user: User,
-  entry: JudgedCommand,
+  entry: CheckedCommand,
   args: Arguments,
   at: DeniedAt,
 ): Denial | null {
@@ -61,7 +61,7 @@ export function checkRights(
 }
 
 /** Returns true if a selector of `user` permits both this command and reading every key. */
-export function mayReadAnyKey(user: User, entry: JudgedCommand, args: Arguments): boolean {
+export function mayReadAnyKey(user: User, entry: CheckedCommand, args: Arguments): boolean {
   return user.selectors.some(
     (selector) =>
       selector.readsAnyKey &&
@@ -70,7 +70,7 @@ export function mayReadAnyKey(user: User, entry: JudgedCommand, args: Arguments)
   );
 }
 
-function allowsCommand(selector: Selector, entry: JudgedCommand, args: Arguments): boolean {
+function allowsCommand(selector: Selector, entry: CheckedCommand, args: Arguments): boolean {
   if (selector.allCommands || entry.withoutAuth) return true;
   if (selector.allowsId(entry.id)) return true;
   return (
@@ -79,7 +79,7 @@ function allowsCommand(selector: Selector, entry: JudgedCommand, args: Arguments
 }
 
 /** The first key argument that `selector` does not allow, or -1. Malformed arguments name no key. */
-function firstDeniedKey(selector: Selector, entry: JudgedCommand, args: Arguments): number {
+function firstDeniedKey(selector: Selector, entry: CheckedCommand, args: Arguments): number {
   const { keyAt, keyAccess } = entry;
   if (keyAccess >= 0) {
     const start = args.start(keyAt);
@@ -97,7 +97,7 @@ function firstDeniedKey(selector: Selector, entry: JudgedCommand, args: Argument
 }
 
 /** The first channel that `selector` does not allow, or -1. */
-function firstDeniedChannel(selector: Selector, entry: JudgedCommand, args: Arguments): number {
+function firstDeniedChannel(selector: Selector, entry: CheckedCommand, args: Arguments): number {
   const { channels } = entry.spec;
   if (channels === undefined || selector.allChannels) return -1;
   const { first, toEnd, arePatterns } = channels;
@@ -115,7 +115,7 @@ function firstDeniedChannel(selector: Selector, entry: JudgedCommand, args: Argu
 export function describeDenial(
   denial: Denial,
   userName: string,
-  entry: JudgedCommand,
+  entry: CheckedCommand,
   args: Arguments,
   argument: number,
   verbose: boolean,

@@ -18,7 +18,7 @@ import type { CommandSpec } from './spec.ts';
 import { delifeq } from './string/delifeq.ts';
 import { setIfEqual } from './string/set-if-equal.ts';
 
-export const LATER_COMMANDS: readonly CommandSpec[] = [
+export const POST_7_2_COMMANDS: readonly CommandSpec[] = [
   setIfEqual,
   delifeq,
   hexpire,

@@ -10,7 +10,7 @@ const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 const CURSOR_BITS = 47;
 const DEFAULT_COUNT = 10;
 /** The maximum number of keys examined in one call, regardless of COUNT (rule W9). */
-const MOST_COUNT = 1_000_000;
+const MAX_COUNT = 1_000_000;
 
 export interface ScanOptions {
   count: number;
@@ -51,7 +51,7 @@ export function readScanOptions(
         reply.error(count === undefined ? ERRORS.notInteger : ERRORS.syntax);
         return undefined;
       }
-      options.count = Math.min(count, MOST_COUNT);
+      options.count = Math.min(count, MAX_COUNT);
     } else if (hasValue && args.equalsIgnoreCase(i, 'MATCH')) {
       options.patternAt = matchesAll(args, i + 1) ? 0 : i + 1;
     } else if (hasValue && typeAllowed && args.equalsIgnoreCase(i, 'TYPE')) {

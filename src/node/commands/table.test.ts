@@ -4,8 +4,8 @@ import type { CommandSpec, KeySpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { accessOf, CommandIndex } from './command-index.ts';
-import { lackingCommand } from './unsupported-commands.ts';
-import type { JudgedCommand } from './permissions.ts';
+import { findRedisCommand } from './unsupported-commands.ts';
+import type { CheckedCommand } from './permissions.ts';
 import { COMMANDS } from './table.ts';
 
 const index = new CommandIndex(COMMANDS);
@@ -40,7 +40,7 @@ test('every command has a run function or subcommands, and declares its reply sc
 });
 
 test('the ACL catalog has the same arity, categories and keys as each command spec', () => {
-  const placesOf = ({ keys }: JudgedCommand['spec']): unknown =>
+  const keyPositionsOf = ({ keys }: CheckedCommand['spec']): unknown =>
     keys
       .filter(
         ({ begin, flags }) =>
@@ -49,13 +49,13 @@ test('the ACL catalog has the same arity, categories and keys as each command sp
       .map(({ begin, find, flags }) => ({ ...begin, locate: null, find, access: accessOf(flags) }));
   for (const entry of index.commands.flatMap((one) => [one, ...one.subcommands])) {
     const { fullName, spec } = entry;
-    const known = lackingCommand(Arguments.of(...fullName.split('|')), index.catalog);
+    const known = findRedisCommand(Arguments.of(...fullName.split('|')), index.catalog);
     const categories = REDIS_COMMANDS.find(({ name }) => name === fullName)?.categories;
-    expect([fullName, known?.spec.arity, categories, known && placesOf(known.spec)]).toEqual([
+    expect([fullName, known?.spec.arity, categories, known && keyPositionsOf(known.spec)]).toEqual([
       fullName,
       spec.arity,
       entry.categories,
-      placesOf(spec),
+      keyPositionsOf(spec),
     ]);
   }
 });

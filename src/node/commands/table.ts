@@ -115,7 +115,7 @@ import { pfcount } from './hyperloglog/pfcount.ts';
 import { pfdebug } from './hyperloglog/pfdebug.ts';
 import { pfmerge } from './hyperloglog/pfmerge.ts';
 import { pfselftest } from './hyperloglog/pfselftest.ts';
-import { LATER_COMMANDS } from './post-7.2-commands.ts';
+import { POST_7_2_COMMANDS } from './post-7.2-commands.ts';
 import { lindex } from './list/lindex.ts';
 import { linsert } from './list/linsert.ts';
 import { llen } from './list/llen.ts';
@@ -488,7 +488,7 @@ export function admittedCommands(
   testing: boolean,
   level: CommandLevel = '7.2',
 ): readonly CommandSpec[] {
-  const later = new Map(level === '7.3' ? LATER_COMMANDS.map((spec) => [spec.name, spec]) : []);
+  const later = new Map(level === '7.3' ? POST_7_2_COMMANDS.map((spec) => [spec.name, spec]) : []);
   const known = COMMANDS.filter(({ name, forTests }) => {
     return !later.has(name) && (testing || forTests !== true);
   });

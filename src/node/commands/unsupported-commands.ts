@@ -6,11 +6,11 @@ import type { CommandCatalog } from '#node/acl/catalog.ts';
 import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
-import type { JudgedCommand } from './permissions.ts';
+import type { CheckedCommand } from './permissions.ts';
 import type { ChannelSpec, KeyFlag, KeySpec } from './spec.ts';
 
 /** Matches the key and channel position notation of `redis-commands.ts`. */
-const PLACE =
+const POSITION =
   /^(?<use>[-rw&*]+):((?<keyword>[A-Z]+)@)?(?<begin>-?\d+)(?<counted>#)?(\.\.(?<last>[-+]\d+))?(\/(?<step>\d))?(%(?<limit>\d))?$/;
 
 const ACCESS: Readonly<Record<string, readonly KeyFlag[]>> = {
@@ -21,10 +21,10 @@ const ACCESS: Readonly<Record<string, readonly KeyFlag[]>> = {
 };
 
 /** Returns the command or subcommand that `args` name, if Redis has it. */
-export function lackingCommand(
+export function findRedisCommand(
   args: Arguments,
   catalog: CommandCatalog,
-): JudgedCommand | undefined {
+): CheckedCommand | undefined {
   const name = args.text(0).toLowerCase();
   const subcommands = REDIS_COMMANDS.filter(({ container }) => container === name);
   const found =
@@ -34,9 +34,9 @@ export function lackingCommand(
   if (found === undefined) return undefined;
   const id = catalog.find(found.name)?.id;
   invariant(id !== undefined, 'the catalog contains every Redis command');
-  const places = found.places.map(placeOf);
-  const keys = places.flatMap((place) => ('flags' in place ? [place] : []));
-  const [channels] = places.flatMap((place) => ('flags' in place ? [] : [place]));
+  const positions = found.argumentSpecs.map(parsePosition);
+  const keys = positions.flatMap((position) => ('flags' in position ? [position] : []));
+  const [channels] = positions.flatMap((position) => ('flags' in position ? [] : [position]));
   return {
     id,
     fullName: found.name,
@@ -48,8 +48,8 @@ export function lackingCommand(
   };
 }
 
-function placeOf(text: string): KeySpec | ChannelSpec {
-  const { use, keyword, begin, counted, last, step, limit } = PLACE.exec(text)?.groups ?? {};
+function parsePosition(text: string): KeySpec | ChannelSpec {
+  const { use, keyword, begin, counted, last, step, limit } = POSITION.exec(text)?.groups ?? {};
   invariant(use !== undefined, `${text} is a valid key or channel position`);
   const from = Number(begin);
   if (use.startsWith('&')) {

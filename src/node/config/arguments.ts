@@ -101,7 +101,7 @@ export function renderHelp(): string {
       const row = optionRow(key);
       const preset = row.default === undefined ? 'required' : `default ${printed(key)}`;
       lines.push(`  --${optionName(key)} <${row.unit}>  (${row.bounds}; ${preset})`);
-      lines.push(`      ${row.why}`);
+      lines.push(`      ${row.description}`);
     }
   }
   return `${lines.join('\n')}\n`;
@@ -133,7 +133,7 @@ export function renderOptions(): string {
 function tableLine(key: OptionKey): string {
   const row = optionRow(key);
   const preset = row.default === undefined ? 'required' : printed(key) || '(empty)';
-  const cells = [`\`${optionName(key)}\``, row.unit, preset, row.bounds, row.why];
+  const cells = [`\`${optionName(key)}\``, row.unit, preset, row.bounds, row.description];
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 }
 

@@ -12,7 +12,8 @@ export const LIMITS = {
     default: 10_000,
     min: 1,
     max: 65_000,
-    why: 'Maximum number of client connections. Further connections get an error and are closed.',
+    description:
+      'Maximum number of client connections. Further connections get an error and are closed.',
   }),
   maxBatchBytes: limit(4 * MIB, 4 * KIB, 64 * MIB, 'Maximum size of the effects in one log entry.'),
   maxAppendBytes: limit(
@@ -76,14 +77,16 @@ export const LIMITS = {
     default: 50,
     min: 0,
     max: 1000,
-    why: 'Log growth that triggers the next snapshot, as a percentage of the memory that keys and values use.',
+    description:
+      'Log growth that triggers the next snapshot, as a percentage of the memory that keys and values use.',
   }),
   snapshotRestPercent: numberOption({
     unit: 'percent',
     default: 400,
     min: 0,
     max: 10_000,
-    why: 'Pause after a snapshot, as a percentage of its duration. The pause ends early when the log grows by eight times snapshot-log-bytes or by an eighth of the free space on the fullest disk.',
+    description:
+      'Pause after a snapshot, as a percentage of its duration. The pause ends early when the log grows by eight times snapshot-log-bytes or by an eighth of the free space on the fullest disk.',
   }),
   diskReserveBytes: limit(
     64 * MIB,
@@ -93,6 +96,6 @@ export const LIMITS = {
   ),
 } as const;
 
-function limit(bytes: number, min: number, max: number, why: string): OptionRow<number> {
-  return bytesOption({ default: bytes, min, max, why });
+function limit(bytes: number, min: number, max: number, description: string): OptionRow<number> {
+  return bytesOption({ default: bytes, min, max, description: description });
 }

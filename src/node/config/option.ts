@@ -23,13 +23,13 @@ export interface OptionRow<T> {
   readonly change: 'live' | 'restart';
   /** The Redis or MemoryDB name, if it is not the key in kebab case. */
   readonly name?: string;
-  readonly why: string;
+  readonly description: string;
   readonly parse: (text: string) => Parsed<T>;
   readonly print: (value: T) => string;
 }
 
 interface About {
-  readonly why: string;
+  readonly description: string;
   readonly scope?: 'process' | 'cluster';
   readonly change?: 'live' | 'restart';
   readonly name?: string;
@@ -173,13 +173,13 @@ function within(value: number, min: number, max: number, zero: boolean): boolean
   return (value >= min && value <= max) || (zero && value === 0);
 }
 
-type Shared = Pick<OptionRow<unknown>, 'scope' | 'change' | 'why' | 'name'>;
+type Shared = Pick<OptionRow<unknown>, 'scope' | 'change' | 'description' | 'name'>;
 
 function shared(about: About): Shared {
   return {
     scope: about.scope ?? 'process',
     change: about.change ?? 'restart',
-    why: about.why,
+    description: about.description,
     ...(about.name === undefined ? {} : { name: about.name }),
   };
 }

@@ -32,7 +32,7 @@
  * heartbeats, votes, role changes and lease expiry. Do not access it per command or per event-loop iteration.
  */
 import { invariant } from '#base/invariant.ts';
-import type { PulseStanding } from '#node/shard/ports.ts';
+import type { HeartbeatRole } from '#node/shard/ports.ts';
 
 /** The member's term and role as published by the command thread: a {@link CellState}. */
 export const STATE = 0;
@@ -43,7 +43,7 @@ export const CONTACT = 2;
 /** The time until which the heartbeat thread has promised that this member will not vote. */
 export const PROMISE = 3;
 /** The stamp of the last heartbeat that this member acknowledged. */
-export const HEARD = 4;
+export const LAST_ACK = 4;
 const FIRST_SLOT = 6;
 /**
  * The number of slots for stamps of other members' acknowledgments. A slot belongs to one memberId for the life of the
@@ -55,11 +55,11 @@ const WORDS = FIRST_SLOT + 2 * SLOTS;
 export const CELL_BYTES = 8 * WORDS;
 
 /** The array index is the value stored in the cell. */
-const STANDINGS = ['leaving', 'follows', 'leads'] as const satisfies readonly PulseStanding[];
+const ROLES = ['leaving', 'follows', 'leads'] as const satisfies readonly HeartbeatRole[];
 
 export interface CellState {
   readonly term: number;
-  readonly standing: PulseStanding;
+  readonly role: HeartbeatRole;
 }
 
 /** An array of 64-bit words with sequentially consistent reads and writes. */
@@ -87,12 +87,12 @@ export class SharedWords implements Words {
   }
 }
 
-export function encodeState({ term, standing }: CellState): bigint {
-  return BigInt(term) * 4n + BigInt(STANDINGS.indexOf(standing));
+export function encodeState({ term, role }: CellState): bigint {
+  return BigInt(term) * 4n + BigInt(ROLES.indexOf(role));
 }
 
 export function decodeState(word: bigint): CellState {
-  return { term: Number(word / 4n), standing: STANDINGS[Number(word % 4n)] };
+  return { term: Number(word / 4n), role: ROLES[Number(word % 4n)] };
 }
 
 /** Returns the word index of a slot's stamp. */

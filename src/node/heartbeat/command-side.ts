@@ -2,11 +2,11 @@
  * The command thread's access to the memory that it shares with the heartbeat thread. It publishes the term and role of
  * a {@link Member}, and reads the heartbeat thread's results. `cell.ts` explains why this is safe.
  */
-import type { Pulse, PulseStanding } from '#node/shard/ports.ts';
+import type { HeartbeatPort, HeartbeatRole } from '#node/shard/ports.ts';
 import {
   CONTACT,
   encodeState,
-  HEARD,
+  LAST_ACK,
   PROMISE,
   readStamp,
   SLOTS,
@@ -17,29 +17,29 @@ import {
   type Words,
 } from './cell.ts';
 
-export class CommandSide implements Pulse {
+export class CommandSide implements HeartbeatPort {
   readonly #words: Words;
-  readonly #leads: () => void;
+  readonly #onLeader: () => void;
   readonly #slots = new Map<string, number>();
   /** The values last written to STATE. */
   #term = 0;
-  #standing: PulseStanding = 'leaving';
+  #role: HeartbeatRole = 'leaving';
   #contactMs = 0;
 
-  /** @param leads called when the member becomes leader, so that the heartbeat thread starts sending. */
-  constructor(words: Words, leads: () => void = () => undefined) {
+  /** @param onLeader called when the member becomes leader, so that the heartbeat thread starts sending. */
+  constructor(words: Words, onLeader: () => void = () => undefined) {
     this.#words = words;
-    this.#leads = leads;
-    words.store(STATE, encodeState({ term: 0, standing: 'leaving' }));
+    this.#onLeader = onLeader;
+    words.store(STATE, encodeState({ term: 0, role: 'leaving' }));
   }
 
-  publish(term: number, standing: PulseStanding): void {
-    if (term === this.#term && standing === this.#standing) return;
-    const began = standing === 'leads' && this.#standing !== 'leads';
+  publish(term: number, role: HeartbeatRole): void {
+    if (term === this.#term && role === this.#role) return;
+    const began = role === 'leads' && this.#role !== 'leads';
     this.#term = term;
-    this.#standing = standing;
-    this.#words.store(STATE, encodeState({ term, standing }));
-    if (began) this.#leads();
+    this.#role = role;
+    this.#words.store(STATE, encodeState({ term, role }));
+    if (began) this.#onLeader();
   }
 
   tick(nowMs: number, contactMs: number): void {
@@ -55,8 +55,8 @@ export class CommandSide implements Pulse {
     return Number(this.#words.load(PROMISE)) / 1000;
   }
 
-  heardMs(term: number): number {
-    return readStamp(this.#words, HEARD, term) / 1000;
+  leaderContactMs(term: number): number {
+    return readStamp(this.#words, LAST_ACK, term) / 1000;
   }
 
   answeredSentMs(memberId: string, term: number): number {

@@ -1,12 +1,12 @@
 /** Reads from Linux scheduler statistics how long the command thread has waited for a CPU. */
 import { readFileSync } from 'node:fs';
-import type { ProcessorWait } from './stall.ts';
+import type { CpuWait } from './stall.ts';
 
 /** The main thread's ID equals the process ID. Other threads may read this file too. */
 const FILE = `/proc/self/task/${process.pid}/schedstat`;
 
 /** Parses `<run time ns> <wait time ns> <timeslices>`. Returns 0 on other operating systems. */
-export const processorWaitUs: ProcessorWait = () => {
+export const cpuWaitUs: CpuWait = () => {
   try {
     const waitedNs = Number(readFileSync(FILE, 'latin1').split(' ')[1]);
     return Number.isFinite(waitedNs) ? waitedNs / 1000 : 0;

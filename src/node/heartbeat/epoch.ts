@@ -5,14 +5,14 @@
  */
 
 /** The number of samples. The sample that took the least time is the most accurate. */
-const LOOKS = 50;
+const SAMPLES = 50;
 
 /**
  * Returns the `process.hrtime.bigint()` value at which this thread's `performance.now()` was 0, within microseconds.
  */
 export function findEpochNs(): bigint {
   let best = { tookNs: 2n ** 62n, epochNs: 0n };
-  for (let look = 0; look < LOOKS; look++) {
+  for (let sample = 0; sample < SAMPLES; sample++) {
     const before = process.hrtime.bigint();
     const nowMs = performance.now();
     const tookNs = process.hrtime.bigint() - before;

@@ -10,13 +10,13 @@
  * `maxStallMs` plus an election timeout, which means that the peer link is down. A leader that reports a long busy
  * period cannot send anything else, so the follower then waits longer.
  *
- * Safety depends on the order of the steps in {@link PulseSide.answers}; see `cell.ts`.
+ * Safety depends on the order of the steps in {@link HeartbeatSide.onHeartbeat}; see `cell.ts`.
  */
-import { LONGEST_STALLS, type ProcessorWait, Stall } from './stall.ts';
+import { MAX_STALL_FACTOR, type CpuWait, StallDetector } from './stall.ts';
 import {
   CONTACT,
   decodeState,
-  HEARD,
+  LAST_ACK,
   PROMISE,
   readStamp,
   slotWord,
@@ -27,7 +27,7 @@ import {
   writeStamp,
 } from './cell.ts';
 
-export interface PulseTiming {
+export interface HeartbeatTiming {
   /** The minimum election timeout, which is the duration of the promise made by an acknowledgment. */
   readonly electionTimeoutMs: number;
   /** The interval between a leader's heartbeats. */
@@ -45,35 +45,35 @@ export interface Beat {
   readonly busy: boolean;
 }
 
-export class PulseSide {
+export class HeartbeatSide {
   readonly #words: Words;
-  readonly #timing: PulseTiming;
-  readonly #stall: Stall;
+  readonly #timing: HeartbeatTiming;
+  readonly #stall: StallDetector;
   /** The last heartbeat sent. No valid acknowledgment can be newer. */
   #sent: Beat = { term: 0, sentUs: 0, busy: false };
   /** Heartbeats carry the busy flag until this time, because the Raft core needs time to reach followers again. */
   #busyUntilUs = 0;
   #promisedUs: number;
-  #heardUs: number;
+  #lastAckUs: number;
 
-  constructor(words: Words, timing: PulseTiming, waitedUs: ProcessorWait) {
+  constructor(words: Words, timing: HeartbeatTiming, waitedUs: CpuWait) {
     this.#words = words;
     this.#timing = timing;
-    this.#stall = new Stall(words, timing.maxStallMs, 2 * timing.heartbeatMs, waitedUs);
+    this.#stall = new StallDetector(words, timing.maxStallMs, 2 * timing.heartbeatMs, waitedUs);
     // A previous heartbeat thread may have made a promise that is still valid.
     this.#promisedUs = Number(words.load(PROMISE));
-    this.#heardUs = Number(words.load(HEARD));
+    this.#lastAckUs = Number(words.load(LAST_ACK));
   }
 
   /** Whether this member leads. If so, heartbeats are sent unless the command thread is stuck. */
   get leads(): boolean {
-    return decodeState(this.#words.load(STATE)).standing === 'leads';
+    return decodeState(this.#words.load(STATE)).role === 'leads';
   }
 
   /** Returns the heartbeat to send to all other members, or null if not the leader or the command thread is stuck. */
   beat(nowMs: number): Beat | null {
-    const { term, standing } = decodeState(this.#words.load(STATE));
-    if (standing !== 'leads') return null;
+    const { term, role } = decodeState(this.#words.load(STATE));
+    if (role !== 'leads') return null;
     const nowUs = toUs(nowMs);
     if (this.#stall.isStuck(nowUs)) return null;
     const maxStallUs = this.#timing.maxStallMs * 1000;
@@ -83,25 +83,25 @@ export class PulseSide {
   }
 
   /** Handles a leader's heartbeat and returns whether to acknowledge it. Read `nowMs` after the heartbeat arrives. */
-  answers(pulse: Beat, nowMs: number): boolean {
+  onHeartbeat(heartbeat: Beat, nowMs: number): boolean {
     const words = this.#words;
     const nowUs = toUs(nowMs);
     const state = words.load(STATE);
-    const { term, standing } = decodeState(state);
-    if (standing !== 'follows' || term !== pulse.term) return false;
+    const { term, role } = decodeState(state);
+    if (role !== 'follows' || term !== heartbeat.term) return false;
     if (this.#stall.isStuck(nowUs)) return false;
     const { electionTimeoutMs, maxStallMs } = this.#timing;
     // The core could not process messages that arrived after its last tick, so that time does not count.
     const listenedUs = Math.min(nowUs, Number(words.load(TICK))) - Number(words.load(CONTACT));
-    const mostMs = pulse.busy ? LONGEST_STALLS * maxStallMs : maxStallMs;
-    if (listenedUs > (mostMs + electionTimeoutMs) * 1000) return false;
+    const maxMs = heartbeat.busy ? MAX_STALL_FACTOR * maxStallMs : maxStallMs;
+    if (listenedUs > (maxMs + electionTimeoutMs) * 1000) return false;
     // The extra millisecond ensures that rounding before the vote check cannot shorten the promise.
     this.#promisedUs = Math.max(this.#promisedUs, nowUs + (electionTimeoutMs + 1) * 1000);
     words.store(PROMISE, BigInt(this.#promisedUs));
     if (words.load(STATE) !== state) return false;
-    if (nowUs > this.#heardUs) {
-      this.#heardUs = nowUs;
-      writeStamp(words, HEARD, term, nowUs);
+    if (nowUs > this.#lastAckUs) {
+      this.#lastAckUs = nowUs;
+      writeStamp(words, LAST_ACK, term, nowUs);
     }
     return true;
   }
@@ -110,7 +110,7 @@ export class PulseSide {
    * Records an acknowledgment from the member in `slot`. Returns false if that heartbeat was never sent, which is a
    * protocol violation.
    */
-  answered(slot: number, { term, sentUs }: Beat): boolean {
+  onAck(slot: number, { term, sentUs }: Beat): boolean {
     if (term > this.#sent.term || (term === this.#sent.term && sentUs > this.#sent.sentUs))
       return false;
     if (term < this.#sent.term) return true;

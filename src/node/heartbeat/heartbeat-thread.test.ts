@@ -9,12 +9,12 @@ import { FRAME_HELLO, writeFrame } from '#node/net/frames.ts';
 import { encodeHello, type PeerIdentity } from '#node/net/hello.ts';
 import { issue, makeCa, type TestCa, writeTls } from '#node/net/testing/certificates.ts';
 import { CLUSTER, identityOf } from '#node/net/testing/identity.ts';
-import { BEAT_BYTES, FRAME_ANSWER, FRAME_PULSE } from './message.ts';
+import { BEAT_BYTES, FRAME_ACK, FRAME_HEARTBEAT } from './message.ts';
 import {
-  type PulseNews,
-  type PulseTarget,
-  PulseThread,
-  type PulseThreadOptions,
+  type HeartbeatEvent,
+  type HeartbeatTarget,
+  HeartbeatThread,
+  type HeartbeatThreadOptions,
 } from './heartbeat.ts';
 
 const TIMING = { electionTimeoutMs: 400, heartbeatMs: 20, maxStallMs: 5000 };
@@ -28,14 +28,14 @@ afterEach(async () => {
 class Member {
   readonly memberId: string;
   readonly name: string;
-  readonly news: PulseNews[] = [];
-  readonly thread: PulseThread;
+  readonly news: HeartbeatEvent[] = [];
+  readonly thread: HeartbeatThread;
   port = 0;
 
-  constructor(number: number, options: Partial<PulseThreadOptions> = {}) {
+  constructor(number: number, options: Partial<HeartbeatThreadOptions> = {}) {
     this.memberId = number.toString(16).padStart(16, '0');
     this.name = `shop-0001-00${number}`;
-    this.thread = new PulseThread({
+    this.thread = new HeartbeatThread({
       self: identityOf(number),
       host: '127.0.0.1',
       port: 0,
@@ -43,7 +43,7 @@ class Member {
       tlsReloadMs: 100,
       silenceMs: 3000,
       timing: TIMING,
-      onNews: (news) => this.news.push(news),
+      onEvent: (news) => this.news.push(news),
       ...options,
     });
     cleanups.push(() => this.thread.close());
@@ -54,7 +54,7 @@ class Member {
     return this;
   }
 
-  get target(): PulseTarget {
+  get target(): HeartbeatTarget {
     return { memberId: this.memberId, name: this.name, host: '127.0.0.1', port: this.port };
   }
 
@@ -62,13 +62,15 @@ class Member {
     this.thread.command.tick(performance.now(), performance.now());
   }
 
-  heard(what: PulseNews['what']): boolean {
+  reported(what: HeartbeatEvent['what']): boolean {
     return this.news.some((news) => news.what === what);
   }
 }
 
 /** Starts a leader and a follower that have each other's address. */
-async function pair(options: Partial<PulseThreadOptions>[] = [{}, {}]): Promise<[Member, Member]> {
+async function pair(
+  options: Partial<HeartbeatThreadOptions>[] = [{}, {}],
+): Promise<[Member, Member]> {
   const leader = await new Member(1, options[0]).start();
   const follower = await new Member(2, options[1]).start();
   leader.thread.setMembers([follower.target]);
@@ -96,9 +98,9 @@ function stall(durationMs: number): void {
 }
 
 /** Like {@link stall}, until the condition holds, but for less than `maxStallMs`. */
-function stallUntil(isSo: () => boolean): void {
+function stallUntil(condition: () => boolean): void {
   const endMs = performance.now() + TIMING.maxStallMs - 1000;
-  while (!isSo() && performance.now() < endMs) stall(10);
+  while (!condition() && performance.now() < endMs) stall(10);
 }
 
 async function tlsDir(trusted: TestCa, cluster = CLUSTER, authority = trusted): Promise<string> {
@@ -111,12 +113,12 @@ async function tlsDir(trusted: TestCa, cluster = CLUSTER, authority = trusted): 
 test('heartbeats are sent and acknowledged while both command threads are blocked', async () => {
   const [leader, follower] = await pair();
   await until(() => answered(leader, follower) > 0, leader, follower);
-  expect(follower.thread.command.heardMs(TERM)).toBeGreaterThan(0);
+  expect(follower.thread.command.leaderContactMs(TERM)).toBeGreaterThan(0);
   const { command } = follower.thread;
   const lateMs = performance.now() + 500;
-  stallUntil(() => answered(leader, follower) > lateMs && command.heardMs(TERM) > lateMs);
+  stallUntil(() => answered(leader, follower) > lateMs && command.leaderContactMs(TERM) > lateMs);
   expect(answered(leader, follower)).toBeGreaterThan(lateMs);
-  expect(command.heardMs(TERM)).toBeGreaterThan(lateMs);
+  expect(command.leaderContactMs(TERM)).toBeGreaterThan(lateMs);
   expect(command.beforeVote(TERM + 1)).toBeGreaterThan(lateMs + TIMING.electionTimeoutMs);
   const nowMs = performance.now();
   await sleep(100);
@@ -144,14 +146,14 @@ test('heartbeats work over TLS, and certificates are reloaded at run time', asyn
   writeTls(await issue(next, [`holdfast://${CLUSTER}/member`]), second);
   const third = await new Member(3, { tlsDir: await tlsDir(next) }).start();
   third.thread.setMembers([follower.target]);
-  await until(() => third.heard('up'));
+  await until(() => third.reported('up'));
 });
 
 test('a peer with a certificate from another cluster or another CA is refused', async () => {
   const ca = await makeCa();
   for (const strange of [await tlsDir(ca, 'other'), await tlsDir(ca, CLUSTER, await makeCa())]) {
     const [leader, follower] = await pair([{ tlsDir: await tlsDir(ca) }, { tlsDir: strange }]);
-    await until(() => leader.heard('refused') && follower.heard('refused'), leader, follower);
+    await until(() => leader.reported('refused') && follower.reported('refused'), leader, follower);
     expect(answered(leader, follower)).toBe(0);
   }
 });
@@ -163,11 +165,11 @@ test('an invalid heartbeat frame closes the connection', async () => {
   const future = new ByteWriter();
   for (const value of [TERM, 2 ** 52]) future.uint53(value);
   for (const [type, payload] of [
-    [FRAME_PULSE, new Uint8Array(BEAT_BYTES - 1)],
-    [FRAME_PULSE, new Uint8Array(BEAT_BYTES + 1)],
-    [FRAME_PULSE, new Uint8Array(BEAT_BYTES).fill(255)],
-    [FRAME_ANSWER + 1, new Uint8Array(BEAT_BYTES)],
-    [FRAME_ANSWER, future.copy()],
+    [FRAME_HEARTBEAT, new Uint8Array(BEAT_BYTES - 1)],
+    [FRAME_HEARTBEAT, new Uint8Array(BEAT_BYTES + 1)],
+    [FRAME_HEARTBEAT, new Uint8Array(BEAT_BYTES).fill(255)],
+    [FRAME_ACK + 1, new Uint8Array(BEAT_BYTES)],
+    [FRAME_ACK, future.copy()],
   ] as const) {
     const socket = await dialAs(2, leader.port);
     const closed = once(socket, 'close');
@@ -183,7 +185,7 @@ test('a heartbeat thread that dies is reported and restarted', async () => {
   await until(() => answered(leader, follower) > 0, leader, follower);
   expect(leader.thread.linkStates()).toEqual({ [follower.name]: 1 });
   leader.thread.setMembers([{ ...follower.target, name: 'm', port: 70_000 }]);
-  await until(() => leader.heard('died'));
+  await until(() => leader.reported('died'));
   const diedMs = performance.now();
   leader.thread.setMembers([follower.target]);
   expect(leader.thread.linkStates()).toEqual({ [follower.name]: 0 });

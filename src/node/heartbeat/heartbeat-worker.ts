@@ -8,24 +8,29 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { invariant } from '#base/invariant.ts';
 import { PeerLinks } from '#node/net/peers.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
-import { BEAT_BYTES, decodeBeat, encodeBeat, FRAME_ANSWER, FRAME_PULSE } from './message.ts';
+import { BEAT_BYTES, decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from './message.ts';
 import { SharedWords } from './cell.ts';
 import { msSince } from './epoch.ts';
-import type { PulseGuest, PulseOrder, PulseWorkerData, WorkerNews } from './heartbeat.ts';
-import { processorWaitUs } from './cpu-wait.ts';
-import { PulseSide } from './heartbeat-side.ts';
+import type {
+  HostedProgram,
+  HeartbeatCommand,
+  HeartbeatWorkerData,
+  WorkerEvent,
+} from './heartbeat.ts';
+import { cpuWaitUs } from './cpu-wait.ts';
+import { HeartbeatSide } from './heartbeat-side.ts';
 
 invariant(parentPort !== null, 'heartbeat-worker.ts must run as a worker thread');
 const parent = parentPort;
-const { self, host, port, tlsDir, tlsReloadMs, silenceMs, timing, cell, epochNs, guest } =
-  workerData as PulseWorkerData;
+const { self, host, port, tlsDir, tlsReloadMs, silenceMs, timing, cell, epochNs, hostedProgram } =
+  workerData as HeartbeatWorkerData;
 
 /**
  * The send queue limit for a member that is not reading. Heartbeats queued beyond this would be too old to be useful.
  */
 const QUEUED_BYTES = 1024;
 
-const side = new PulseSide(new SharedWords(cell), timing, processorWaitUs);
+const side = new HeartbeatSide(new SharedWords(cell), timing, cpuWaitUs);
 /** The other members of the shard, and their slots in the cell. */
 let slots: ReadonlyMap<string, number> = new Map();
 /** The timer for the next heartbeat. It runs only on the leader. */
@@ -37,7 +42,7 @@ const tls =
     : new TlsFiles({
         directory: tlsDir,
         reloadMs: tlsReloadMs,
-        onError: ({ message }) => tell({ what: 'certificates', reason: message }),
+        onError: ({ message }) => postEvent({ what: 'certificates', reason: message }),
       });
 tls?.start();
 
@@ -53,37 +58,37 @@ const links = new PeerLinks(
     random: Math.random,
   },
   {
-    frame: take,
-    linkUp: ({ memberId, name }) => tell({ what: 'up', memberId, name }),
-    linkDown: (memberId, reason) => tell({ what: 'down', memberId, reason }),
-    refused: (address, reason) => tell({ what: 'refused', address, reason }),
+    frame: onFrame,
+    linkUp: ({ memberId, name }) => postEvent({ what: 'up', memberId, name }),
+    linkDown: (memberId, reason) => postEvent({ what: 'down', memberId, reason }),
+    refused: (address, reason) => postEvent({ what: 'refused', address, reason }),
   },
 );
 
-parent.on('message', (order: PulseOrder) => {
-  if (order === 'leads') {
+parent.on('message', (command: HeartbeatCommand) => {
+  if (command === 'leads') {
     if (nextBeat === null) beat();
     return;
   }
-  slots = new Map(order.map(({ memberId, slot }) => [memberId, slot]));
-  links.setMembers(order.map(({ name, ...at }) => ({ name, shard: self.shard, ...at })));
+  slots = new Map(command.map(({ memberId, slot }) => [memberId, slot]));
+  links.setMembers(command.map(({ name, ...at }) => ({ name, shard: self.shard, ...at })));
 });
 
-if (guest !== null) await serve(guest);
+if (hostedProgram !== null) await serve(hostedProgram);
 
 try {
   const listening = await links.listen(0);
   // The member may already be the leader if a previous heartbeat thread died.
   if (nextBeat === null) beat();
-  tell({ what: 'listening', port: listening });
+  postEvent({ what: 'listening', port: listening });
 } catch (error) {
   const { message: reason, code = '' } = error as NodeJS.ErrnoException;
-  tell({ what: 'failed', reason, code });
+  postEvent({ what: 'failed', reason, code });
 }
 
-async function serve({ program, data, port: ownPort }: PulseGuest): Promise<void> {
+async function serve({ program, data, port: ownPort }: HostedProgram): Promise<void> {
   const { run } = (await import(program)) as {
-    run: (data: unknown, port: PulseGuest['port']) => void;
+    run: (data: unknown, port: HostedProgram['port']) => void;
   };
   run(data, ownPort);
 }
@@ -93,26 +98,26 @@ function beat(): void {
   const next = side.beat(msSince(epochNs));
   if (next === null) return;
   const bytes = encodeBeat(next);
-  for (const memberId of slots.keys()) links.send(memberId, FRAME_PULSE, bytes);
+  for (const memberId of slots.keys()) links.send(memberId, FRAME_HEARTBEAT, bytes);
 }
 
-function take(from: string, type: number, payload: Uint8Array): void {
+function onFrame(from: string, type: number, payload: Uint8Array): void {
   const nowMs = msSince(epochNs);
-  const came = decodeBeat(payload);
-  const known = came !== null && (type === FRAME_PULSE || type === FRAME_ANSWER);
+  const received = decodeBeat(payload);
+  const known = received !== null && (type === FRAME_HEARTBEAT || type === FRAME_ACK);
   if (!known) {
     links.drop(from, 'invalid heartbeat frame');
     return;
   }
   const slot = slots.get(from);
   if (slot === undefined) return;
-  if (type === FRAME_PULSE) {
-    if (side.answers(came, nowMs)) links.send(from, FRAME_ANSWER, payload);
-  } else if (!side.answered(slot, came)) {
+  if (type === FRAME_HEARTBEAT) {
+    if (side.onHeartbeat(received, nowMs)) links.send(from, FRAME_ACK, payload);
+  } else if (!side.onAck(slot, received)) {
     links.drop(from, 'peer acknowledged a heartbeat that was never sent');
   }
 }
 
-function tell(news: WorkerNews): void {
-  parent.postMessage(news);
+function postEvent(event: WorkerEvent): void {
+  parent.postMessage(event);
 }

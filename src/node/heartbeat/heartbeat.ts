@@ -10,9 +10,9 @@ import type { PeerIdentity } from '#node/net/hello.ts';
 import { CELL_BYTES, SharedWords } from './cell.ts';
 import { CommandSide } from './command-side.ts';
 import { findEpochNs } from './epoch.ts';
-import type { PulseTiming } from './heartbeat-side.ts';
+import type { HeartbeatTiming } from './heartbeat-side.ts';
 
-export interface PulseThreadOptions {
+export interface HeartbeatThreadOptions {
   readonly self: PeerIdentity;
   readonly host: string;
   /** 0 selects any free port. */
@@ -22,21 +22,21 @@ export interface PulseThreadOptions {
   readonly tlsReloadMs: number;
   /** A link on which nothing arrived for this long is closed. */
   readonly silenceMs: number;
-  readonly timing: PulseTiming;
-  readonly onNews: (news: PulseNews) => void;
+  readonly timing: HeartbeatTiming;
+  readonly onEvent: (event: HeartbeatEvent) => void;
   /** Called at each thread start. Returns another program to run on the thread, if there is one. */
-  readonly guest?: () => PulseGuest;
+  readonly hostedProgram?: () => HostedProgram;
 }
 
 /** Another program that needs a responsive thread and runs on the heartbeat thread. It exports `run(data, port)`. */
-export interface PulseGuest {
+export interface HostedProgram {
   readonly program: string;
   readonly data: unknown;
   readonly port: MessagePort;
 }
 
 /** The address of the heartbeat thread of another member of the shard. */
-export interface PulseTarget {
+export interface HeartbeatTarget {
   readonly memberId: string;
   readonly name: string;
   readonly host: string;
@@ -46,26 +46,27 @@ export interface PulseTarget {
 }
 
 /** The startup data of the heartbeat thread. */
-export interface PulseWorkerData extends Omit<PulseThreadOptions, 'guest' | 'onNews'> {
-  readonly guest: PulseGuest | null;
+export interface HeartbeatWorkerData
+  extends Omit<HeartbeatThreadOptions, 'hostedProgram' | 'onEvent'> {
+  readonly hostedProgram: HostedProgram | null;
   readonly cell: SharedArrayBuffer;
   /** The origin of the command thread's monotonic clock, as a `process.hrtime` value. */
   readonly epochNs: bigint;
 }
 
 /** All other members of the shard. */
-export type PulseMembers = readonly (PulseTarget & { readonly slot: number })[];
+export type HeartbeatMembers = readonly (HeartbeatTarget & { readonly slot: number })[];
 
 /** A message from the command thread to the heartbeat thread. `leads` means that the member has become leader. */
-export type PulseOrder = PulseMembers | 'leads';
+export type HeartbeatCommand = HeartbeatMembers | 'leads';
 
 /** A message from the heartbeat thread to the command thread. */
-export type WorkerNews =
+export type WorkerEvent =
   | { readonly what: 'failed'; readonly reason: string; readonly code: string }
-  | PulseNews;
+  | HeartbeatEvent;
 
 /** An event of the heartbeat thread, for logging. */
-export type PulseNews =
+export type HeartbeatEvent =
   | { readonly what: 'listening'; readonly port: number }
   | { readonly what: 'up'; readonly memberId: string; readonly name: string }
   | { readonly what: 'down'; readonly memberId: string; readonly reason: string }
@@ -79,13 +80,13 @@ export type PulseNews =
 /** The delay before a dead thread is restarted. */
 const RESTART_MS = 1000;
 
-export class PulseThread {
+export class HeartbeatThread {
   /** The member's access to the shared memory. */
   readonly command: CommandSide;
-  readonly #options: PulseThreadOptions;
+  readonly #options: HeartbeatThreadOptions;
   readonly #cell = new SharedArrayBuffer(CELL_BYTES);
   readonly #epochNs = findEpochNs();
-  #members: PulseMembers = [];
+  #members: HeartbeatMembers = [];
   /** memberIds to which the thread has a link. */
   readonly #linked = new Set<string>();
   #worker: Worker | null = null;
@@ -93,10 +94,10 @@ export class PulseThread {
   #port: number;
   #closed = false;
 
-  constructor(options: PulseThreadOptions) {
+  constructor(options: HeartbeatThreadOptions) {
     this.#options = options;
     this.#port = options.port;
-    this.command = new CommandSide(new SharedWords(this.#cell), () => this.#order('leads'));
+    this.command = new CommandSide(new SharedWords(this.#cell), () => this.#post('leads'));
   }
 
   /** Starts the thread and resolves with its TCP port. Rejects with the system error, such as `EADDRINUSE`. */
@@ -111,16 +112,16 @@ export class PulseThread {
   }
 
   /** Replaces the list of members that have a heartbeat thread. The list excludes this member. */
-  setMembers(targets: readonly PulseTarget[]): void {
+  setMembers(targets: readonly HeartbeatTarget[]): void {
     const members = targets.map((target) => ({
       ...target,
       slot: this.command.slotOf(target.memberId),
     }));
     for (const { slot, memberId } of members) {
-      if (slot < 0) this.#tell({ what: 'left out', memberId });
+      if (slot < 0) this.#report({ what: 'left out', memberId });
     }
     this.#members = members.filter(({ slot }) => slot >= 0);
-    this.#order(this.#members);
+    this.#post(this.#members);
   }
 
   /** Returns the link state (1 if connected) by name for each member with a heartbeat thread, for metrics. */
@@ -139,34 +140,34 @@ export class PulseThread {
   }
 
   #run(): Promise<number> {
-    const { onNews: _, guest: invite, ...options } = this.#options;
-    const guest = invite?.() ?? null;
-    const workerData: PulseWorkerData = {
+    const { onEvent: _, hostedProgram: createHosted, ...options } = this.#options;
+    const hostedProgram = createHosted?.() ?? null;
+    const workerData: HeartbeatWorkerData = {
       ...options,
       self: { ...options.self, link: 'pulse' },
       port: this.#port,
       cell: this.#cell,
       epochNs: this.#epochNs,
-      guest,
+      hostedProgram,
     };
     const url = new URL(import.meta.resolve('#node/heartbeat/heartbeat-worker.ts'));
     const worker = new Worker(url, {
       workerData,
-      transferList: guest === null ? [] : [guest.port],
+      transferList: hostedProgram === null ? [] : [hostedProgram.port],
       execArgv: [],
     });
     this.#worker = worker;
-    this.#order(this.#members);
+    this.#post(this.#members);
     return new Promise((resolve, reject) => {
       let reason = 'the heartbeat thread exited';
-      worker.on('message', (news: WorkerNews) => {
+      worker.on('message', (event: WorkerEvent) => {
         if (this.#closed) return;
-        if (news.what === 'listening') resolve(news.port);
-        if (news.what === 'failed') {
-          ({ reason } = news);
-          reject(Object.assign(new Error(reason), { code: news.code }));
+        if (event.what === 'listening') resolve(event.port);
+        if (event.what === 'failed') {
+          ({ reason } = event);
+          reject(Object.assign(new Error(reason), { code: event.code }));
           void worker.terminate();
-        } else this.#tell(news);
+        } else this.#report(event);
       });
       worker.on('error', (error) => {
         reason = (error as Error).message;
@@ -179,21 +180,21 @@ export class PulseThread {
     });
   }
 
-  #order(order: PulseOrder): void {
-    this.#worker?.postMessage(order);
+  #post(command: HeartbeatCommand): void {
+    this.#worker?.postMessage(command);
   }
 
-  #tell(news: PulseNews): void {
-    if (news.what === 'up') this.#linked.add(news.memberId);
-    if (news.what === 'down') this.#linked.delete(news.memberId);
-    if (news.what === 'died') this.#linked.clear();
-    this.#options.onNews(news);
+  #report(event: HeartbeatEvent): void {
+    if (event.what === 'up') this.#linked.add(event.memberId);
+    if (event.what === 'down') this.#linked.delete(event.memberId);
+    if (event.what === 'died') this.#linked.clear();
+    this.#options.onEvent(event);
   }
 
   #ended(reason: string): void {
     this.#worker = null;
     if (this.#closed) return;
-    this.#tell({ what: 'died', reason });
+    this.#report({ what: 'died', reason });
     this.#restart = setTimeout(() => {
       // A failure is reported by the exit handler.
       this.#run().catch(() => undefined);

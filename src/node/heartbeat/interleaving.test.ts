@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { readStamp, SLOTS, slotWord, STATE, type Words, writeStamp } from './cell.ts';
 import { CommandSide } from './command-side.ts';
-import { PulseSide } from './heartbeat-side.ts';
+import { HeartbeatSide } from './heartbeat-side.ts';
 import { interleave, type Thread } from './testing/interleave.ts';
 
 const NOW_MS = 1000;
@@ -28,12 +28,12 @@ function vote(side: CommandSide): boolean {
 
 const voter: Thread<CommandSide, boolean> = { make: follower, act: vote };
 
-const answerer = (times: number): Thread<PulseSide, number> => ({
-  make: (words) => new PulseSide(words, TIMING, () => 0),
+const answerer = (times: number): Thread<HeartbeatSide, number> => ({
+  make: (words) => new HeartbeatSide(words, TIMING, () => 0),
   act: (side) => {
     let answered = 0;
     for (let time = 0; time < times; time++) {
-      if (side.answers({ term: 5, sentUs: 1 + time, busy: false }, NOW_MS + time)) answered++;
+      if (side.onHeartbeat({ term: 5, sentUs: 1 + time, busy: false }, NOW_MS + time)) answered++;
     }
     return answered;
   },
@@ -68,7 +68,7 @@ test('R6: returning to the old term after a pre-vote does not allow both a vote 
 });
 
 /** Faulty memory that always returns the first value read from STATE. */
-class Credulous implements Words {
+class StaleStateWords implements Words {
   readonly #words: Words;
   #state: bigint | null = null;
 
@@ -89,11 +89,11 @@ class Credulous implements Words {
 
 test('the test detects the race if the second read of STATE is disabled', () => {
   let both = 0;
-  const credulous: Thread<PulseSide, boolean> = {
-    make: (words) => new PulseSide(new Credulous(words), TIMING, () => 0),
-    act: (side) => side.answers({ term: 5, sentUs: 1, busy: false }, NOW_MS),
+  const withoutRecheck: Thread<HeartbeatSide, boolean> = {
+    make: (words) => new HeartbeatSide(new StaleStateWords(words), TIMING, () => 0),
+    act: (side) => side.onHeartbeat({ term: 5, sentUs: 1, busy: false }, NOW_MS),
   };
-  interleave(follower, voter, credulous, (granted, answered) => {
+  interleave(follower, voter, withoutRecheck, (granted, answered) => {
     if (granted && answered) both++;
   });
   expect(both).toBeGreaterThan(0);

@@ -9,8 +9,8 @@ import type { Beat } from './heartbeat-side.ts';
 export const BEAT_BYTES = 16;
 
 /** Frame types on heartbeat links. */
-export const FRAME_PULSE = 1;
-export const FRAME_ANSWER = 2;
+export const FRAME_HEARTBEAT = 1;
+export const FRAME_ACK = 2;
 
 /** The busy flag. No process runs for this many microseconds. */
 const BUSY = 2 ** 52;

@@ -6,25 +6,25 @@
 import { TICK, type Words } from './cell.ts';
 
 /** The limit on the total time without a tick, including CPU waits, as a multiple of `maxStallMs`. */
-export const LONGEST_STALLS = 4;
+export const MAX_STALL_FACTOR = 4;
 
 /**
  * Returns the total time in microseconds that the command thread has been runnable but waiting for a CPU. Always 0 if
  * the operating system does not report it.
  */
-export type ProcessorWait = () => number;
+export type CpuWait = () => number;
 
-export class Stall {
+export class StallDetector {
   readonly #words: Words;
   readonly #maxUs: number;
   /** Only longer gaps between ticks are examined. An idle member has gaps of almost this length. */
   readonly #briefUs: number;
-  readonly #waitedUs: ProcessorWait;
+  readonly #waitedUs: CpuWait;
   /** The last tick before the current gap, and the total CPU wait when that gap was first examined. */
   #tickUs = 0;
   #waitedBeforeUs = 0;
 
-  constructor(words: Words, maxStallMs: number, briefMs: number, waitedUs: ProcessorWait) {
+  constructor(words: Words, maxStallMs: number, briefMs: number, waitedUs: CpuWait) {
     this.#words = words;
     this.#maxUs = maxStallMs * 1000;
     this.#briefUs = briefMs * 1000;
@@ -41,7 +41,7 @@ export class Stall {
       this.#waitedBeforeUs = this.#waitedUs();
     }
     if (silentUs <= this.#maxUs) return false;
-    if (silentUs > LONGEST_STALLS * this.#maxUs) return true;
+    if (silentUs > MAX_STALL_FACTOR * this.#maxUs) return true;
     return silentUs - (this.#waitedUs() - this.#waitedBeforeUs) > this.#maxUs;
   }
 

@@ -13,23 +13,23 @@ import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from '
 const ASK_BYTES = 16 * 1024;
 const NOTHING = new Uint8Array(0);
 
-export interface PorterConnectionOptions extends Opened, ConnectionIdentity {
+export interface IoThreadConnectionOptions extends Opened, ConnectionIdentity {
   /** Sends a message about this connection to the I/O thread. */
-  readonly tell: (kind: number, bytes: Uint8Array, start: number, end: number) => void;
+  readonly post: (kind: number, bytes: Uint8Array, start: number, end: number) => void;
 }
 
-export class PorterConnection implements HeldConnection {
+export class IoThreadConnection implements HeldConnection {
   readonly id: number;
   readonly remoteAddress: string;
   readonly localAddress: string;
   readonly fd: number;
   readonly tls: boolean;
   readonly listener: string;
-  readonly passedOnBy = null;
+  readonly proxiedBy = null;
   readonly gone: Promise<void>;
   hasEnded = false;
-  readonly #stats: PorterConnectionOptions['stats'];
-  readonly #tell: PorterConnectionOptions['tell'];
+  readonly #stats: IoThreadConnectionOptions['stats'];
+  readonly #post: IoThreadConnectionOptions['post'];
   #state: 'open' | 'closing' | 'closed' = 'open';
   #handler: ClientHandler | null = null;
   #onGone = (): void => undefined;
@@ -43,7 +43,7 @@ export class PorterConnection implements HeldConnection {
   #unconfirmedWrites = 0;
   #askedWrites = 0;
 
-  constructor(options: PorterConnectionOptions) {
+  constructor(options: IoThreadConnectionOptions) {
     this.id = options.id;
     this.remoteAddress = options.remoteAddress;
     this.localAddress = options.localAddress;
@@ -51,7 +51,7 @@ export class PorterConnection implements HeldConnection {
     this.tls = options.tls;
     this.listener = options.listener;
     this.#stats = options.stats;
-    this.#tell = options.tell;
+    this.#post = options.post;
     this.gone = new Promise((resolve) => {
       this.#resolveGone = resolve;
     });
@@ -71,7 +71,7 @@ export class PorterConnection implements HeldConnection {
   send(bytes: Uint8Array, start: number, end: number): void {
     if (this.#state !== 'open' || end <= start) return;
     this.#stats.outputBytes += end - start;
-    this.#tell(BYTES, bytes, start, end);
+    this.#post(BYTES, bytes, start, end);
     this.#unconfirmed += end - start;
     this.#unconfirmedWrites++;
     if (this.#asked === 0 && this.#unconfirmed > ASK_BYTES) this.#ask();
@@ -90,17 +90,17 @@ export class PorterConnection implements HeldConnection {
   close(): void {
     if (this.#state !== 'open') return;
     this.#state = 'closing';
-    this.#say(CLOSE);
+    this.#postControl(CLOSE);
   }
 
   destroy(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closing';
-    this.#say(DESTROY);
+    this.#postControl(DESTROY);
   }
 
   finish(): void {
-    if (this.#state === 'open') this.#say(FINISH);
+    if (this.#state === 'open') this.#postControl(FINISH);
   }
 
   dismiss(): void {
@@ -108,11 +108,11 @@ export class PorterConnection implements HeldConnection {
   }
 
   pause(): void {
-    if (this.#state === 'open') this.#say(PAUSE);
+    if (this.#state === 'open') this.#postControl(PAUSE);
   }
 
   resume(): void {
-    if (this.#state === 'open') this.#say(RESUME);
+    if (this.#state === 'open') this.#postControl(RESUME);
   }
 
   // Events from the I/O thread.
@@ -152,10 +152,10 @@ export class PorterConnection implements HeldConnection {
   #ask(): void {
     this.#asked = this.#unconfirmed;
     this.#askedWrites = this.#unconfirmedWrites;
-    this.#say(ASK);
+    this.#postControl(ASK);
   }
 
-  #say(kind: number): void {
-    this.#tell(kind, NOTHING, 0, 0);
+  #postControl(kind: number): void {
+    this.#post(kind, NOTHING, 0, 0);
   }
 }

@@ -18,41 +18,41 @@ import {
   GONE,
   OPENED,
   type Opened,
-  type PorterData,
+  type IoThreadData,
   TAKEN,
-  type ToPorter,
+  type ToIoThread,
   WAKE,
 } from './messages.ts';
 import { PIPE_BYTES, type PipeEvents, PipeReader, PipeWriter } from './pipe.ts';
-import { PorterConnection, type PorterConnectionOptions } from './connection.ts';
+import { IoThreadConnection, type IoThreadConnectionOptions } from './connection.ts';
 
 /** Shared by all I/O threads, because their pipes are read one at a time. */
 const SCRATCH = new Uint8Array(64 * 1024);
 
-export interface PorterOptions extends Omit<PorterData, 'toCommand' | 'fromCommand'> {
+export interface IoThreadOptions extends Omit<IoThreadData, 'toCommand' | 'fromCommand'> {
   readonly opened: (client: TakenClient) => void;
   /** Called if the thread exits unexpectedly, after its connections have been closed. */
   readonly died: (reason: string) => void;
 }
 
-export class Porter implements PipeEvents {
+export class IoThread implements PipeEvents {
   /** The number of sockets that the thread owns, including those in a TLS handshake. */
   sockets = 0;
-  readonly #options: PorterOptions;
+  readonly #options: IoThreadOptions;
   readonly #worker: Worker;
   readonly #requests: PipeReader;
   readonly #replies: PipeWriter;
-  readonly #connections = new Map<number, PorterConnection>();
+  readonly #connections = new Map<number, IoThreadConnection>();
   /** The parts of an {@link Opened} message received so far. */
-  readonly #facts = new ByteWriter();
+  readonly #openedBytes = new ByteWriter();
   #readScheduled = false;
   #flushScheduled = false;
   #closed = false;
 
-  constructor(options: PorterOptions) {
+  constructor(options: IoThreadOptions) {
     const { opened: _, died: __, ...rest } = options;
     this.#options = options;
-    const workerData: PorterData = {
+    const workerData: IoThreadData = {
       ...rest,
       toCommand: new SharedArrayBuffer(PIPE_BYTES),
       fromCommand: new SharedArrayBuffer(PIPE_BYTES),
@@ -76,7 +76,7 @@ export class Porter implements PipeEvents {
   take(socket: Socket): boolean {
     try {
       // The type declarations do not allow transferring a socket yet.
-      this.#worker.postMessage({ socket } satisfies ToPorter, [socket as unknown as ArrayBuffer]);
+      this.#worker.postMessage({ socket } satisfies ToIoThread, [socket as unknown as ArrayBuffer]);
       this.sockets++;
       return true;
     } catch {
@@ -85,7 +85,7 @@ export class Porter implements PipeEvents {
   }
 
   use(certificates: Certificates): void {
-    this.#worker.postMessage({ use: certificates } satisfies ToPorter);
+    this.#worker.postMessage({ use: certificates } satisfies ToIoThread);
   }
 
   async close(): Promise<void> {
@@ -103,7 +103,7 @@ export class Porter implements PipeEvents {
     left: number,
   ): void {
     if (kind === OPENED) {
-      this.#facts.raw(bytes, start, end);
+      this.#openedBytes.raw(bytes, start, end);
       if (left === 0) this.#open(key);
       return;
     }
@@ -124,30 +124,30 @@ export class Porter implements PipeEvents {
   }
 
   #open(key: number): void {
-    const facts = JSON.parse(text(this.#facts.written)) as Opened;
-    this.#facts.clear();
-    const tell: PorterConnectionOptions['tell'] = (kind, bytes, start, end) => {
+    const socketInfo = JSON.parse(text(this.#openedBytes.written)) as Opened;
+    this.#openedBytes.clear();
+    const post: IoThreadConnectionOptions['post'] = (kind, bytes, start, end) => {
       if (this.#closed) return;
       this.#replies.write(key, kind, bytes, start, end);
       if (this.#flushScheduled) return;
       // Flush once for all output of the current event-loop iteration.
       this.#flushScheduled = true;
-      process.nextTick(flushPorter, this);
+      process.nextTick(flushIoThread, this);
     };
     this.#options.opened((identity) => {
-      const connection = new PorterConnection({ ...facts, ...identity, tell });
+      const connection = new IoThreadConnection({ ...socketInfo, ...identity, post });
       this.#connections.set(key, connection);
       return connection;
     });
   }
 
-  /** @internal called by {@link flushPorter}. */
+  /** @internal called by {@link flushIoThread}. */
   flush(): void {
     this.#flushScheduled = false;
     this.#replies.flush();
   }
 
-  /** @internal called by {@link readPorter}. */
+  /** @internal called by {@link readIoThread}. */
   read(): void {
     this.#readScheduled = false;
     this.#read();
@@ -162,7 +162,7 @@ export class Porter implements PipeEvents {
   #scheduleRead(): void {
     if (this.#readScheduled || this.#closed) return;
     this.#readScheduled = true;
-    setImmediate(readPorter, this);
+    setImmediate(readIoThread, this);
   }
 
   #ended(reason: string): void {
@@ -175,10 +175,10 @@ export class Porter implements PipeEvents {
   }
 }
 
-function flushPorter(porter: Porter): void {
-  porter.flush();
+function flushIoThread(ioThread: IoThread): void {
+  ioThread.flush();
 }
 
-function readPorter(porter: Porter): void {
-  porter.read();
+function readIoThread(ioThread: IoThread): void {
+  ioThread.read();
 }

@@ -21,17 +21,17 @@ import {
   OPENED,
   type Opened,
   PAUSE,
-  type PorterData,
+  type IoThreadData,
   RESUME,
   TAKEN,
-  type ToPorter,
+  type ToIoThread,
   WAKE,
 } from './messages.ts';
 import { PipeReader, PipeWriter } from './pipe.ts';
 
 invariant(parentPort !== null, 'io-worker.ts runs as a thread');
 const parent = parentPort;
-const data = workerData as PorterData;
+const data = workerData as IoThreadData;
 
 /**
  * Socket reads stop while more than this many bytes wait for space in the pipe, because the command thread is
@@ -39,7 +39,7 @@ const data = workerData as PorterData;
  */
 const MOST_STAGED_BYTES = 256 * 1024;
 /** The longest interval between checks for replies while socket reads are stopped. */
-const ROOM_TIMEOUT_MS = 5;
+const FREE_SPACE_TIMEOUT_MS = 5;
 /**
  * The number of idle event-loop iterations before this thread sleeps. Most replies arrive within a few iterations, and
  * waking a thread costs the waker more than running a command.
@@ -61,20 +61,20 @@ let lastKey = 0;
 let isScheduled = false;
 let quietTurns = 0;
 
-parent.on('message', (message: typeof WAKE | ToPorter) => {
+parent.on('message', (message: typeof WAKE | ToIoThread) => {
   if (message === WAKE) turn();
   else if ('use' in message) handshakes.use(message.use);
   else {
     const socket = message.socket as Socket;
     // Clients often disconnect with a reset. A 'close' event follows.
     socket.on('error', () => undefined);
-    socket.on('close', () => tell(0, GONE));
+    socket.on('close', () => post(0, GONE));
     handshakes.begin(socket);
   }
 });
 
 /** Forwards the events of a client connection to the command thread. */
-class Teller implements ClientHandler {
+class EventForwarder implements ClientHandler {
   readonly #key: number;
 
   constructor(key: number) {
@@ -84,7 +84,7 @@ class Teller implements ClientHandler {
   data(bytes: Uint8Array, start: number, end: number): void {
     requests.write(this.#key, BYTES, bytes, start, end);
     while (requests.stagedBytes > MOST_STAGED_BYTES && !requests.flush()) {
-      requests.awaitRoom(ROOM_TIMEOUT_MS);
+      requests.awaitFreeSpace(FREE_SPACE_TIMEOUT_MS);
       replies.read(command);
     }
     schedule();
@@ -95,12 +95,12 @@ class Teller implements ClientHandler {
   }
 
   ended(): void {
-    tell(this.#key, ENDED);
+    post(this.#key, ENDED);
   }
 
   closed(): void {
     connections.delete(this.#key);
-    tell(this.#key, CLOSED);
+    post(this.#key, CLOSED);
   }
 }
 
@@ -111,7 +111,7 @@ const command = {
     const connection = connections.get(key);
     if (connection === undefined) return;
     if (kind === BYTES) connection.send(bytes, start, end);
-    else if (kind === ASK) connection.afterSent(() => tell(key, TAKEN));
+    else if (kind === ASK) connection.afterSent(() => post(key, TAKEN));
     else if (kind === PAUSE) connection.pause();
     else if (kind === RESUME) connection.resume();
     else if (kind === FINISH) connection.finish();
@@ -140,10 +140,10 @@ function open(socket: Socket): void {
   const opened = utf8(JSON.stringify({ remoteAddress, localAddress, fd } satisfies Opened));
   requests.write(key, OPENED, opened, 0, opened.length);
   schedule();
-  connection.begin(new Teller(key), () => undefined);
+  connection.begin(new EventForwarder(key), () => undefined);
 }
 
-function tell(key: number, kind: number): void {
+function post(key: number, kind: number): void {
   requests.write(key, kind, NOTHING, 0, 0);
   schedule();
 }

@@ -34,7 +34,7 @@ export interface Opened {
 }
 
 /** The `workerData` of an I/O thread. */
-export interface PorterData {
+export interface IoThreadData {
   readonly toCommand: SharedArrayBuffer;
   readonly fromCommand: SharedArrayBuffer;
   /** Null for plaintext. */
@@ -48,4 +48,4 @@ export interface PorterData {
 export const WAKE = 0;
 
 /** The messages, other than {@link WAKE}, that are posted to an I/O thread. */
-export type ToPorter = { readonly socket: unknown } | { readonly use: Certificates };
+export type ToIoThread = { readonly socket: unknown } | { readonly use: Certificates };

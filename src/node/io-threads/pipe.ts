@@ -72,9 +72,9 @@ export class PipeWriter {
     const words = this.#words;
     while (this.stagedBytes > 0) {
       const tail = Atomics.load(words, TAIL);
-      const room = RING_BYTES - ((this.#head - tail) | 0);
-      if (room > 0) {
-        this.#move(Math.min(room, this.stagedBytes));
+      const freeSpace = RING_BYTES - ((this.#head - tail) | 0);
+      if (freeSpace > 0) {
+        this.#move(Math.min(freeSpace, this.stagedBytes));
       } else {
         Atomics.store(words, STUCK, 1);
         if (Atomics.load(words, TAIL) === tail) return false;
@@ -84,7 +84,7 @@ export class PipeWriter {
   }
 
   /** Blocks this thread until the reader frees space or `timeoutMs` passes. */
-  awaitRoom(timeoutMs: number): void {
+  awaitFreeSpace(timeoutMs: number): void {
     const tail = (this.#head - RING_BYTES) | 0;
     Atomics.wait(this.#words, TAIL, tail, timeoutMs);
   }
@@ -160,11 +160,11 @@ export class PipeReader {
       this.#slept = false;
       Atomics.store(words, ASLEEP, 0);
     }
-    const there = (Atomics.load(words, HEAD) - this.#tail) | 0;
-    if (there === 0) return false;
+    const available = (Atomics.load(words, HEAD) - this.#tail) | 0;
+    if (available === 0) return false;
     const taken = this.#taken;
     const ring = this.#ring;
-    const count = Math.min(there, taken.length);
+    const count = Math.min(available, taken.length);
     const at = this.#tail & (RING_BYTES - 1);
     const first = Math.min(count, RING_BYTES - at);
     taken.set(ring.subarray(at, at + first));
@@ -175,7 +175,7 @@ export class PipeReader {
       Atomics.notify(words, TAIL);
       this.#wake();
     }
-    this.#tell(events, count);
+    this.#dispatch(events, count);
     return true;
   }
 
@@ -186,7 +186,7 @@ export class PipeReader {
     return Atomics.load(this.#words, HEAD) === this.#tail;
   }
 
-  #tell(events: PipeEvents, count: number): void {
+  #dispatch(events: PipeEvents, count: number): void {
     const taken = this.#taken;
     const header = this.#header;
     let at = 0;

@@ -6,20 +6,20 @@ import { ClientListener } from '#node/net/clients.ts';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { TlsFiles, type TlsMaterial } from '#node/net/tls-files.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
-import { Porters, portersBy } from './pool.ts';
+import { IoThreadPool, ioThreadSettings } from './pool.ts';
 
 /** TLS files that can announce a change without validating it. */
 class Unchecked extends TlsFiles {
-  readonly #told: ((material: TlsMaterial) => void)[] = [];
+  readonly #changeListeners: ((material: TlsMaterial) => void)[] = [];
 
   override onChange(listener: (material: TlsMaterial) => void): () => void {
-    this.#told.push(listener);
+    this.#changeListeners.push(listener);
     return () => undefined;
   }
 
   /** Notifies only the first listener. */
   change(material: TlsMaterial): void {
-    this.#told[0](material);
+    this.#changeListeners[0](material);
   }
 }
 
@@ -28,7 +28,7 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
   const tls = new Unchecked({ directory, reloadMs: 1000, onError: () => undefined });
   const { promise: died, resolve: onDied } = Promise.withResolvers<string>();
   const events: string[] = [];
-  const takers = new Porters({
+  const takers = new IoThreadPool({
     count: 1,
     afterClients: 0,
     tls,
@@ -49,7 +49,7 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
       clientAuth: 'none',
       maxConnections: 10,
       keepAliveSeconds: () => 0,
-      takers,
+      ioThreads: takers,
     },
     { open },
   );
@@ -77,9 +77,9 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
 });
 
 test('io-threads includes the command thread, as in Redis; 0 chooses by CPU count', () => {
-  expect(portersBy(1, 64)).toBeNull();
-  expect(portersBy(4, 1)).toEqual({ count: 3, afterClients: 0 });
-  expect(portersBy(0, 2)).toBeNull();
-  expect(portersBy(0, 4)).toMatchObject({ count: 3 });
-  expect(portersBy(0, 64)).toMatchObject({ count: 4 });
+  expect(ioThreadSettings(1, 64)).toBeNull();
+  expect(ioThreadSettings(4, 1)).toEqual({ count: 3, afterClients: 0 });
+  expect(ioThreadSettings(0, 2)).toBeNull();
+  expect(ioThreadSettings(0, 4)).toMatchObject({ count: 3 });
+  expect(ioThreadSettings(0, 64)).toMatchObject({ count: 4 });
 });

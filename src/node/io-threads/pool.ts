@@ -11,11 +11,11 @@
  * a thread (on older Node versions), the command thread serves it.
  */
 import type { Socket } from 'node:net';
-import type { SocketTakers, TakenClient } from '#node/net/clients.ts';
+import type { SocketThreads, TakenClient } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
-import { Porter } from './io-thread.ts';
+import { IoThread } from './io-thread.ts';
 
-export interface PortersOptions {
+export interface IoThreadPoolOptions {
   /** The number of I/O threads; at least 1. */
   readonly count: number;
   /** The number of clients that the command thread serves before I/O threads are used. */
@@ -34,11 +34,11 @@ export interface PortersOptions {
 const RESTART_MS = 1000;
 
 /** The minimum number of CPUs at which I/O threads are enabled automatically. */
-const MANY_PROCESSORS = 4;
+const MIN_CPUS = 4;
 /**
  * The most threads that are started automatically. More would be idle, because the command thread is then saturated.
  */
-const MOST_BY_ITSELF = 4;
+const MAX_AUTOMATIC_THREADS = 4;
 const FEW_CLIENTS = 8;
 
 /**
@@ -46,35 +46,35 @@ const FEW_CLIENTS = 8;
  * An explicit number applies to all clients. With 0, the CPU count decides, and the first few clients stay on the
  * command thread.
  */
-export function portersBy(
+export function ioThreadSettings(
   ioThreads: number,
-  processors: number,
-): Pick<PortersOptions, 'count' | 'afterClients'> | null {
-  if (ioThreads === 1 || (ioThreads === 0 && processors < MANY_PROCESSORS)) return null;
+  cpus: number,
+): Pick<IoThreadPoolOptions, 'count' | 'afterClients'> | null {
+  if (ioThreads === 1 || (ioThreads === 0 && cpus < MIN_CPUS)) return null;
   if (ioThreads > 0) return { count: ioThreads - 1, afterClients: 0 };
-  return { count: Math.min(MOST_BY_ITSELF, processors - 1), afterClients: FEW_CLIENTS };
+  return { count: Math.min(MAX_AUTOMATIC_THREADS, cpus - 1), afterClients: FEW_CLIENTS };
 }
 
-export class Porters implements SocketTakers {
-  readonly #options: PortersOptions;
-  readonly #porters = new Set<Porter>();
+export class IoThreadPool implements SocketThreads {
+  readonly #options: IoThreadPoolOptions;
+  readonly #ioThreads = new Set<IoThread>();
   readonly #restarts = new Set<NodeJS.Timeout>();
   readonly #stopWatching: () => void;
   #opened: (client: TakenClient) => void = () => undefined;
   #started = false;
   #closed = false;
 
-  constructor(options: PortersOptions) {
+  constructor(options: IoThreadPoolOptions) {
     this.#options = options;
     this.#stopWatching =
       options.tls?.onChange((certificates) => {
-        for (const porter of this.#porters) porter.use(certificates);
+        for (const ioThread of this.#ioThreads) ioThread.use(certificates);
       }) ?? (() => undefined);
   }
 
   get sockets(): number {
     let sockets = 0;
-    for (const porter of this.#porters) sockets += porter.sockets;
+    for (const ioThread of this.#ioThreads) sockets += ioThread.sockets;
     return sockets;
   }
 
@@ -87,9 +87,9 @@ export class Porters implements SocketTakers {
     if (clients < afterClients) return false;
     if (!this.#started) for (let i = 0; i < count; i++) this.#start();
     this.#started = true;
-    let idlest: Porter | null = null;
-    for (const porter of this.#porters) {
-      if (idlest === null || porter.sockets < idlest.sockets) idlest = porter;
+    let idlest: IoThread | null = null;
+    for (const ioThread of this.#ioThreads) {
+      if (idlest === null || ioThread.sockets < idlest.sockets) idlest = ioThread;
     }
     return idlest !== null && idlest.take(socket);
   }
@@ -98,19 +98,19 @@ export class Porters implements SocketTakers {
     this.#closed = true;
     this.#stopWatching();
     for (const restart of this.#restarts) clearTimeout(restart);
-    await Promise.all([...this.#porters].map((porter) => porter.close()));
+    await Promise.all([...this.#ioThreads].map((ioThread) => ioThread.close()));
   }
 
   #start(): void {
     const { tls, clientAuth, handshakeTimeoutMs = 10_000, closeTimeoutMs = 10_000 } = this.#options;
-    const porter = new Porter({
+    const ioThread = new IoThread({
       tls: tls?.current ?? null,
       clientAuth,
       handshakeTimeoutMs,
       closeTimeoutMs,
       opened: (client) => this.#opened(client),
       died: (reason) => {
-        this.#porters.delete(porter);
+        this.#ioThreads.delete(ioThread);
         this.#options.onDied(reason);
         const restart = setTimeout(() => {
           this.#restarts.delete(restart);
@@ -119,6 +119,6 @@ export class Porters implements SocketTakers {
         this.#restarts.add(restart);
       },
     });
-    this.#porters.add(porter);
+    this.#ioThreads.add(ioThread);
   }
 }

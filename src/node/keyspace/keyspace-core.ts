@@ -63,7 +63,7 @@ export class KeyspaceCore {
   /** For a value that comes as a whole. */
   readonly newValue: NewValue;
   /** Keys that another shard is handing over to this one. */
-  readonly aside: Aside;
+  readonly staged: Aside;
   readonly #savepoint: Savepoint;
   protected readonly strings: Strings;
   protected readonly watches = new Watches();
@@ -88,7 +88,7 @@ export class KeyspaceCore {
     this.newValue = new NewValue(store, this.strings);
     this.#compaction = new Compaction(store);
     this.#applier = new EffectApplier(store, this.#types);
-    this.aside = new Aside(store, this.#applier);
+    this.staged = new Aside(store, this.#applier);
     this.#savepoint = new Savepoint(store, this.#undoRow);
   }
 

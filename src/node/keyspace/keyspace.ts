@@ -11,7 +11,7 @@
  * key again; bytes given to it must not lie in the keyspace, which may move them: copy them to `scratch` first.
  */
 import { ByteRange } from '#base/byte-range.ts';
-import { ByteWriter, fromLatin1, latin1, passingBytes } from '#base/bytes.ts';
+import { ByteWriter, fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -430,7 +430,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Changes of the key, one character a byte, are told by {@link firstChanged} until {@link awaitNoMore}. */
   awaitChanges(key: string): void {
-    this.store.locateUnchecked(passingBytes(key), 0, key.length);
+    this.store.locateUnchecked(scratchLatin1(key), 0, key.length);
     this.watches.await(key, this.store.hash);
   }
 

@@ -101,7 +101,7 @@ export class KeyRing {
 export const NO_KEYS = new KeyRing([]);
 
 /** Returns whether a file header marks the file as encrypted. */
-export function saysEncrypted(header: Uint8Array): boolean {
+export function isEncryptedHeader(header: Uint8Array): boolean {
   return header[CIPHER_AT] === AES_256_GCM;
 }
 

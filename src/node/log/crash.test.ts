@@ -47,7 +47,7 @@ const counts = {
   faults: 0,
 };
 
-class Life {
+class CrashRun {
   readonly #random: Prng;
   disk = new SimulatedDisk();
   #log: Log | null = null;
@@ -340,20 +340,20 @@ test('after any crash the log holds every write reported as durable, and only re
   const firstSeed = Number(process.env.LOG_CRASH_SEED ?? Date.now() % 1_000_000);
   for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
     const random = new Prng(seed);
-    const life = new Life(random);
+    const run = new CrashRun(random);
     try {
       for (let round = 0; round < 16; round++) {
-        life.open();
+        run.open();
         const limit = random.chance(0.3) ? 4 : 200;
-        for (let actions = random.below(limit); actions > 0; actions--) await life.act();
-        await life.crash();
+        for (let actions = random.below(limit); actions > 0; actions--) await run.act();
+        await run.crash();
       }
-      life.open();
-      await life.crash();
+      run.open();
+      await run.crash();
     } catch (error) {
       throw new Error(`LOG_CRASH_SEED=${seed} LOG_CRASH_SEEDS=1`, { cause: error });
     }
-    maxSegments = Math.max(maxSegments, life.maxSegments);
+    maxSegments = Math.max(maxSegments, run.maxSegments);
   }
   expect(counts.crashes).toBe(SEEDS * 17);
   // Check coverage: torn writes, logs of several segments and all other scenarios occurred.

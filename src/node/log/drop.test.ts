@@ -233,11 +233,11 @@ test('in a recycled segment, a torn batch is truncated and a damaged batch below
   await append(log, 25, 44);
   expect(log.statistics.recycledSegments).toBeGreaterThan(1);
   const payload = Buffer.alloc(PAYLOAD_BYTES, 44);
-  const placeIn = (name: string): number =>
+  const offsetIn = (name: string): number =>
     Buffer.from(disk.clone().bytes(`${DIRECTORY}/${name}`)).indexOf(payload);
-  const name = segmentsOf(disk).find((candidate) => placeIn(candidate) !== -1) ?? '';
+  const name = segmentsOf(disk).find((candidate) => offsetIn(candidate) !== -1) ?? '';
   const file = `${DIRECTORY}/${name}`;
-  const at = placeIn(name) + 5000;
+  const at = offsetIn(name) + 5000;
   const torn = disk.clone();
   torn.bytes(file)[at] ^= 1;
   expect(open(torn).recovered).toMatchObject({ lastIndex: 43 });

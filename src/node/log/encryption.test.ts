@@ -263,13 +263,13 @@ test('no entry is returned from a batch that was corrupted after it was written'
 
 test('batches in a read window can be decrypted in any order', async () => {
   const disk = await twoBatches(true);
-  const place = { files: disk, directory: '/log', segmentBytes: SEGMENT_BYTES, keys: A };
-  const reader = new SegmentReader(disk, openSegment(place, 1), SEGMENT_BYTES);
-  const places = [FIRST_BATCH, FIRST_BATCH + BATCH_ALIGNMENT, FIRST_BATCH + 2 * BATCH_ALIGNMENT];
+  const location = { files: disk, directory: '/log', segmentBytes: SEGMENT_BYTES, keys: A };
+  const reader = new SegmentReader(disk, openSegment(location, 1), SEGMENT_BYTES);
+  const offsets = [FIRST_BATCH, FIRST_BATCH + BATCH_ALIGNMENT, FIRST_BATCH + 2 * BATCH_ALIGNMENT];
   for (const i of [0, 2, 0, 1, 2, 2, 0, 2, 1, 1, 0]) {
-    const header = reader.header(places[i]);
+    const header = reader.header(offsets[i]);
     if (header === null) throw new Error('expected a batch header');
-    expect(reader.firstBadRecord(places[i], header)).toBe(-1);
+    expect(reader.firstBadRecord(offsets[i], header)).toBe(-1);
   }
 });
 

@@ -139,21 +139,21 @@ test('a hung disk blocks only the operations that wait for it', async () => {
   log.idle();
   const sink = snapshots.create(30, 1);
   for (let i = 0; i < 50; i++) sink.write(new Uint8Array(100_000));
-  let told = 0;
-  sink.publish(() => told++);
+  let reported = 0;
+  sink.publish(() => reported++);
   snapshots.remove(20);
   for (let i = 0; i < 20; i++) await settle();
   now = 5000;
   expect(log.oldestUnsyncedMs(now)).toBe(5000);
   expect(persisted).toHaveLength(30);
   expect(log.read(25, 31, 1e6)).toHaveLength(6);
-  expect(told).toBe(0);
+  expect(reported).toBe(0);
   // The disk recovers, and all operations resume.
   disk.eager = true;
   while (disk.step()) await settle();
   for (let i = 0; i < 50; i++) await settle();
   expect(persisted).toHaveLength(200);
-  expect(told).toBe(1);
+  expect(reported).toBe(1);
   expect(snapshots.files.map(({ index }) => index)).toEqual([30]);
   await snapshots.close();
   await log.close();

@@ -29,7 +29,7 @@ const RECORD_ENTRY = 0xe1;
 const RECORD_TRUNCATE = 0xe2;
 const RECORD_RESTART = 0xe3;
 /** Space reserved at the end of each segment for a restart record, so that it can be written on a full disk. */
-export const RESTART_ROOM_BYTES = BATCH_ALIGNMENT;
+export const RESTART_RESERVE_BYTES = BATCH_ALIGNMENT;
 
 /** The fields of a segment header. */
 export interface SegmentHeader {
@@ -214,7 +214,7 @@ export function checkRecords(
 }
 
 /** Visits the records of a batch that {@link checkRecords} has validated or that was just encoded. */
-export function walkRecords(
+export function visitRecords(
   view: DataView,
   at: number,
   recordCount: number,

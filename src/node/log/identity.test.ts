@@ -46,14 +46,14 @@ test('a retired memberId is never reused, and its log and bootstrap record are a
   const first = openIdentity<TestRecord>(DIRECTORY, disk);
   first.form(RECORD);
   disk.create(file('log'));
-  first.setAside();
+  first.archiveData();
   first.close();
   const again = openIdentity<TestRecord>(DIRECTORY, disk);
   expect(again.memberId).not.toBe(first.memberId);
   expect(again).toMatchObject({ everFormed: true, record: null });
   expect(disk.list(DIRECTORY)).toEqual(['identity.json']);
-  const aside = file(`removed-${first.memberId}`);
-  expect(disk.list(aside).toSorted()).toEqual(['bootstrap.json', 'log']);
+  const archive = file(`removed-${first.memberId}`);
+  expect(disk.list(archive).toSorted()).toEqual(['bootstrap.json', 'log']);
   // The disk now counts as empty and can join a shard again.
   expect(again.form(RECORD)).toBe('formed');
   again.close();
@@ -75,7 +75,7 @@ test('a power cut while a memberId is retired leaves either the old member intac
     disk.syncsLeft = random.below(8);
     let given = false;
     try {
-      identity.setAside();
+      identity.archiveData();
       given = true;
       identity.close();
       openIdentity<TestRecord>(DIRECTORY, disk).close();
@@ -95,8 +95,8 @@ test('a power cut while a memberId is retired leaves either the old member intac
 test('peer hints persist, and damaged hints are dropped with an error', () => {
   const disk = new SimulatedDisk();
   const first = openIdentity<object, { host: string }>(DIRECTORY, disk);
-  first.keepPeers([{ host: 'a' }]);
-  first.keepPeers([{ host: 'b' }]);
+  first.savePeers([{ host: 'a' }]);
+  first.savePeers([{ host: 'b' }]);
   first.close();
   const again = openIdentity<object, { host: string }>(DIRECTORY, disk);
   expect(again.peers).toEqual([{ host: 'b' }]);
@@ -104,7 +104,7 @@ test('peer hints persist, and damaged hints are dropped with an error', () => {
   disk.bytes(file('peers.json'))[40] ^= 1;
   const damaged = openIdentity(DIRECTORY, disk);
   expect(damaged).toMatchObject({ peers: [], peersError: { code: 'IDENTITY_CORRUPT' } });
-  damaged.keepPeers([{ host: 'c' }]);
+  damaged.savePeers([{ host: 'c' }]);
   damaged.close();
   expect(openIdentity(DIRECTORY, disk)).toMatchObject({ peers: [{ host: 'c' }], peersError: null });
 });

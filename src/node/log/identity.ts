@@ -29,7 +29,7 @@ const MEMBER_ID_BYTES = 8;
 const TRACES = [RECORD_FILE, PEERS_FILE, 'log', 'snapshots', 'state', 'segment-000000000001'];
 
 /** Files that belong to a memberId, not to the disk. They are archived when that memberId is retired. */
-const OF_A_MEMBER = ['log', 'snapshots', RECORD_FILE];
+const MEMBER_FILES = ['log', 'snapshots', RECORD_FILE];
 
 /** The content of identity.json. */
 interface Self {
@@ -52,7 +52,7 @@ export class Identity<Record extends object = object, Hint extends object = obje
   readonly memberId: string;
   /** The error for damaged peer hints that were dropped on opening, or null. */
   readonly peersError: IdentityCorruptError | null;
-  /** The error if the identity or the bootstrap record is unreadable. If set, only {@link setAside} may be used. */
+  /** The error if the identity or the bootstrap record is unreadable. If set, only {@link archiveData} may be used. */
   readonly damage: IdentityCorruptError | null;
   readonly #files: Files;
   readonly #directory: string;
@@ -114,21 +114,21 @@ export class Identity<Record extends object = object, Hint extends object = obje
    * Durably retires the memberId. The next {@link openIdentity} moves the log and the bootstrap record to
    * `removed-<memberId>` and returns an empty disk with a new memberId. The caller must stop using the old memberId.
    */
-  setAside(): void {
+  archiveData(): void {
     const files = this.#files;
     if (this.damage !== null && files.list(this.#directory).includes(IDENTITY_FILE)) {
       // Archive the damaged file too. After a crash here the file is missing, which is again reported as damage.
-      const aside = asideDirectory(this.#directory, this.memberId);
-      files.makeDirectory(aside);
-      files.rename(path.join(this.#directory, IDENTITY_FILE), path.join(aside, IDENTITY_FILE));
-      files.syncDirectory(aside);
+      const archive = archiveDirectory(this.#directory, this.memberId);
+      files.makeDirectory(archive);
+      files.rename(path.join(this.#directory, IDENTITY_FILE), path.join(archive, IDENTITY_FILE));
+      files.syncDirectory(archive);
     }
     const self = { ...newSelf(), former: this.memberId, settingAside: true };
     writeJson(files, this.#directory, IDENTITY_FILE, self);
   }
 
   /** Replaces the hints, durably. */
-  keepPeers(peers: readonly Hint[]): void {
+  savePeers(peers: readonly Hint[]): void {
     if (canonical(this.#peers) === canonical(peers)) return;
     writeJson(this.#files, this.#directory, PEERS_FILE, peers);
     this.#peers = peers;
@@ -172,7 +172,7 @@ export function openIdentityOrDamage<Record extends object = object, Hint extend
     let damage: IdentityCorruptError | null = null;
     try {
       self = readSelf(files, directory) ?? makeSelf(files, directory);
-      if (self.settingAside) self = finishSettingAside(files, directory, self);
+      if (self.settingAside) self = finishArchiving(files, directory, self);
       record = readJson(files, directory, RECORD_FILE) as Record | null;
     } catch (error) {
       if (!(error instanceof IdentityCorruptError)) throw error;
@@ -217,19 +217,19 @@ function newSelf(): Self {
   return { memberId, former: '', settingAside: false };
 }
 
-function asideDirectory(directory: string, memberId: string): string {
+function archiveDirectory(directory: string, memberId: string): string {
   return path.join(directory, `removed-${memberId}`);
 }
 
 /** Archives the files of the former memberId. Idempotent, because any step may have completed before a crash. */
-function finishSettingAside(files: Files, directory: string, self: Self): Self {
-  const aside = asideDirectory(directory, self.former);
-  files.makeDirectory(aside);
+function finishArchiving(files: Files, directory: string, self: Self): Self {
+  const archive = archiveDirectory(directory, self.former);
+  files.makeDirectory(archive);
   const names = new Set(files.list(directory));
-  for (const name of OF_A_MEMBER) {
-    if (names.has(name)) files.rename(path.join(directory, name), path.join(aside, name));
+  for (const name of MEMBER_FILES) {
+    if (names.has(name)) files.rename(path.join(directory, name), path.join(archive, name));
   }
-  files.syncDirectory(aside);
+  files.syncDirectory(archive);
   files.syncDirectory(directory);
   const done: Self = { ...self, settingAside: false };
   writeJson(files, directory, IDENTITY_FILE, done);

@@ -56,22 +56,22 @@ function headerOf({ ring }: KeyFile): Uint8Array {
 }
 
 test('a new first key encrypts new files without a restart, and a removed key still decrypts', () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const file = path.join(directory, 'keys');
   fs.writeFileSync(file, LINE_A);
   const keys = new KeyFile({
     ...QUIET,
     file,
-    onRotated: (keyId) => told.push(keyId),
-    onError: ({ message }) => told.push(message),
+    onRotated: (keyId) => reported.push(keyId),
+    onError: ({ message }) => reported.push(message),
   });
   const old = headerOf(keys);
   keys.poll();
-  expect(told).toEqual([]);
+  expect(reported).toEqual([]);
   fs.writeFileSync(file, LINE_B);
   keys.poll();
   keys.poll();
-  expect(told).toEqual(['key-b']);
+  expect(reported).toEqual(['key-b']);
   const now = headerOf(keys);
   expect(keys.ring.cipherOf(old, 'old')).not.toBeNull();
   expect(keys.ring.cipherOf(now, 'now')).not.toBeNull();
@@ -83,10 +83,10 @@ test('a new first key encrypts new files without a restart, and a removed key st
 });
 
 test('an invalid key file changes nothing and is reported once', () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const file = path.join(directory, 'keys');
   fs.writeFileSync(file, LINE_A);
-  const keys = new KeyFile({ ...QUIET, file, onError: ({ message }) => told.push(message) });
+  const keys = new KeyFile({ ...QUIET, file, onError: ({ message }) => reported.push(message) });
   const changed = LINE_A.replace('0a', '0c');
   for (const [content, reason] of [
     ['', 'no key'],
@@ -95,12 +95,12 @@ test('an invalid key file changes nothing and is reported once', () => {
     fs.writeFileSync(file, content);
     keys.poll();
     keys.poll();
-    expect(told.splice(0)).toEqual([expect.stringContaining(reason)]);
+    expect(reported.splice(0)).toEqual([expect.stringContaining(reason)]);
     expect(keys.ring.currentId).toBe('key-a');
   }
   fs.rmSync(file);
   keys.poll();
-  expect(told.splice(0)).toEqual([expect.stringContaining('ENOENT')]);
+  expect(reported.splice(0)).toEqual([expect.stringContaining('ENOENT')]);
   fs.writeFileSync(file, `${LINE_B}\n${LINE_A}`);
   keys.poll();
   expect(keys.ring.currentId).toBe('key-b');

@@ -22,9 +22,9 @@ import {
   BATCH_HEADER_BYTES,
   BatchEncoder,
   recordBytes,
-  RESTART_ROOM_BYTES,
+  RESTART_RESERVE_BYTES,
   SEGMENT_HEADER_BYTES,
-  walkRecords,
+  visitRecords,
 } from './format.ts';
 import type { HardStateFile } from './hard-state-file.ts';
 import type { LogIndex } from './log-index.ts';
@@ -172,7 +172,7 @@ export class Log implements Disk {
    * that fit on the disk without using the reserve or the space set by `holdFree`. At 0, requests wait.
    */
   get freeBytes(): number {
-    return Math.max(0, this.#room) + this.#supply.freeBytes;
+    return Math.max(0, this.#tailFreeBytes) + this.#supply.freeBytes;
   }
 
   /** See {@link Disk}. */
@@ -204,7 +204,7 @@ export class Log implements Disk {
   /** The longest payload that an entry may have. */
   get maxPayloadBytes(): number {
     const overhead = SEGMENT_HEADER_BYTES + BATCH_HEADER_BYTES + recordBytes(0) + BATCH_ALIGNMENT;
-    return this.#options.segmentBytes - overhead - RESTART_ROOM_BYTES;
+    return this.#options.segmentBytes - overhead - RESTART_RESERVE_BYTES;
   }
 
   get statistics(): LogStatistics {
@@ -333,17 +333,17 @@ export class Log implements Disk {
       else if (step.batch) this.#writeBatch();
       else queueMicrotask(() => this.#stepDone(null));
     } else if (this.#queue.length > 0 && !(this.#state === 'closing' && this.#supply.full)) {
-      void this.#waitForRoom();
+      void this.#waitForSpace();
     }
   }
 
   /** Keeps requests queued until a segment is available. */
-  async #waitForRoom(): Promise<void> {
+  async #waitForSpace(): Promise<void> {
     this.#step = 'room';
     await this.#supply.changed();
     this.#step = null;
     this.#progressed();
-    this.#goOn();
+    this.#resume();
   }
 
   #progressed(): void {
@@ -353,7 +353,7 @@ export class Log implements Disk {
   /** Encodes the next write. Returns null if there is nothing to write or no space for it. */
   #next(): Step | null {
     if (this.#queue.length === 0) {
-      const mark = this.#markWanted && this.#unmarked && (this.#room > 0 || this.#roll());
+      const mark = this.#markWanted && this.#unmarked && (this.#tailFreeBytes > 0 || this.#roll());
       this.#markWanted = false;
       return mark ? this.#encode(true) : null;
     }
@@ -384,7 +384,7 @@ export class Log implements Disk {
     this.#step = null;
     if (error !== null) this.#fail(error);
     if (this.#state === 'failed') {
-      this.#goOn();
+      this.#resume();
       return;
     }
     this.#progressed();
@@ -392,10 +392,10 @@ export class Log implements Disk {
     // Start the next batch first, so that the callbacks run while the disk is busy.
     this.#begin();
     for (const request of finished) this.#options.onPersisted(request.persist.seq);
-    this.#goOn();
+    this.#resume();
   }
 
-  #goOn(): void {
+  #resume(): void {
     if (this.#step === null) this.#begin();
     if (this.#step !== null || this.#whenWritten === null) return;
     this.#whenWritten();
@@ -406,13 +406,13 @@ export class Log implements Disk {
   #allWritten(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenWritten = resolve;
-      this.#goOn();
+      this.#resume();
     });
   }
 
   /** The bytes left in the tail segment, excluding the space reserved for a restart record. */
-  get #room(): number {
-    return this.#tail.header.sizeBytes - RESTART_ROOM_BYTES - this.#position;
+  get #tailFreeBytes(): number {
+    return this.#tail.header.sizeBytes - RESTART_RESERVE_BYTES - this.#position;
   }
 
   /** Switches to the next segment. Returns false if it is not ready. */
@@ -447,7 +447,7 @@ export class Log implements Disk {
       const header = { sequence, mark: this.#sequence, lastIndex, lastTerm, commit };
       encoder.finish(header, this.#position);
     }
-    return { hardState: this.#news(hardState, level), level, batch, requests, commit };
+    return { hardState: this.#hardStateToWrite(hardState, level), level, batch, requests, commit };
   }
 
   /** Encodes as much of a request as fits. Returns true if the request is now completely encoded. */
@@ -456,7 +456,7 @@ export class Log implements Disk {
     if (restart !== null) {
       // The restart must share a batch with the requests that it skipped, so only the segment size limits it.
       const length = this.#encoder.length + recordBytes(0);
-      if (length > this.#room + RESTART_ROOM_BYTES) return false;
+      if (length > this.#tailFreeBytes + RESTART_RESERVE_BYTES) return false;
       this.#encoder.restart(restart.index, restart.term);
       this.#restarting = true;
       request.restart = null;
@@ -480,12 +480,12 @@ export class Log implements Disk {
   /** Whether a record can still go into the batch. */
   #fits(payloadBytes: number): boolean {
     const length = this.#encoder.length + recordBytes(payloadBytes);
-    if (length > this.#room) return false;
+    if (length > this.#tailFreeBytes) return false;
     return length <= this.#options.maxBatchBytes || this.#encoder.recordCount === 0;
   }
 
   /** Returns the hard state to write, or null if term, vote and level are unchanged. A commit hint does not count. */
-  #news(hardState: HardState | null, level: number): HardState | null {
+  #hardStateToWrite(hardState: HardState | null, level: number): HardState | null {
     const old = this.#hardStates.state;
     if (level > this.#hardStates.level) return hardState ?? old;
     if (hardState === null) return null;
@@ -498,7 +498,7 @@ export class Log implements Disk {
     if (step.batch) {
       const { view, length, paddedLength, recordCount } = this.#encoder;
       this.#index.startBatch(this.#tail.header.ordinal, this.#position, this.#position, length);
-      walkRecords(view, 0, recordCount, this.#index);
+      visitRecords(view, 0, recordCount, this.#index);
       if (this.#restarting) this.dropBefore(this.#index.firstIndex);
       this.#restarting = false;
       this.#position += paddedLength;

@@ -14,7 +14,7 @@ import {
   listSegments,
   type RecoveredSegments,
   recoverLog,
-  TAIL_ROOM_BYTES,
+  TAIL_SPACE_BYTES,
   usableSpares,
 } from './recovery.ts';
 import { restartAfter } from './restart.ts';
@@ -131,7 +131,7 @@ function describe(
 
 /** Free bytes that opening a log needs, also on a full disk, because it copies the last segment. */
 export function reserveFor(segmentBytes: number): number {
-  return segmentBytes + 2 * TAIL_ROOM_BYTES;
+  return segmentBytes + 2 * TAIL_SPACE_BYTES;
 }
 
 function withDefaults(options: LogOptions): CompleteLogOptions {

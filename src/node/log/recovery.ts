@@ -13,7 +13,7 @@ import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import type { Entry } from '#node/raft/entry.ts';
 import { ENTRY_CONFIG } from '#node/raft/entry.ts';
-import { saysEncrypted } from './cipher.ts';
+import { isEncryptedHeader } from './cipher.ts';
 import { LogCorruptionError } from './errors.ts';
 import type { Files } from './files.ts';
 import {
@@ -24,10 +24,10 @@ import {
   type BatchHeader,
   encryptBatch,
   rebindBatch,
-  RESTART_ROOM_BYTES,
+  RESTART_RESERVE_BYTES,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
-  walkRecords,
+  visitRecords,
 } from './format.ts';
 import { HARD_STATE_FILE } from './hard-state-file.ts';
 import { LogIndex } from './log-index.ts';
@@ -37,16 +37,16 @@ import {
   openSegment,
   ordinalOf,
   type Segment,
-  type SegmentPlace,
+  type SegmentLocation,
   SegmentReader,
   segmentPath,
   TEMPORARY_SUFFIX,
 } from './segment.ts';
-import { LEAST_SPARES } from './segment-supply.ts';
+import { MIN_SPARES } from './segment-supply.ts';
 
 const WINDOW_BYTES = 1 << 20;
 /** The space for appends in the tail that recovery creates, used until a full-size segment is ready. */
-export const TAIL_ROOM_BYTES = 4 << 20;
+export const TAIL_SPACE_BYTES = 4 << 20;
 
 /** The entry after which the log restarts empty. */
 export interface Restart {
@@ -91,9 +91,9 @@ export function listSegments(files: Files, directory: string): Listing {
   const ordinals: number[] = [];
   const spares: string[] = [];
   for (const name of files.list(directory)) {
-    const place = path.join(directory, name);
-    if (isOwnTemporary(name)) files.remove(place);
-    else if (isSpare(name)) spares.push(place);
+    const location = path.join(directory, name);
+    if (isOwnTemporary(name)) files.remove(location);
+    else if (isSpare(name)) spares.push(location);
     else if (ordinalOf(name) > 0) ordinals.push(ordinalOf(name));
   }
   ordinals.sort((a, b) => a - b);
@@ -106,31 +106,31 @@ export function listSegments(files: Files, directory: string): Listing {
 }
 
 /** Returns the spares that can be reused and removes the others. */
-export function usableSpares(place: SegmentPlace, spares: readonly string[]): string[] {
+export function usableSpares(location: SegmentLocation, spares: readonly string[]): string[] {
   return spares.filter((name, i) => {
-    const usable = i < LEAST_SPARES && isUsable(place, name);
-    if (!usable) place.files.remove(name);
+    const usable = i < MIN_SPARES && isUsable(location, name);
+    if (!usable) location.files.remove(name);
     return usable;
   });
 }
 
 /** Returns whether a spare has the right size and, if encryption is on, was itself encrypted. */
-function isUsable({ files, segmentBytes, keys }: SegmentPlace, name: string): boolean {
+function isUsable({ files, segmentBytes, keys }: SegmentLocation, name: string): boolean {
   const file = files.open(name);
   try {
     if (files.sizeBytes(file) !== segmentBytes) return false;
     const header = new Uint8Array(SEGMENT_HEADER_BYTES);
     files.read(file, header, 0, SEGMENT_HEADER_BYTES, 0);
-    return saysEncrypted(header) || !keys.encrypts;
+    return isEncryptedHeader(header) || !keys.encrypts;
   } finally {
     files.close(file);
   }
 }
 
 /** Creates the first segment of a new log. */
-export function createLog(place: SegmentPlace): RecoveredSegments {
+export function createLog(location: SegmentLocation): RecoveredSegments {
   const index = new LogIndex(0, 0);
-  const tail = createTail(place, 1, 1, {
+  const tail = createTail(location, 1, 1, {
     index,
     commit: 0,
     sequence: 0,
@@ -164,14 +164,14 @@ export interface FoundLog {
  * system error, or any error from `restartAfter`.
  */
 export function recoverLog(
-  place: SegmentPlace,
+  location: SegmentLocation,
   ordinals: readonly number[],
   restartAfter: (found: FoundLog) => Restart | null,
 ): RecoveredSegments {
-  const { files } = place;
+  const { files } = location;
   const segments: Segment[] = [];
   try {
-    for (const ordinal of ordinals) segments.push(openSegment(place, ordinal));
+    for (const ordinal of ordinals) segments.push(openSegment(location, ordinal));
     const nextGeneration = 1 + Math.max(...segments.map((segment) => segment.header.generation));
     const replay = new Replay(files, segments, findTail(files, segments));
     replay.run();
@@ -183,7 +183,7 @@ export function recoverLog(
     }
     const old = segments[tail];
     const state = { ...replay.state(), copy: replay.copyTail, restart };
-    segments[tail] = createTail(place, old.header.ordinal, nextGeneration, state);
+    segments[tail] = createTail(location, old.header.ordinal, nextGeneration, state);
     files.close(old.file);
     if (restart !== null) replay.restart(restart);
     return {
@@ -346,7 +346,7 @@ class Replay {
       throw this.#corrupt(reader, this.end, what);
     }
     index.startBatch(reader.segment.header.ordinal, start, this.end, header.length);
-    walkRecords(reader.view, this.end - start, header.recordCount, {
+    visitRecords(reader.view, this.end - start, header.recordCount, {
       entry: (at, term, kind, recordAt, payloadAt, payloadEnd) => {
         if (at !== index.lastIndex + 1 || term < index.lastTerm) {
           const what = `entry ${at} of term ${term} follows entry ${index.lastIndex} of term ${index.lastTerm}`;
@@ -389,18 +389,18 @@ interface TailContent {
  * except for an optional restart record. The new file atomically replaces any file with the same name.
  */
 function createTail(
-  place: SegmentPlace,
+  location: SegmentLocation,
   ordinal: number,
   generation: number,
   content: TailContent,
 ): Segment {
-  const { files, directory, segmentBytes, keys } = place;
+  const { files, directory, segmentBytes, keys } = location;
   const { index, commit, sequence, end } = content;
-  const tailRoom = Math.min(segmentBytes, TAIL_ROOM_BYTES);
-  // Cap the size, so that a tail that is reopened repeatedly on a full disk does not grow by `tailRoom` each time.
-  const least = BATCH_ALIGNMENT + RESTART_ROOM_BYTES;
-  const room = Math.max(Math.min(segmentBytes + tailRoom - end, tailRoom), least);
-  const sizeBytes = alignUp(end + room, SEGMENT_HEADER_BYTES);
+  const tailSpace = Math.min(segmentBytes, TAIL_SPACE_BYTES);
+  // Cap the size, so that a tail that is reopened repeatedly on a full disk does not grow by `tailSpace` each time.
+  const minSpace = BATCH_ALIGNMENT + RESTART_RESERVE_BYTES;
+  const space = Math.max(Math.min(segmentBytes + tailSpace - end, tailSpace), minSpace);
+  const sizeBytes = alignUp(end + space, SEGMENT_HEADER_BYTES);
   const cipher = keys.newCipher();
   const header = { ordinal, generation, salt: randomInt(2 ** 32), sizeBytes, cipher };
   const name = segmentPath(directory, ordinal);
@@ -423,5 +423,5 @@ function createTail(
   }
   files.rename(name + TEMPORARY_SUFFIX, name);
   files.syncDirectory(directory);
-  return openSegment(place, ordinal);
+  return openSegment(location, ordinal);
 }

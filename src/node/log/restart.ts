@@ -36,17 +36,17 @@ export function restartAfter(
       const what = `committed entry ${newest.index} has term ${held} in the log, but term ${newest.term} in the snapshot`;
       throw new LogCorruptionError(directory, 0, what);
     }
-    if (isWhole(snapshots, newest.index)) return newest;
+    if (isIntact(snapshots, newest.index)) return newest;
   }
 }
 
-function isWhole(snapshots: SnapshotDirectory, index: number): boolean {
+function isIntact(snapshots: SnapshotDirectory, index: number): boolean {
   try {
     snapshots.check(index);
     return true;
   } catch (error) {
     if (!(error instanceof SnapshotDamagedError)) throw error;
-    snapshots.setAside(index, error);
+    snapshots.markDamaged(index, error);
     return false;
   }
 }

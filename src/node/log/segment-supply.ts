@@ -14,7 +14,7 @@ import {
   createSegment,
   recycleSegment,
   type Segment,
-  type SegmentPlace,
+  type SegmentLocation,
   sparePath,
 } from './segment.ts';
 
@@ -22,11 +22,11 @@ import {
  * Limits on the dropped segments kept for reuse. A snapshot after a quiet period drops eight at once, and a new segment
  * must be written twice. Up to eight are therefore kept if they take only a small share of the disk.
  */
-export const LEAST_SPARES = 2;
-const MOST_SPARES = 8;
+export const MIN_SPARES = 2;
+const MAX_SPARES = 8;
 const SPARE_SHARE = 1 / 16;
 
-export interface SupplyOptions extends SegmentPlace {
+export interface SupplyOptions extends SegmentLocation {
   /** Bytes that must stay free on the disk. */
   readonly reserveBytes: number;
   /** The generation of the first segment to create. */
@@ -93,8 +93,8 @@ export class SegmentSupply {
   get freeBytes(): number {
     const { segmentBytes, reserveBytes } = this.#options;
     const made = this.#spares.length + (this.#next === null ? 0 : 1);
-    const room = Math.max(0, this.space.freeBytes - reserveBytes - this.heldBytes);
-    return (made + Math.floor(room / segmentBytes)) * segmentBytes;
+    const usableBytes = Math.max(0, this.space.freeBytes - reserveBytes - this.heldBytes);
+    return (made + Math.floor(usableBytes / segmentBytes)) * segmentBytes;
   }
 
   /** Returns the next segment if it is ready, and starts preparing the one after it. */
@@ -127,7 +127,7 @@ export class SegmentSupply {
       this.#options.files.close(segment.file);
       this.#retired.push({ segment, movedTo: undefined });
     }
-    this.#goOnRetiring();
+    this.#resumeRetiring();
   }
 
   /** Measures the free space, then retries work that failed for lack of space. */
@@ -156,7 +156,7 @@ export class SegmentSupply {
     const { segmentBytes, keys, onProgress } = this.#options;
     try {
       const spare = this.#spares.pop();
-      if (spare === undefined && !(await this.#roomForSegment())) {
+      if (spare === undefined && !(await this.#hasSpaceForSegment())) {
         this.#setFull(true);
         return;
       }
@@ -188,26 +188,26 @@ export class SegmentSupply {
     if (this.full && this.#spares.length > 0) this.prepare();
   }
 
-  async #roomForSegment(): Promise<boolean> {
+  async #hasSpaceForSegment(): Promise<boolean> {
     const { files, directory } = this.#options;
     this.space = await files.spaceAsync(directory);
-    return !this.#short;
+    return !this.#lowOnSpace;
   }
 
   /** True if the disk has no space for another segment. */
-  get #short(): boolean {
+  get #lowOnSpace(): boolean {
     const { segmentBytes, reserveBytes } = this.#options;
     return this.space.freeBytes < segmentBytes + reserveBytes + this.heldBytes;
   }
 
   /** The number of spares to keep. On a full disk, one is kept only if it is needed as the next segment. */
   get #sparesWanted(): number {
-    if (this.#short) return this.#next === null ? 1 : 0;
+    if (this.#lowOnSpace) return this.#next === null ? 1 : 0;
     const share = Math.floor((SPARE_SHARE * this.space.totalBytes) / this.#options.segmentBytes);
-    return Math.max(LEAST_SPARES, Math.min(MOST_SPARES, share));
+    return Math.max(MIN_SPARES, Math.min(MAX_SPARES, share));
   }
 
-  #goOnRetiring(): void {
+  #resumeRetiring(): void {
     if (this.#retiring !== null || this.#retired.length === 0 || this.#closed) return;
     this.#retiring = this.#retireAll();
   }
@@ -216,7 +216,8 @@ export class SegmentSupply {
     const { files, directory, onFailed } = this.#options;
     try {
       for (let retired = this.#retired[0]; retired !== undefined; retired = this.#retired[0]) {
-        if (retired.movedTo === undefined) retired.movedTo = await this.#takeName(retired.segment);
+        if (retired.movedTo === undefined)
+          retired.movedTo = await this.#renameOrRemove(retired.segment);
         await files.syncDirectoryAsync(directory);
         this.#retired.shift();
         if (retired.movedTo !== null) this.#spares.push(retired.movedTo);
@@ -232,11 +233,11 @@ export class SegmentSupply {
   }
 
   /** Renames a dropped segment to a spare and returns the new path, or removes it and returns null. */
-  async #takeName({ header, path }: Segment): Promise<string | null> {
+  async #renameOrRemove({ header, path }: Segment): Promise<string | null> {
     const { files, directory, segmentBytes, keys } = this.#options;
     // Do not recycle a plaintext segment as an encrypted one, because its old content would remain on disk.
-    const secret = header.cipher !== null || !keys.encrypts;
-    const fits = secret && header.sizeBytes === segmentBytes;
+    const sameProtection = header.cipher !== null || !keys.encrypts;
+    const fits = sameProtection && header.sizeBytes === segmentBytes;
     if (!fits || this.#spares.length >= this.#sparesWanted) {
       await files.removeAsync(path);
       return null;
@@ -258,7 +259,7 @@ export class SegmentSupply {
     try {
       this.space = await this.#options.files.spaceAsync(this.#options.directory);
       await this.#removeSpares();
-      this.#goOnRetiring();
+      this.#resumeRetiring();
       if (this.full) this.prepare();
     } catch (error) {
       this.#options.onFailed(error as Error);

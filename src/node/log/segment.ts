@@ -57,7 +57,7 @@ export function isSpare(name: string): boolean {
 }
 
 /** The directory of the segments and the settings for creating them. */
-export interface SegmentPlace {
+export interface SegmentLocation {
   readonly files: Files;
   readonly directory: string;
   /** The size of a new segment. */
@@ -66,7 +66,7 @@ export interface SegmentPlace {
 }
 
 /** Opens a segment and checks its header against its name and length. */
-export function openSegment({ files, directory, keys }: SegmentPlace, ordinal: number): Segment {
+export function openSegment({ files, directory, keys }: SegmentLocation, ordinal: number): Segment {
   const name = segmentPath(directory, ordinal);
   const file = files.open(name);
   try {
@@ -106,7 +106,7 @@ export function fillSegment(files: Files, file: number, header: SegmentHeader): 
  * which is removed when the log is next opened.
  */
 export async function createSegment(
-  { files, directory }: SegmentPlace,
+  { files, directory }: SegmentLocation,
   header: SegmentHeader,
   onProgress: () => unknown,
 ): Promise<Segment> {
@@ -143,7 +143,7 @@ export async function createSegment(
  * to another generation. After a failure the file is either removed or already has its new name.
  */
 export async function recycleSegment(
-  { files, directory }: SegmentPlace,
+  { files, directory }: SegmentLocation,
   spare: string,
   header: SegmentHeader,
 ): Promise<Segment> {

@@ -97,11 +97,11 @@ async function compile(sums: ReadonlyMap<string, string>): Promise<Uint8Array> {
 }
 
 /** Writes a file atomically. */
-function place(path: string, bytes: Uint8Array): void {
-  const aside = `${path}.${process.pid}`;
+function writeAtomically(path: string, bytes: Uint8Array): void {
+  const temporary = `${path}.${process.pid}`;
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(aside, bytes);
-  renameSync(aside, path);
+  writeFileSync(temporary, bytes);
+  renameSync(temporary, path);
 }
 
 function cached(sum: string): string {
@@ -119,8 +119,8 @@ async function update(): Promise<void> {
     ...own.sort().map((path) => `${sha256(readFileSync(join(HERE, path)))}  ${path}`),
     ...theirs.map(([path, sum]) => `${sum}  ${path}`),
   ];
-  place(join(HERE, PROGRAM), made);
-  place(cached(sha256(made)), made);
+  writeAtomically(join(HERE, PROGRAM), made);
+  writeAtomically(cached(sha256(made)), made);
   writeFileSync(SUMS, `${lines.join('\n')}\n`);
 }
 
@@ -129,7 +129,7 @@ async function provide(): Promise<void> {
   const sum = sums.get(PROGRAM) ?? '';
   const target = join(HERE, PROGRAM);
   if (hasSum(target, sum)) {
-    if (!existsSync(cached(sum))) place(cached(sum), readFileSync(target));
+    if (!existsSync(cached(sum))) writeAtomically(cached(sum), readFileSync(target));
     return;
   }
   if (hasSum(cached(sum), sum)) {
@@ -143,8 +143,8 @@ async function provide(): Promise<void> {
       `${PROGRAM} does not match SHA256SUMS. If you changed the shim, run with --update.`,
     );
   }
-  place(target, made);
-  place(cached(sum), made);
+  writeAtomically(target, made);
+  writeAtomically(cached(sum), made);
 }
 
 try {

@@ -110,7 +110,7 @@ export class LuaEngine {
   /**
    * The index in #ranges of three words that describe the exchange buffer: its address, its size, and the reply length.
    */
-  readonly #border: number;
+  readonly #exchangeBuffer: number;
 
   /** `version` is the value of redis.REDIS_VERSION. */
   constructor(
@@ -154,7 +154,7 @@ export class LuaEngine {
     });
     this.#lua = instance.exports as Exports;
     this.#lua._initialize();
-    this.#border = this.#lua.border() >> 2;
+    this.#exchangeBuffer = this.#lua.border() >> 2;
     const version = utf8(options.version);
     this.#put(version, 0);
     const stage = this.#lua.start(version.length, options.limitBytes);
@@ -181,7 +181,7 @@ export class LuaEngine {
    * the error as the reply. `name` is the script's SHA-1 and appears in errors. Throws as {@link run} does.
    */
   compile(source: Uint8Array, name: string): number {
-    this.#beIdle();
+    this.#assertIdle();
     const label = utf8(name);
     this.#reserve(source.length + label.length);
     this.#put(source, 0);
@@ -203,7 +203,7 @@ export class LuaEngine {
    * returns false with the error as the reply and registers no functions.
    */
   load(source: Uint8Array): boolean {
-    this.#beIdle();
+    this.#assertIdle();
     this.#registered = [];
     this.#put(source, 0);
     this.#state = 'running';
@@ -231,7 +231,7 @@ export class LuaEngine {
     keys: number,
     protocol: 2 | 3,
   ): LuaOutcome {
-    this.#beIdle();
+    this.#assertIdle();
     const count = args.count - firstKey;
     let total = 8 * count;
     for (let i = 0; i < count; i++) total += args.length(firstKey + i);
@@ -264,7 +264,7 @@ export class LuaEngine {
     this.#lua.abandon();
   }
 
-  #beIdle(): void {
+  #assertIdle(): void {
     invariant(this.#state === 'idle', `a script is ${this.#state}`);
   }
 
@@ -277,14 +277,14 @@ export class LuaEngine {
   /** Sets the reply range to the content of the exchange buffer. */
   #replied(): void {
     this.#refresh();
-    this.replyStart = this.#ranges[this.#border];
-    this.replyEnd = this.replyStart + this.#ranges[this.#border + 2];
+    this.replyStart = this.#ranges[this.#exchangeBuffer];
+    this.replyEnd = this.replyStart + this.#ranges[this.#exchangeBuffer + 2];
   }
 
   /** Ensures that the exchange buffer holds at least `size` bytes, and returns its address. */
   #reserve(size: number): number {
     this.#refresh();
-    if (this.#ranges[this.#border + 1] >= size) return this.#ranges[this.#border];
+    if (this.#ranges[this.#exchangeBuffer + 1] >= size) return this.#ranges[this.#exchangeBuffer];
     const start = this.#lua.reserve(size);
     this.#refresh();
     return start;

@@ -24,23 +24,23 @@ export function sha256(bytes: Uint8Array | string): string {
 /** Returns the text of the files in `wanted`. Downloads are stored in `folder`. */
 export async function findSources(wanted: Sums, folder: string): Promise<Map<string, string>> {
   const given = process.env['HOLDFAST_REDIS_SOURCE'];
-  const places: readonly (readonly [string, () => Promise<Uint8Array>])[] =
+  const origins: readonly (readonly [string, () => Promise<Uint8Array>])[] =
     given === undefined
       ? [
           ['apt', () => fromApt(folder)],
           [UPSTREAM, () => download(UPSTREAM)],
         ]
       : [[given, () => (/^https?:/.test(given) ? download(given) : readArchive(given))]];
-  const troubles: string[] = [];
-  for (const [place, fetchArchive] of places) {
+  const failures: string[] = [];
+  for (const [origin, fetchArchive] of origins) {
     try {
       return pick(wanted, unpack(await fetchArchive()));
     } catch (error) {
-      troubles.push(`${place}: ${error instanceof Error ? error.message.trim() : String(error)}`);
+      failures.push(`${origin}: ${error instanceof Error ? error.message.trim() : String(error)}`);
     }
   }
   throw new Error(
-    `Could not fetch Redis ${RELEASE}, which contains the Lua sources. ${troubles.join('\n')}\n` +
+    `Could not fetch Redis ${RELEASE}, which contains the Lua sources. ${failures.join('\n')}\n` +
       'Set HOLDFAST_REDIS_SOURCE to the path or URL of its .tar.gz.',
   );
 }

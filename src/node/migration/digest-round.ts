@@ -3,9 +3,9 @@
  * the final comparison does not stall clients. This is only an optimization: the comparison computes whatever a round
  * has left undone.
  */
-import type { Digests, MoveFrame } from './frames.ts';
-import type { Digesting, MoveHost } from './host.ts';
-import { SAID_AGAIN_MS } from './timing.ts';
+import type { Digests, MigrationFrame } from './frames.ts';
+import type { Digesting, MigrationHost } from './host.ts';
+import { RETRANSMIT_MS } from './timing.ts';
 
 /** Bytes digested in one step, before clients are served again. */
 const STEP_BYTES = 256 * 1024;
@@ -15,7 +15,7 @@ const ANSWER_MS = 20;
 const TRUSTED_MS = 1000;
 
 /** Runs one step and schedules the next. Returns true if the digest is complete. */
-export function digestOn(host: MoveHost, digesting: Digesting): boolean {
+export function stepDigest(host: MigrationHost, digesting: Digesting): boolean {
   if (digesting.step(STEP_BYTES)) return true;
   host.wake();
   return false;
@@ -25,7 +25,7 @@ export function digestOn(host: MoveHost, digesting: Digesting): boolean {
 export class DigestRound {
   /** The time of the last known progress on either shard. */
   workedMs = Number.NEGATIVE_INFINITY;
-  readonly #host: MoveHost;
+  readonly #host: MigrationHost;
   readonly #own: Digesting;
   readonly #to: string;
   readonly #request: Digests;
@@ -33,7 +33,7 @@ export class DigestRound {
   #awaitedUntilMs = Number.NEGATIVE_INFINITY;
   #isTargetDone = false;
 
-  constructor(host: MoveHost, own: Digesting, to: string, request: Digests) {
+  constructor(host: MigrationHost, own: Digesting, to: string, request: Digests) {
     this.#host = host;
     this.#own = own;
     this.#to = to;
@@ -42,9 +42,9 @@ export class DigestRound {
 
   /** Returns true when neither shard is still digesting. If the digest takes only one step, the target is not asked. */
   run(nowMs: number): boolean {
-    if (!digestOn(this.#host, this.#own)) this.workedMs = nowMs;
+    if (!stepDigest(this.#host, this.#own)) this.workedMs = nowMs;
     else if (this.#isTargetDone || nowMs > this.#awaitedUntilMs) return true;
-    if (nowMs - this.#askedMs >= SAID_AGAIN_MS) {
+    if (nowMs - this.#askedMs >= RETRANSMIT_MS) {
       if (this.#awaitedUntilMs === Number.NEGATIVE_INFINITY)
         this.#awaitedUntilMs = nowMs + ANSWER_MS;
       this.#askedMs = nowMs;
@@ -53,7 +53,7 @@ export class DigestRound {
     return false;
   }
 
-  heard(frame: MoveFrame, nowMs: number): void {
+  receive(frame: MigrationFrame, nowMs: number): void {
     if (frame.type !== 'digesting' && frame.type !== 'digested') return;
     const hasAll = frame.pieces >= this.#request.pieces;
     if (frame.type === 'digested') this.#isTargetDone ||= hasAll;

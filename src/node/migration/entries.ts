@@ -26,7 +26,7 @@ export interface Start extends Span {
  * `release` gives up the slots and `abort` keeps them; the first of the two is final. `forget` records that the target
  * has acknowledged the decision.
  */
-export interface Verdict {
+export interface Decision {
   readonly op: 'release' | 'abort' | 'forget';
   readonly number: number;
 }
@@ -72,7 +72,7 @@ export interface Remainder {
   readonly number: number;
 }
 
-export type MoveEntry = Start | Verdict | Import | Prepared | Outcome | Retire | Remainder;
+export type MigrationEntry = Start | Decision | Import | Prepared | Outcome | Retire | Remainder;
 
 /** A part of the stream of effects that creates the keys of an import. */
 export interface Piece {
@@ -81,7 +81,7 @@ export interface Piece {
   /** Numbered from 1. */
   readonly piece: number;
   /** True if the piece ends at an effect boundary. Otherwise the next piece continues the effect. */
-  readonly isWhole: boolean;
+  readonly endsEffect: boolean;
   readonly bytes: Uint8Array;
 }
 
@@ -99,7 +99,7 @@ const OPS = [
   'remainder',
 ] as const;
 
-export function encodeMoveEntry(entry: MoveEntry): Uint8Array {
+export function encodeMigrationEntry(entry: MigrationEntry): Uint8Array {
   const writer = new ByteWriter(64);
   const { op } = entry;
   writer.uint8(OPS.indexOf(op));
@@ -139,8 +139,8 @@ export function encodeMoveEntry(entry: MoveEntry): Uint8Array {
   return writer.copy();
 }
 
-/** The inverse of {@link encodeMoveEntry}; the payload comes from a checksummed log. */
-export function decodeMoveEntry(payload: Uint8Array): MoveEntry {
+/** The inverse of {@link encodeMigrationEntry}; the payload comes from a checksummed log. */
+export function decodeMigrationEntry(payload: Uint8Array): MigrationEntry {
   const reader = new ByteReader(payload);
   const op = OPS.at(reader.uint8());
   invariant(op !== undefined, 'a migration entry has a known operation');
@@ -167,11 +167,11 @@ export function decodeMoveEntry(payload: Uint8Array): MoveEntry {
   }
 }
 
-export function encodePiece({ from, number, piece, isWhole, bytes }: Piece): Uint8Array {
+export function encodePiece({ from, number, piece, endsEffect, bytes }: Piece): Uint8Array {
   const writer = new ByteWriter(bytes.length + 32);
   writeName(writer, { from, number });
   writer.uint53(piece);
-  writer.uint8(isWhole ? 1 : 0);
+  writer.uint8(endsEffect ? 1 : 0);
   writer.raw(bytes);
   return writer.copy();
 }
@@ -181,8 +181,8 @@ export function decodePiece(payload: Uint8Array): Piece {
   const reader = new ByteReader(payload);
   const name = readName(reader);
   const piece = reader.uint53();
-  const isWhole = reader.uint8() === 1;
-  return { ...name, piece, isWhole, bytes: payload.subarray(reader.at) };
+  const endsEffect = reader.uint8() === 1;
+  return { ...name, piece, endsEffect, bytes: payload.subarray(reader.at) };
 }
 
 export function writeSpan(writer: ByteWriter, { first, last }: Span): void {

@@ -41,7 +41,7 @@ export interface Offer extends Named, Span {
 export interface PieceFrame extends Named {
   readonly type: 'piece';
   readonly piece: number;
-  readonly isWhole: boolean;
+  readonly endsEffect: boolean;
   readonly bytes: Uint8Array;
 }
 
@@ -54,7 +54,7 @@ export interface Prepare extends Named {
   readonly shardTimeMs: number;
 }
 
-export interface VerdictFrame extends Named {
+export interface DecisionFrame extends Named {
   readonly type: 'verdict';
   readonly released: boolean;
 }
@@ -74,19 +74,19 @@ export interface Refused extends Named {
   readonly reason: string;
 }
 
-export interface Word extends Named {
+export interface SignalFrame extends Named {
   readonly type: 'over' | 'prepared' | 'ended' | 'ask';
 }
 
-export type MoveFrame =
+export type MigrationFrame =
   | Offer
   | PieceFrame
   | Prepare
-  | VerdictFrame
+  | DecisionFrame
   | Taken
   | Digests
   | Refused
-  | Word;
+  | SignalFrame;
 
 const TYPES = [
   'offer',
@@ -107,7 +107,7 @@ const TYPES = [
 const writer = new ByteWriter();
 
 /** The bytes are valid until the next call. */
-export function encodeFrame(frame: MoveFrame): Uint8Array {
+export function encodeFrame(frame: MigrationFrame): Uint8Array {
   const { type } = frame;
   writer.clear();
   writer.uint8(TYPES.indexOf(type));
@@ -121,7 +121,7 @@ export function encodeFrame(frame: MoveFrame): Uint8Array {
       break;
     case 'piece':
       writer.uint53(frame.piece);
-      writer.uint8(frame.isWhole ? 1 : 0);
+      writer.uint8(frame.endsEffect ? 1 : 0);
       writer.raw(frame.bytes);
       break;
     case 'prepare':
@@ -154,7 +154,7 @@ export function encodeFrame(frame: MoveFrame): Uint8Array {
 }
 
 /** The inverse of {@link encodeFrame}; null for a type of a later version. Throws `TruncatedError`. */
-export function decodeFrame(bytes: Uint8Array): MoveFrame | null {
+export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
   const reader = new ByteReader(bytes);
   const type = TYPES.at(reader.uint8());
   if (type === undefined) return null;
@@ -167,8 +167,8 @@ export function decodeFrame(bytes: Uint8Array): MoveFrame | null {
     }
     case 'piece': {
       const piece = reader.uint53();
-      const isWhole = reader.uint8() === 1;
-      return { type, ...name, piece, isWhole, bytes: bytes.subarray(reader.at) };
+      const endsEffect = reader.uint8() === 1;
+      return { type, ...name, piece, endsEffect, bytes: bytes.subarray(reader.at) };
     }
     case 'prepare':
       return {

@@ -1,13 +1,13 @@
 /** Declares the interfaces through which slot migration uses its member. */
 import type { ByteWriter } from '#base/bytes.ts';
-import type { Ledger, MovingKeys } from './ledger.ts';
-import type { MoveFrame } from './frames.ts';
+import type { Ledger, MigratingKeys } from './ledger.ts';
+import type { MigrationFrame } from './frames.ts';
 
 /** Copies slots as effects while they change (`#node/keyspace/transfer/slot-copy.ts`). */
 export interface Copy {
   readonly keys: number;
   /** True if the copy cannot progress while clients write to its slots. */
-  readonly wantsQuiet: boolean;
+  readonly needsWritePause: boolean;
   pass(bytes: Uint8Array, start: number, end: number): void;
   step(maxBytes: number): boolean;
 }
@@ -17,8 +17,8 @@ export interface Digesting {
   step(maxBytes: number): boolean;
 }
 
-export interface PrimaryKeys extends MovingKeys {
-  readonly aside: MovingKeys['aside'] & {
+export interface PrimaryKeys extends MigratingKeys {
+  readonly staged: MigratingKeys['staged'] & {
     count(first: number, last: number): number;
     digest(first: number, last: number): string;
     digestAhead(first: number, last: number): Digesting;
@@ -32,7 +32,7 @@ export interface PrimaryKeys extends MovingKeys {
   digestAhead(first: number, last: number): Digesting;
 }
 
-export interface MoveHost {
+export interface MigrationHost {
   readonly shard: string;
   readonly ledger: Ledger;
   readonly keys: PrimaryKeys;
@@ -43,13 +43,13 @@ export interface MoveHost {
   readonly committedBatch: number;
   readonly shardTimeMs: number;
   /** Returns true if this member has applied all committed entries and no other member can be the leader. */
-  isSure(): boolean;
+  isConfirmedLeader(): boolean;
   /** True if a checkpoint is due or in progress. */
   readonly checkpointIsDue: boolean;
   /** True if all members of the shard can read migration entries. */
   readonly mayBegin: boolean;
   /** True if there is free memory for more keys. */
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
   proposePiece(payload: Uint8Array): number;
@@ -58,16 +58,16 @@ export interface MoveHost {
   /** Installs the libraries if this shard has neither slots nor functions. */
   takeLibraries(libraries: Uint8Array): void;
   /** Sends a frame to the primary of `shard`. Returns false if no primary is known. */
-  send(shard: string, frame: MoveFrame): boolean;
+  send(shard: string, frame: MigrationFrame): boolean;
   /** Replies to the member that sent a frame. */
-  answer(memberId: string, frame: MoveFrame): void;
+  answer(memberId: string, frame: MigrationFrame): void;
   /** Returns the owner of `slot` according to gossip, or '' if none is known. */
   ownerOf(slot: number): string;
   owns(slot: number): boolean;
   /** Schedules another run after clients have been served. */
   wake(): void;
   /** Retries the commands that wait for a migration. */
-  waitersMayGo(): void;
+  retryWaiters(): void;
   /** Reports that another shard now owns these slots, so clients can be redirected. */
   moved(first: number, last: number): void;
 }

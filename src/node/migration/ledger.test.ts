@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { SlotRange } from '#node/cluster/descriptor.ts';
-import { encodeMoveEntry, encodePiece, type MoveEntry } from './entries.ts';
+import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';
 import { Ledger } from './ledger.ts';
 import { epochOf, ownsAll, withoutSpan, withSpan } from './spans.ts';
 
@@ -15,14 +15,14 @@ function setUp(...ranges: SlotRange[]) {
   };
   const done: string[] = [];
   const ledger = new Ledger(owned, {
-    aside: {
+    staged: {
       apply: (bytes, start, end) => done.push(`apply ${bytes.subarray(start, end).join()}`),
       take: (first, last) => done.push(`take ${first}-${last}`),
       drop: (first, last) => done.push(`drop ${first}-${last}`),
     },
     dropSlots: (first, last) => done.push(`give away ${first}-${last}`),
   });
-  const apply = (entry: MoveEntry): number => ledger.apply(encodeMoveEntry(entry));
+  const apply = (entry: MigrationEntry): number => ledger.apply(encodeMigrationEntry(entry));
   return { owned, done, ledger, apply };
 }
 
@@ -48,7 +48,7 @@ describe('at the source', () => {
     apply(START);
     apply({ op: 'abort', number: 1 });
     apply({ op: 'release', number: 1 });
-    expect([owned.ranges.length, done, ledger.leaving.get(1)?.verdict]).toEqual([1, [], 'aborted']);
+    expect([owned.ranges.length, done, ledger.leaving.get(1)?.outcome]).toEqual([1, [], 'aborted']);
   });
 
   test('a start for unowned or already migrating slots has no effect but consumes its number', () => {
@@ -79,7 +79,7 @@ describe('at the target', () => {
     const { owned, done, apply, ledger } = setUp({ first: 20, last: 29, epoch: 5 });
     apply(IMPORT);
     ledger.applyPiece(
-      encodePiece({ ...NAME, piece: 1, isWhole: true, bytes: new Uint8Array([7]) }),
+      encodePiece({ ...NAME, piece: 1, endsEffect: true, bytes: new Uint8Array([7]) }),
     );
     apply({ op: 'prepared', ...NAME, shardTimeMs: 1234 });
     expect(owned.ranges.length).toBe(1);
@@ -93,7 +93,7 @@ describe('at the target', () => {
     apply(IMPORT);
     const give = (piece: number, isWhole: boolean): void =>
       ledger.applyPiece(
-        encodePiece({ ...NAME, piece, isWhole, bytes: new Uint8Array([piece, piece]) }),
+        encodePiece({ ...NAME, piece, endsEffect: isWhole, bytes: new Uint8Array([piece, piece]) }),
       );
     give(2, true);
     give(1, false);

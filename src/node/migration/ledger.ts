@@ -11,7 +11,7 @@ import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
 import type { SlotRange } from '#node/cluster/descriptor.ts';
 import {
-  decodeMoveEntry,
+  decodeMigrationEntry,
   decodePiece,
   type Import,
   type Outcome,
@@ -20,7 +20,7 @@ import {
   type Remainder,
   type Span,
   type Start,
-  type Verdict,
+  type Decision,
   writeSpan,
 } from './entries.ts';
 import { epochOf, ownsAll, ownsAny, withoutSpan, withSpan } from './spans.ts';
@@ -35,8 +35,8 @@ export interface OwnedSlots {
 }
 
 /** The keys of a data member. */
-export interface MovingKeys {
-  readonly aside: {
+export interface MigratingKeys {
+  readonly staged: {
     apply(bytes: Uint8Array, start: number, end: number): void;
     take(first: number, last: number): void;
     drop(first: number, last: number): void;
@@ -45,15 +45,15 @@ export interface MovingKeys {
 }
 
 /** An export of slots to another shard, in progress or decided. */
-export interface Leaving extends Span {
+export interface ExportRecord extends Span {
   readonly number: number;
   readonly to: string;
   readonly epoch: number;
-  readonly verdict: 'undecided' | 'released' | 'aborted';
+  readonly outcome: 'undecided' | 'released' | 'aborted';
 }
 
 /** An import of slots from another shard. */
-export interface Coming extends Span {
+export interface ImportRecord extends Span {
   readonly from: string;
   readonly number: number;
   readonly epoch: number;
@@ -63,22 +63,22 @@ export interface Coming extends Span {
   readonly preparedMs: number;
 }
 
-const VERDICTS = ['undecided', 'released', 'aborted'] as const;
+const OUTCOMES = ['undecided', 'released', 'aborted'] as const;
 
 export class Ledger {
   /** By number. */
-  readonly leaving = new Map<number, Leaving>();
-  /** By source and number: {@link comingName}. */
-  readonly coming = new Map<string, Coming>();
+  readonly leaving = new Map<number, ExportRecord>();
+  /** By source and number: {@link importKey}. */
+  readonly coming = new Map<string, ImportRecord>();
   /** The number of this shard's next export. */
   nextNumber = 1;
   readonly #owned: OwnedSlots;
-  readonly #keys: MovingKeys | null;
+  readonly #keys: MigratingKeys | null;
   /** Buffered pieces that end in the middle of an effect. */
   readonly #parts = new Map<string, ByteWriter>();
 
   /** @param keys null on a log member. */
-  constructor(owned: OwnedSlots, keys: MovingKeys | null) {
+  constructor(owned: OwnedSlots, keys: MigratingKeys | null) {
     this.#owned = owned;
     this.#keys = keys;
   }
@@ -98,7 +98,7 @@ export class Ledger {
 
   /** Applies a migration entry. Returns a new lower bound for the shard time, or 0. */
   apply(payload: Uint8Array): number {
-    const entry = decodeMoveEntry(payload);
+    const entry = decodeMigrationEntry(payload);
     switch (entry.op) {
       case 'start':
         this.#start(entry);
@@ -121,7 +121,7 @@ export class Ledger {
         this.#owned.retired = this.#owned.ranges.length === 0 && this.coming.size === 0;
         return 0;
       case 'remainder':
-        this.#goOn(entry);
+        this.#applyRecovery(entry);
         return 0;
       default:
         return unreachable(entry);
@@ -130,25 +130,25 @@ export class Ledger {
 
   /** Applies an entry that contains a piece of imported keys. */
   applyPiece(payload: Uint8Array): void {
-    const { from, number, piece, isWhole, bytes } = decodePiece(payload);
-    const name = comingName(from, number);
+    const { from, number, piece, endsEffect, bytes } = decodePiece(payload);
+    const name = importKey(from, number);
     const coming = this.coming.get(name);
     if (coming === undefined || coming.preparedMs !== 0 || piece !== coming.pieces + 1) return;
     this.coming.set(name, { ...coming, pieces: piece });
     const keys = this.#keys;
     if (keys === null) return;
     const parts = this.#parts.get(name);
-    if (parts === undefined && isWhole) {
-      keys.aside.apply(bytes, 0, bytes.length);
+    if (parts === undefined && endsEffect) {
+      keys.staged.apply(bytes, 0, bytes.length);
       return;
     }
     const all = parts ?? new ByteWriter(bytes.length * 2);
     all.raw(bytes);
-    if (!isWhole) {
+    if (!endsEffect) {
       this.#parts.set(name, all);
       return;
     }
-    keys.aside.apply(all.bytes, 0, all.length);
+    keys.staged.apply(all.bytes, 0, all.length);
     this.#parts.delete(name);
   }
 
@@ -165,7 +165,7 @@ export class Ledger {
       writeSpan(writer, leaving);
       writer.string(leaving.to);
       writer.uint53(leaving.epoch);
-      writer.uint8(VERDICTS.indexOf(leaving.verdict));
+      writer.uint8(OUTCOMES.indexOf(leaving.outcome));
     }
     return writer.copy();
   }
@@ -182,8 +182,8 @@ export class Ledger {
       const span = readSpan(reader);
       const to = reader.string();
       const epoch = reader.uint53();
-      const verdict = VERDICTS[reader.uint8()];
-      this.leaving.set(number, { number, ...span, to, epoch, verdict });
+      const outcome = OUTCOMES[reader.uint8()];
+      this.leaving.set(number, { number, ...span, to, epoch, outcome });
     }
   }
 
@@ -191,28 +191,28 @@ export class Ledger {
     const { ranges } = this.#owned;
     if (number !== this.nextNumber) return;
     this.nextNumber++;
-    if (!ownsAll(ranges, first, last) || this.#isLeaving(first, last)) return;
+    if (!ownsAll(ranges, first, last) || this.#isExporting(first, last)) return;
     const epoch = epochOf(ranges, first, last);
-    this.leaving.set(number, { number, first, last, to, epoch, verdict: 'undecided' });
+    this.leaving.set(number, { number, first, last, to, epoch, outcome: 'undecided' });
   }
 
   /** Returns true if an undecided export includes any of these slots. */
-  #isLeaving(first: number, last: number): boolean {
-    for (const { verdict, ...other } of this.leaving.values()) {
-      if (verdict === 'undecided' && other.first <= last && first <= other.last) return true;
+  #isExporting(first: number, last: number): boolean {
+    for (const { outcome, ...other } of this.leaving.values()) {
+      if (outcome === 'undecided' && other.first <= last && first <= other.last) return true;
     }
     return false;
   }
 
-  #decide({ op, number }: Verdict): void {
+  #decide({ op, number }: Decision): void {
     const leaving = this.leaving.get(number);
     if (leaving === undefined) return;
     if (op === 'forget') {
-      if (leaving.verdict !== 'undecided') this.leaving.delete(number);
+      if (leaving.outcome !== 'undecided') this.leaving.delete(number);
       return;
     }
-    if (leaving.verdict !== 'undecided') return;
-    this.leaving.set(number, { ...leaving, verdict: op === 'release' ? 'released' : 'aborted' });
+    if (leaving.outcome !== 'undecided') return;
+    this.leaving.set(number, { ...leaving, outcome: op === 'release' ? 'released' : 'aborted' });
     if (op === 'abort') return;
     const { first, last } = leaving;
     this.#owned.apply(withoutSpan(this.#owned.ranges, first, last));
@@ -221,7 +221,7 @@ export class Ledger {
 
   #import({ from, number, first, last, epoch }: Import): void {
     if (this.#owned.retired || ownsAny(this.#owned.ranges, first, last)) return;
-    const name = comingName(from, number);
+    const name = importKey(from, number);
     for (const other of this.coming.values()) {
       if (other.first <= last && first <= other.last) return;
     }
@@ -229,7 +229,7 @@ export class Ledger {
   }
 
   #prepare({ from, number, shardTimeMs }: Prepared): void {
-    const name = comingName(from, number);
+    const name = importKey(from, number);
     const coming = this.coming.get(name);
     if (coming === undefined || coming.preparedMs !== 0) return;
     this.coming.set(name, { ...coming, preparedMs: shardTimeMs });
@@ -239,10 +239,10 @@ export class Ledger {
    * Applies a forced recovery, in which part of the log may have been lost. Slots released in this log belong to their
    * target, even if it does not claim them yet. An import is kept if no other shard owns its slots.
    */
-  #goOn({ number, slots }: Remainder): void {
+  #applyRecovery({ number, slots }: Remainder): void {
     let owned = [...slots];
-    for (const { first, last, verdict } of this.leaving.values()) {
-      if (verdict === 'released') owned = withoutSpan(owned, first, last);
+    for (const { first, last, outcome } of this.leaving.values()) {
+      if (outcome === 'released') owned = withoutSpan(owned, first, last);
     }
     for (const range of this.#owned.ranges) {
       let lost: SlotRange[] = [range];
@@ -250,8 +250,8 @@ export class Ledger {
       for (const { first, last } of lost) this.#keys?.dropSlots(first, last);
     }
     for (const { first, last } of this.coming.values()) {
-      if (ownsAll(owned, first, last)) this.#keys?.aside.take(first, last);
-      else this.#keys?.aside.drop(first, last);
+      if (ownsAll(owned, first, last)) this.#keys?.staged.take(first, last);
+      else this.#keys?.staged.drop(first, last);
     }
     this.coming.clear();
     this.#parts.clear();
@@ -260,24 +260,24 @@ export class Ledger {
   }
 
   #end({ op, from, number }: Outcome): number {
-    const name = comingName(from, number);
+    const name = importKey(from, number);
     const coming = this.coming.get(name);
     if (coming === undefined) return 0;
     const { first, last, epoch, preparedMs } = coming;
     this.#parts.delete(name);
     this.coming.delete(name);
     if (op === 'drop') {
-      this.#keys?.aside.drop(first, last);
+      this.#keys?.staged.drop(first, last);
       return 0;
     }
     invariant(preparedMs !== 0, 'an import is prepared before the shard owns its slots');
-    this.#keys?.aside.take(first, last);
+    this.#keys?.staged.take(first, last);
     this.#owned.apply(withSpan(this.#owned.ranges, { first, last, epoch: epoch + 1 }));
     return preparedMs;
   }
 }
 
 /** Returns the key that identifies a migration at its target. */
-export function comingName(from: string, number: number): string {
+export function importKey(from: string, number: number): string {
   return `${from}/${number}`;
 }

@@ -6,13 +6,13 @@
  * log: it aborts undecided exports and sends the outcomes to their targets.
  */
 import { generationOf } from '#base/generation.ts';
-import { Arrivals } from './slot-imports.ts';
-import { Departure, type Order } from './slot-export.ts';
-import { encodeMoveEntry, type Span } from './entries.ts';
+import { SlotImports } from './slot-imports.ts';
+import { SlotExport, type ExportSlice } from './slot-export.ts';
+import { encodeMigrationEntry, type Span } from './entries.ts';
 import { decodeFrame } from './frames.ts';
-import type { MoveHost } from './host.ts';
-import type { Leaving } from './ledger.ts';
-import { SAID_AGAIN_MS } from './timing.ts';
+import type { MigrationHost } from './host.ts';
+import type { ExportRecord } from './ledger.ts';
+import { RETRANSMIT_MS } from './timing.ts';
 
 /** The maximum size of a slice in keys and in slots. A slot is never split. */
 const SLICE_KEYS = 5000;
@@ -29,7 +29,7 @@ export interface Goal {
 }
 
 /** The migration status that the admin API returns. */
-export interface MovesStatus {
+export interface MigrationStatus {
   /** The number of slots in the goal that this shard still owns. */
   readonly slotsToGo: number;
   /** The slice being exported and its progress. */
@@ -46,32 +46,32 @@ export interface MovesStatus {
 }
 
 /** The delivery state of a decision that the target must acknowledge. */
-interface Telling {
-  saidMs: number;
+interface DecisionDelivery {
+  sentMs: number;
   /** The log index of the `forget` (or `abort`) entry proposed for the migration, or 0 if there is none. */
   forgetIndex: number;
 }
 
 /** Released slots for which clients are not redirected yet. */
-interface Gone extends Span {
+interface ReleasedSpan extends Span {
   readonly to: string;
   readonly sinceMs: number;
 }
 
-export class Moves {
+export class Migrations {
   /** True if a migration has work to do or is waiting. Checked before each command. */
   active = false;
-  readonly #host: MoveHost;
-  readonly #arrivals: Arrivals;
+  readonly #host: MigrationHost;
+  readonly #slotImports: SlotImports;
   #goal: readonly Goal[] = [];
-  #departure: Departure | null = null;
-  readonly #telling = new Map<number, Telling>();
-  #gone: Gone[] = [];
+  #slotExport: SlotExport | null = null;
+  readonly #deliveries = new Map<number, DecisionDelivery>();
+  #released: ReleasedSpan[] = [];
   #failure: { readonly reason: string; readonly atMs: number } | null = null;
 
-  constructor(host: MoveHost) {
+  constructor(host: MigrationHost) {
     this.#host = host;
-    this.#arrivals = new Arrivals(host);
+    this.#slotImports = new SlotImports(host);
   }
 
   /** Replaces the goal. Slots that this shard does not own are ignored. */
@@ -83,28 +83,28 @@ export class Moves {
   /** Discards all volatile state when this member gains or loses leadership. */
   forget(): void {
     this.#goal = [];
-    this.#departure = null;
-    this.#telling.clear();
-    this.#gone = [];
-    this.#arrivals.forget();
+    this.#slotExport = null;
+    this.#deliveries.clear();
+    this.#released = [];
+    this.#slotImports.forget();
     this.active = true;
-    this.#host.waitersMayGo();
+    this.#host.retryWaiters();
   }
 
   /** True if no checkpoint may be proposed, because keys are staged or about to be. */
   get holdsCheckpoint(): boolean {
-    return this.#host.ledger.coming.size > 0 || this.#arrivals.beginsOne;
+    return this.#host.ledger.coming.size > 0 || this.#slotImports.hasPendingProposal;
   }
 
   /** Returns true if a command on `slot` (-1 for no slot) must wait. Call it only while {@link active}. */
   parks(slot: number, isWrite: boolean): boolean {
-    const departure = this.#departure;
-    if (departure?.holds === true && (isWrite || departure.holdsAll)) {
-      const { first, last } = departure.order;
+    const slotExport = this.#slotExport;
+    if (slotExport?.holds === true && (isWrite || slotExport.holdsAll)) {
+      const { first, last } = slotExport.slice;
       if (slot < 0 || (slot >= first && slot <= last)) return true;
     }
     if (slot < 0) return isWrite && this.#isAboutToOwn;
-    if (this.#gone.some(({ first, last }) => slot >= first && slot <= last)) return true;
+    if (this.#released.some(({ first, last }) => slot >= first && slot <= last)) return true;
     for (const { first, last, preparedMs } of this.#host.ledger.coming.values()) {
       if (preparedMs !== 0 && slot >= first && slot <= last) return true;
     }
@@ -113,7 +113,7 @@ export class Moves {
 
   /** True while no key may expire or be evicted. */
   get keepsKeys(): boolean {
-    return this.#departure?.holdsAll ?? false;
+    return this.#slotExport?.holdsAll ?? false;
   }
 
   /** True if staged keys may join the keyspace at any moment. FLUSHALL must wait until they have. */
@@ -125,11 +125,11 @@ export class Moves {
 
   /** Called just before the open batch is closed. */
   pass(): void {
-    this.#departure?.pass();
+    this.#slotExport?.pass();
   }
 
   batchClosed(): void {
-    this.#departure?.batchClosed();
+    this.#slotExport?.batchClosed();
   }
 
   /** Handles a frame from the primary of another shard. Throws `TruncatedError`. */
@@ -138,43 +138,43 @@ export class Moves {
     if (frame === null) return;
     this.active = true;
     if (frame.from !== this.#host.shard) {
-      this.#arrivals.heard(frame, nowMs);
+      this.#slotImports.receive(frame, nowMs);
     } else if (frame.type === 'ask') {
       this.#asked(fromMemberId, frame.number);
     } else if (frame.type === 'ended') {
       this.#ended(frame.number);
-    } else if (frame.number === this.#departure?.number) {
-      this.#departure.heard(frame, nowMs);
+    } else if (frame.number === this.#slotExport?.number) {
+      this.#slotExport.receive(frame, nowMs);
     }
   }
 
   /** Advances all migrations. Called between execution units while this member is the primary. */
   run(nowMs: number): void {
     const { ledger } = this.#host;
-    this.#arrivals.run(nowMs);
+    this.#slotImports.run(nowMs);
     for (const leaving of ledger.leaving.values()) this.#follow(leaving, nowMs);
-    for (const number of this.#telling.keys()) {
-      if (!ledger.leaving.has(number)) this.#telling.delete(number);
+    for (const number of this.#deliveries.keys()) {
+      if (!ledger.leaving.has(number)) this.#deliveries.delete(number);
     }
-    const departure = this.#departure;
-    if (departure !== null) {
-      const { holds } = departure;
-      departure.run(nowMs);
-      if (departure.phase === 'over') this.#departed(departure, nowMs);
-      if (holds && !departure.holds) this.#host.waitersMayGo();
+    const slotExport = this.#slotExport;
+    if (slotExport !== null) {
+      const { holds } = slotExport;
+      slotExport.run(nowMs);
+      if (slotExport.phase === 'over') this.#exportEnded(slotExport, nowMs);
+      if (holds && !slotExport.holds) this.#host.retryWaiters();
     }
-    this.#letGo(nowMs);
-    if (this.#departure === null) this.#startNext(nowMs);
+    this.#startRedirects(nowMs);
+    if (this.#slotExport === null) this.#startNext(nowMs);
     this.active =
-      this.#departure !== null ||
-      this.#gone.length > 0 ||
+      this.#slotExport !== null ||
+      this.#released.length > 0 ||
       this.#goal.length > 0 ||
       ledger.leaving.size > 0 ||
       ledger.coming.size > 0;
   }
 
-  status(nowMs: number): MovesStatus {
-    const departure = this.#departure;
+  status(nowMs: number): MigrationStatus {
+    const slotExport = this.#slotExport;
     const { ledger } = this.#host;
     let slotsToGo = 0;
     for (const { slots } of this.#goal) {
@@ -188,14 +188,14 @@ export class Moves {
       slotsToGo,
       importing,
       moving:
-        departure === null
+        slotExport === null
           ? null
           : {
-              slots: [departure.order.first, departure.order.last],
-              to: departure.order.to,
-              keys: departure.keys,
-              bytes: departure.bytes,
-              state: departure.holds ? 'deciding' : 'copying',
+              slots: [slotExport.slice.first, slotExport.slice.last],
+              to: slotExport.slice.to,
+              keys: slotExport.keys,
+              bytes: slotExport.bytes,
+              state: slotExport.holds ? 'deciding' : 'copying',
             },
       lastFailure:
         this.#failure === null
@@ -205,42 +205,42 @@ export class Moves {
   }
 
   /** Aborts an undecided export that this primary did not start, or sends a decided export's outcome to its target. */
-  #follow({ number, first, last, to, verdict }: Leaving, nowMs: number): void {
-    if (verdict === 'undecided') {
-      if (number === this.#departure?.number) return;
+  #follow({ number, first, last, to, outcome }: ExportRecord, nowMs: number): void {
+    if (outcome === 'undecided') {
+      if (number === this.#slotExport?.number) return;
       this.#abandon(number);
       return;
     }
-    let telling = this.#telling.get(number);
-    if (telling === undefined) {
-      telling = { saidMs: Number.NEGATIVE_INFINITY, forgetIndex: 0 };
-      this.#telling.set(number, telling);
-      if (verdict === 'released') this.#gone.push({ first, last, to, sinceMs: nowMs });
+    let delivery = this.#deliveries.get(number);
+    if (delivery === undefined) {
+      delivery = { sentMs: Number.NEGATIVE_INFINITY, forgetIndex: 0 };
+      this.#deliveries.set(number, delivery);
+      if (outcome === 'released') this.#released.push({ first, last, to, sinceMs: nowMs });
     }
-    if (telling.forgetIndex > this.#host.appliedIndex) return;
-    if (nowMs - telling.saidMs < SAID_AGAIN_MS) return;
-    telling.saidMs = nowMs;
-    const released = verdict === 'released';
+    if (delivery.forgetIndex > this.#host.appliedIndex) return;
+    if (nowMs - delivery.sentMs < RETRANSMIT_MS) return;
+    delivery.sentMs = nowMs;
+    const released = outcome === 'released';
     this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });
   }
 
   /** Aborts an export that an earlier primary started. */
   #abandon(number: number): void {
-    const telling = this.#telling.get(number);
-    if (telling !== undefined && telling.forgetIndex > this.#host.appliedIndex) return;
-    const index = this.#host.propose(encodeMoveEntry({ op: 'abort', number }));
+    const delivery = this.#deliveries.get(number);
+    if (delivery !== undefined && delivery.forgetIndex > this.#host.appliedIndex) return;
+    const index = this.#host.propose(encodeMigrationEntry({ op: 'abort', number }));
     if (index !== 0)
-      this.#telling.set(number, { saidMs: Number.NEGATIVE_INFINITY, forgetIndex: index });
+      this.#deliveries.set(number, { sentMs: Number.NEGATIVE_INFINITY, forgetIndex: index });
   }
 
   #asked(asker: string, number: number): void {
     const { ledger, shard } = this.#host;
-    const telling = this.#telling.get(number);
+    const delivery = this.#deliveries.get(number);
     if (ledger.leaving.has(number)) {
-      if (telling !== undefined) telling.saidMs = Number.NEGATIVE_INFINITY;
+      if (delivery !== undefined) delivery.sentMs = Number.NEGATIVE_INFINITY;
       return;
     }
-    if (number >= ledger.nextNumber || !this.#host.isSure()) return;
+    if (number >= ledger.nextNumber || !this.#host.isConfirmedLeader()) return;
     // Members lost in a forced recovery may have started a migration that this log does not know.
     const isLost = generationOf(number) < generationOf(ledger.nextNumber);
     if (isLost) this.#host.answer(asker, { type: 'verdict', from: shard, number, released: false });
@@ -248,32 +248,32 @@ export class Moves {
   }
 
   #ended(number: number): void {
-    const telling = this.#telling.get(number);
+    const delivery = this.#deliveries.get(number);
     const leaving = this.#host.ledger.leaving.get(number);
-    if (telling === undefined || leaving === undefined || leaving.verdict === 'undecided') return;
-    if (telling.forgetIndex > this.#host.appliedIndex) return;
-    telling.forgetIndex = this.#host.propose(encodeMoveEntry({ op: 'forget', number }));
+    if (delivery === undefined || leaving === undefined || leaving.outcome === 'undecided') return;
+    if (delivery.forgetIndex > this.#host.appliedIndex) return;
+    delivery.forgetIndex = this.#host.propose(encodeMigrationEntry({ op: 'forget', number }));
   }
 
-  #departed(departure: Departure, nowMs: number): void {
-    this.#departure = null;
-    const { failure } = departure;
+  #exportEnded(slotExport: SlotExport, nowMs: number): void {
+    this.#slotExport = null;
+    const { failure } = slotExport;
     if (failure !== '') this.#failure = { reason: failure, atMs: nowMs };
   }
 
   /** Starts redirecting clients once the new owner has announced its ownership, or after a timeout. */
-  #letGo(nowMs: number): void {
-    const still: Gone[] = [];
-    const arrived: Gone[] = [];
-    for (const gone of this.#gone) {
+  #startRedirects(nowMs: number): void {
+    const still: ReleasedSpan[] = [];
+    const arrived: ReleasedSpan[] = [];
+    for (const gone of this.#released) {
       const isKnown = this.#host.ownerOf(gone.first) === gone.to;
       if (isKnown || nowMs - gone.sinceMs > LONGEST_WAIT_MS) arrived.push(gone);
       else still.push(gone);
     }
     if (arrived.length === 0) return;
-    this.#gone = still;
+    this.#released = still;
     for (const { first, last } of arrived) this.#host.moved(first, last);
-    this.#host.waitersMayGo();
+    this.#host.retryWaiters();
   }
 
   #startNext(nowMs: number): void {
@@ -282,10 +282,10 @@ export class Moves {
     if (this.#failure !== null && nowMs - this.#failure.atMs < PAUSE_MS) return;
     const order = this.#nextSlice();
     if (order === null) this.#goal = [];
-    else this.#departure = new Departure(this.#host, order, nowMs);
+    else this.#slotExport = new SlotExport(this.#host, order, nowMs);
   }
 
-  #nextSlice(): Order | null {
+  #nextSlice(): ExportSlice | null {
     const host = this.#host;
     const { keys } = host;
     for (const { shard: to, slots } of this.#goal) {

@@ -16,11 +16,11 @@
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
 import { DigestRound } from './digest-round.ts';
-import { encodeMoveEntry, type Span } from './entries.ts';
-import type { MoveFrame } from './frames.ts';
-import type { Copy, MoveHost } from './host.ts';
+import { encodeMigrationEntry, type Span } from './entries.ts';
+import type { MigrationFrame } from './frames.ts';
+import type { Copy, MigrationHost } from './host.ts';
 import { Throttle } from './throttle.ts';
-import { SAID_AGAIN_MS } from './timing.ts';
+import { RETRANSMIT_MS } from './timing.ts';
 
 /** Bytes of keys that are copied at a time. */
 const LOAD_BYTES = 256 * 1024;
@@ -43,18 +43,18 @@ type Phase = 'starting' | 'offering' | 'copying' | 'settling' | 'deciding' | 'ov
 
 interface SentPiece {
   readonly piece: number;
-  readonly isWhole: boolean;
+  readonly endsEffect: boolean;
   /** The piece is sent once this batch is committed. */
   readonly batch: number;
   readonly bytes: Uint8Array;
 }
 
-export interface Order extends Span {
+export interface ExportSlice extends Span {
   readonly to: string;
 }
 
-export class Departure {
-  readonly order: Order;
+export class SlotExport {
+  readonly slice: ExportSlice;
   readonly number: number;
   phase: Phase = 'starting';
   /** True while writes to the slots, and writes without a slot, must wait. */
@@ -63,7 +63,7 @@ export class Departure {
   failure = '';
   /** Bytes of keys sent, or about to be. */
   bytes = 0;
-  readonly #host: MoveHost;
+  readonly #host: MigrationHost;
   /** The log index of the awaited entry, or 0 if it has not been proposed yet. */
   #index = 0;
   #copy: Copy | null = null;
@@ -77,20 +77,20 @@ export class Departure {
   #waitingBytes = 0;
   #nextPiece = 1;
   readonly #throttle = new Throttle();
-  #saidMs = Number.NEGATIVE_INFINITY;
+  #sentMs = Number.NEGATIVE_INFINITY;
   /** The time of the last acknowledgment, or at which the first piece in flight was sent. */
   #takenMs = 0;
-  #heardMs: number;
+  #receivedMs: number;
   #heldMs = 0;
   /** The digest round of the current phase. */
   #round: DigestRound | null = null;
   #isPrepared = false;
 
-  constructor(host: MoveHost, order: Order, nowMs: number) {
+  constructor(host: MigrationHost, slice: ExportSlice, nowMs: number) {
     this.#host = host;
-    this.order = order;
+    this.slice = slice;
     this.number = host.ledger.nextNumber;
-    this.#heardMs = nowMs;
+    this.#receivedMs = nowMs;
   }
 
   /** True while the keys may be neither read nor deleted, because the target must keep an identical copy. */
@@ -128,13 +128,13 @@ export class Departure {
         this.#start();
         break;
       case 'offering':
-        this.#say(nowMs, {
+        this.#sendOrRepeat(nowMs, {
           type: 'offer',
           ...this.#name,
-          first: this.order.first,
-          last: this.order.last,
+          first: this.slice.first,
+          last: this.slice.last,
           epoch: this.#host.ledger.leaving.get(this.number)?.epoch ?? 0,
-          libraries: this.#host.librariesFor(this.order.to),
+          libraries: this.#host.librariesFor(this.slice.to),
         });
         break;
       case 'copying':
@@ -147,7 +147,7 @@ export class Departure {
         this.pass();
         this.#copyOn(nowMs);
         this.#sendPieces(nowMs);
-        this.#prepareWhenLevel(nowMs);
+        this.#prepareWhenCaughtUp(nowMs);
         break;
       case 'deciding':
         this.#decide();
@@ -157,15 +157,15 @@ export class Departure {
       default:
         unreachable(this.phase);
     }
-    this.#judge(nowMs);
+    this.#checkLimits(nowMs);
   }
 
   /** Handles a frame from the target. */
-  heard(frame: MoveFrame, nowMs: number): void {
-    this.#heardMs = nowMs;
-    this.#round?.heard(frame, nowMs);
+  receive(frame: MigrationFrame, nowMs: number): void {
+    this.#receivedMs = nowMs;
+    this.#round?.receive(frame, nowMs);
     if (frame.type === 'refused') {
-      this.#giveUp(frame.reason);
+      this.#abort(frame.reason);
     } else if (frame.type === 'taken') {
       if (this.phase === 'offering') this.#begin();
       else this.#taken(frame.pieces);
@@ -181,9 +181,9 @@ export class Departure {
 
   #start(): void {
     const { ledger, appliedIndex } = this.#host;
-    const { number, order } = this;
+    const { number, slice } = this;
     if (this.#index === 0) {
-      this.#index = this.#host.propose(encodeMoveEntry({ op: 'start', number, ...order }));
+      this.#index = this.#host.propose(encodeMigrationEntry({ op: 'start', number, ...slice }));
       return;
     }
     if (appliedIndex < this.#index) return;
@@ -193,7 +193,7 @@ export class Departure {
 
   #begin(): void {
     const { keys } = this.#host;
-    const { first, last } = this.order;
+    const { first, last } = this.slice;
     this.#copy = keys.copySlots(first, last, this.#out);
     this.#passed = keys.effects.length;
     this.phase = 'copying';
@@ -207,7 +207,7 @@ export class Departure {
     this.#isCopied = copy.step(LOAD_BYTES);
     this.#cut();
     this.#throttle.copied(this.#pieces.at(-1)?.piece ?? 0, nowMs);
-    if (copy.wantsQuiet && !this.holds) this.#hold(nowMs);
+    if (copy.needsWritePause && !this.holds) this.#hold(nowMs);
   }
 
   /** Splits the output into pieces and tags them with the newest batch that they may depend on. */
@@ -217,8 +217,8 @@ export class Departure {
     for (let at = 0; at < out.length; at += PIECE_BYTES) {
       const end = Math.min(at + PIECE_BYTES, out.length);
       const bytes = out.bytes.slice(at, end);
-      const isWhole = end === out.length;
-      this.#pieces.push({ piece: this.#nextPiece++, isWhole, batch, bytes });
+      const endsEffect = end === out.length;
+      this.#pieces.push({ piece: this.#nextPiece++, endsEffect, batch, bytes });
       this.#waitingBytes += bytes.length;
       this.bytes += bytes.length;
     }
@@ -228,12 +228,12 @@ export class Departure {
   #sendPieces(nowMs: number): void {
     const { committedBatch } = this.#host;
     // Retransmit if no piece has been acknowledged for a while.
-    if (this.#sent > 0 && nowMs - this.#takenMs > SAID_AGAIN_MS) this.#sent = 0;
+    if (this.#sent > 0 && nowMs - this.#takenMs > RETRANSMIT_MS) this.#sent = 0;
     while (this.#sent < this.#pieces.length) {
-      const { piece, isWhole, batch, bytes } = this.#pieces[this.#sent];
+      const { piece, endsEffect, batch, bytes } = this.#pieces[this.#sent];
       if (batch > committedBatch) return;
-      const frame: MoveFrame = { type: 'piece', ...this.#name, piece, isWhole, bytes };
-      if (!this.#host.send(this.order.to, frame)) return;
+      const frame: MigrationFrame = { type: 'piece', ...this.#name, piece, endsEffect, bytes };
+      if (!this.#host.send(this.slice.to, frame)) return;
       if (this.#sent === 0) this.#takenMs = nowMs;
       this.#sent++;
     }
@@ -245,8 +245,8 @@ export class Departure {
       this.#waitingBytes -= this.#pieces[taken].bytes.length;
       taken++;
     }
-    if (taken > 0) this.#takenMs = this.#heardMs;
-    this.#throttle.taken(count, this.#heardMs);
+    if (taken > 0) this.#takenMs = this.#receivedMs;
+    this.#throttle.taken(count, this.#receivedMs);
     this.#pieces.splice(0, taken);
     this.#sent = Math.max(0, this.#sent - taken);
   }
@@ -264,12 +264,12 @@ export class Departure {
     this.phase = 'settling';
     // With no piece in flight, nothing else would trigger a run before the next tick.
     this.#host.wake();
-    this.#saidMs = Number.NEGATIVE_INFINITY;
+    this.#sentMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Advances the digest round of the current phase. Returns true when it is complete. */
   #isDigested(nowMs: number): boolean {
-    const { first, last, to } = this.order;
+    const { first, last, to } = this.slice;
     this.#round ??= new DigestRound(this.#host, this.#host.keys.digestAhead(first, last), to, {
       type: 'digest',
       ...this.#name,
@@ -281,14 +281,14 @@ export class Departure {
   }
 
   /** Sends `prepare` once the target has committed all pieces. */
-  #prepareWhenLevel(nowMs: number): void {
+  #prepareWhenCaughtUp(nowMs: number): void {
     if (!(this.#isPrepared || this.#isDigested(nowMs)) || this.#pieces.length > 0) return;
-    const { first, last } = this.order;
-    if (nowMs - this.#saidMs < SAID_AGAIN_MS && this.#isPrepared) return;
-    if (!this.#isPrepared) this.#saidMs = Number.NEGATIVE_INFINITY;
+    const { first, last } = this.slice;
+    if (nowMs - this.#sentMs < RETRANSMIT_MS && this.#isPrepared) return;
+    if (!this.#isPrepared) this.#sentMs = Number.NEGATIVE_INFINITY;
     this.#isPrepared = true;
     const { keys, shardTimeMs } = this.#host;
-    this.#say(nowMs, {
+    this.#sendOrRepeat(nowMs, {
       type: 'prepare',
       ...this.#name,
       pieces: this.#nextPiece - 1,
@@ -302,39 +302,39 @@ export class Departure {
     const { ledger, appliedIndex } = this.#host;
     const { number } = this;
     const leaving = ledger.leaving.get(number);
-    if (leaving?.verdict !== 'undecided') {
+    if (leaving?.outcome !== 'undecided') {
       this.phase = 'over';
       this.holds = false;
       return;
     }
     if (this.#index !== 0 && appliedIndex < this.#index) return;
     const op = this.failure === '' ? 'release' : 'abort';
-    this.#index = this.#host.propose(encodeMoveEntry({ op, number }));
+    this.#index = this.#host.propose(encodeMigrationEntry({ op, number }));
   }
 
-  #giveUp(reason: string): void {
+  #abort(reason: string): void {
     if (this.phase === 'deciding' || this.phase === 'over' || this.phase === 'starting') return;
     this.failure = reason;
     this.phase = 'deciding';
     this.#index = 0;
   }
 
-  #judge(nowMs: number): void {
+  #checkLimits(nowMs: number): void {
     if (this.phase === 'starting') return;
-    const { to } = this.order;
+    const { to } = this.slice;
     const longestMs = this.phase === 'settling' ? LONGEST_HOLD_MS : LONGEST_QUIET_MS;
     if (this.holds && nowMs - this.#heldMs > longestMs) {
-      this.#giveUp(`timed out waiting for shard ${to} to take over the slots`);
+      this.#abort(`timed out waiting for shard ${to} to take over the slots`);
     } else if (this.#waitingBytes > MOST_WAITING_BYTES) {
-      this.#giveUp(`clients write faster than shard ${to} can import`);
-    } else if (nowMs - this.#heardMs > LONGEST_SILENCE_MS) {
-      this.#giveUp(`shard ${to} does not respond`);
+      this.#abort(`clients write faster than shard ${to} can import`);
+    } else if (nowMs - this.#receivedMs > LONGEST_SILENCE_MS) {
+      this.#abort(`shard ${to} does not respond`);
     }
   }
 
-  #say(nowMs: number, frame: MoveFrame): void {
-    if (nowMs - this.#saidMs < SAID_AGAIN_MS) return;
-    this.#saidMs = nowMs;
-    this.#host.send(this.order.to, frame);
+  #sendOrRepeat(nowMs: number, frame: MigrationFrame): void {
+    if (nowMs - this.#sentMs < RETRANSMIT_MS) return;
+    this.#sentMs = nowMs;
+    this.#host.send(this.slice.to, frame);
   }
 }

@@ -2,12 +2,19 @@
  * Imports slots from other shards; it runs on the target primary. Everything that it has confirmed is in the log, so a
  * new primary can continue the import. Only the source decides the outcome, and the target keeps asking until it has.
  */
-import { comingName, type Coming } from './ledger.ts';
-import { digestOn } from './digest-round.ts';
-import { encodeMoveEntry, encodePiece, type MoveEntry } from './entries.ts';
-import type { Digests, MoveFrame, Offer, PieceFrame, Prepare, VerdictFrame } from './frames.ts';
-import type { Digesting, MoveHost } from './host.ts';
-import { SAID_AGAIN_MS } from './timing.ts';
+import { importKey, type ImportRecord } from './ledger.ts';
+import { stepDigest } from './digest-round.ts';
+import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';
+import type {
+  Digests,
+  MigrationFrame,
+  Offer,
+  PieceFrame,
+  Prepare,
+  DecisionFrame,
+} from './frames.ts';
+import type { Digesting, MigrationHost } from './host.ts';
+import { RETRANSMIT_MS } from './timing.ts';
 
 /** The target sends `ask` after the source has been silent for this long. */
 const QUIET_MS = 500;
@@ -28,8 +35,8 @@ interface Progress {
   /** Pieces that arrived out of order, by number. */
   readonly early: Map<number, Uint8Array>;
   /** The piece count last reported to the source, or -1 if none has been reported. */
-  told: number;
-  toldPrepared: boolean;
+  reportedPieces: number;
+  reportedPrepared: boolean;
   /** Digesting starts once this many pieces are applied. `digesting` is null when it has finished. */
   digestAt: number;
   digesting: Digesting | null;
@@ -37,16 +44,16 @@ interface Progress {
   index: number;
   /** True if that entry ends the import, so the source is waiting for `ended`. */
   isEnd: boolean;
-  heardMs: number;
+  receivedMs: number;
   /** The time at which `ask` was last sent. */
   askedMs: number;
 }
 
-export class Arrivals {
-  readonly #host: MoveHost;
+export class SlotImports {
+  readonly #host: MigrationHost;
   readonly #progress = new Map<string, Progress>();
 
-  constructor(host: MoveHost) {
+  constructor(host: MigrationHost) {
     this.#host = host;
   }
 
@@ -56,16 +63,16 @@ export class Arrivals {
   }
 
   /** True while a proposed import entry has not been applied. No checkpoint may be proposed after it. */
-  get beginsOne(): boolean {
+  get hasPendingProposal(): boolean {
     const { appliedIndex } = this.#host;
     for (const { index } of this.#progress.values()) if (index > appliedIndex) return true;
     return false;
   }
 
-  heard(frame: MoveFrame, nowMs: number): void {
-    const name = comingName(frame.from, frame.number);
+  receive(frame: MigrationFrame, nowMs: number): void {
+    const name = importKey(frame.from, frame.number);
     const progress = this.#progress.get(name);
-    if (progress !== undefined) progress.heardMs = nowMs;
+    if (progress !== undefined) progress.receivedMs = nowMs;
     switch (frame.type) {
       case 'offer':
         this.#offered(frame, nowMs);
@@ -80,7 +87,7 @@ export class Arrivals {
         this.#prepare(frame, nowMs);
         return;
       case 'verdict':
-        this.#verdict(frame, nowMs);
+        this.#decision(frame, nowMs);
         return;
       case 'over':
         this.#over(name, nowMs);
@@ -100,21 +107,21 @@ export class Arrivals {
     for (const [name, coming] of ledger.coming) {
       const progress = this.#progressOf(name, coming, nowMs);
       const { from, number, pieces, preparedMs } = coming;
-      if (progress.told !== pieces) {
-        progress.told = pieces;
+      if (progress.reportedPieces !== pieces) {
+        progress.reportedPieces = pieces;
         this.#host.send(from, { type: 'taken', from, number, pieces });
       }
       const { digesting, digestAt } = progress;
-      if (digesting !== null && pieces >= digestAt && digestOn(this.#host, digesting)) {
+      if (digesting !== null && pieces >= digestAt && stepDigest(this.#host, digesting)) {
         progress.digesting = null;
         this.#host.send(from, { type: 'digested', from, number, pieces: digestAt });
       }
-      if (preparedMs !== 0 && !progress.toldPrepared) {
-        progress.toldPrepared = true;
+      if (preparedMs !== 0 && !progress.reportedPrepared) {
+        progress.reportedPrepared = true;
         this.#host.send(from, { type: 'prepared', from, number });
       }
-      const silentMs = nowMs - progress.heardMs;
-      if (silentMs < QUIET_MS || nowMs - progress.askedMs < SAID_AGAIN_MS) continue;
+      const silentMs = nowMs - progress.receivedMs;
+      if (silentMs < QUIET_MS || nowMs - progress.askedMs < RETRANSMIT_MS) continue;
       progress.askedMs = nowMs;
       this.#host.send(from, { type: 'ask', from, number });
       // Dropping is safe, because the source cannot release the slots without `prepared`.
@@ -122,7 +129,7 @@ export class Arrivals {
     }
   }
 
-  #progressOf(name: string, { from, number, pieces }: Coming, nowMs: number): Progress {
+  #progressOf(name: string, { from, number, pieces }: ImportRecord, nowMs: number): Progress {
     const known = this.#progress.get(name);
     if (known !== undefined) return known;
     const progress = newProgress(from, number, pieces, nowMs);
@@ -131,8 +138,8 @@ export class Arrivals {
   }
 
   #offered({ from, number, first, last, epoch, libraries }: Offer, nowMs: number): void {
-    const { ledger, appliedIndex, checkpointIsDue, hasRoom, mayBegin } = this.#host;
-    const name = comingName(from, number);
+    const { ledger, appliedIndex, checkpointIsDue, hasCapacity, mayBegin } = this.#host;
+    const name = importKey(from, number);
     const coming = ledger.coming.get(name);
     const progress = this.#progress.get(name);
     if (coming !== undefined) {
@@ -148,7 +155,7 @@ export class Arrivals {
     let reason = '';
     if (ledger.retired) reason = 'the target shard is retired';
     else if (!mayBegin) reason = 'the target shard has members of an older version';
-    else if (!hasRoom) reason = 'the target shard has no free memory for more keys';
+    else if (!hasCapacity) reason = 'the target shard has no free memory for more keys';
     if (reason !== '') {
       this.#refuse(from, number, reason);
       return;
@@ -161,16 +168,16 @@ export class Arrivals {
     if (begun.index !== 0) this.#progress.set(name, begun);
   }
 
-  #piece({ from, number, piece, isWhole, bytes }: PieceFrame, nowMs: number): void {
-    const name = comingName(from, number);
+  #piece({ from, number, piece, endsEffect, bytes }: PieceFrame, nowMs: number): void {
+    const name = importKey(from, number);
     const coming = this.#host.ledger.coming.get(name);
     if (coming === undefined || coming.preparedMs !== 0) return;
     const progress = this.#progressOf(name, coming, nowMs);
     // The source is retransmitting committed pieces, so report the progress again.
-    if (piece <= coming.pieces) progress.told = -1;
+    if (piece <= coming.pieces) progress.reportedPieces = -1;
     const { early } = progress;
     if (piece <= progress.proposed || piece > progress.proposed + MOST_EARLY) return;
-    early.set(piece, encodePiece({ from, number, piece, isWhole, bytes }));
+    early.set(piece, encodePiece({ from, number, piece, endsEffect, bytes }));
     for (let next = early.get(progress.proposed + 1); next !== undefined; ) {
       if (this.#host.proposePiece(next) === 0) return;
       early.delete(++progress.proposed);
@@ -179,13 +186,13 @@ export class Arrivals {
   }
 
   #digest({ from, number, pieces }: Digests, nowMs: number): void {
-    const name = comingName(from, number);
+    const name = importKey(from, number);
     const coming = this.#host.ledger.coming.get(name);
     if (coming === undefined) return;
     const progress = this.#progressOf(name, coming, nowMs);
     if (pieces > progress.digestAt) {
       progress.digestAt = pieces;
-      progress.digesting = this.#host.keys.aside.digestAhead(coming.first, coming.last);
+      progress.digesting = this.#host.keys.staged.digestAhead(coming.first, coming.last);
     }
     if (progress.digesting === null)
       this.#host.send(from, { type: 'digested', from, number, pieces });
@@ -195,20 +202,20 @@ export class Arrivals {
   #prepare(frame: Prepare, nowMs: number): void {
     const { from, number } = frame;
     const { ledger, appliedIndex, keys } = this.#host;
-    const name = comingName(from, number);
+    const name = importKey(from, number);
     const coming = ledger.coming.get(name);
     if (coming === undefined) return;
     const progress = this.#progressOf(name, coming, nowMs);
     if (coming.preparedMs !== 0) {
-      progress.toldPrepared = false;
+      progress.reportedPrepared = false;
       return;
     }
     if (coming.pieces !== frame.pieces || progress.index > appliedIndex) return;
     if (progress.proposed !== coming.pieces) return;
     const { first, last } = coming;
     if (
-      keys.aside.count(first, last) !== frame.keys ||
-      keys.aside.digest(first, last) !== frame.digest
+      keys.staged.count(first, last) !== frame.keys ||
+      keys.staged.digest(first, last) !== frame.digest
     ) {
       this.#refuse(from, number, 'the imported keys do not match the keys on the source shard');
       return;
@@ -217,9 +224,9 @@ export class Arrivals {
     progress.index = this.#propose({ op: 'prepared', from, number, shardTimeMs });
   }
 
-  #verdict({ from, number, released }: VerdictFrame, nowMs: number): void {
+  #decision({ from, number, released }: DecisionFrame, nowMs: number): void {
     const { ledger, appliedIndex } = this.#host;
-    const name = comingName(from, number);
+    const name = importKey(from, number);
     const coming = ledger.coming.get(name);
     if (coming === undefined) {
       const proposed = this.#progress.get(name)?.index ?? 0;
@@ -235,7 +242,7 @@ export class Arrivals {
     if (coming?.preparedMs === 0) this.#end(name, coming, 'drop', nowMs);
   }
 
-  #end(name: string, coming: Coming, op: 'own' | 'drop', nowMs: number): void {
+  #end(name: string, coming: ImportRecord, op: 'own' | 'drop', nowMs: number): void {
     const progress = this.#progressOf(name, coming, nowMs);
     if (progress.index > this.#host.appliedIndex) return;
     const { from, number } = coming;
@@ -245,21 +252,21 @@ export class Arrivals {
 
   #ended(from: string, number: number): void {
     // A deposed primary may never have learned of the migration.
-    if (this.#host.isSure()) this.#host.send(from, { type: 'ended', from, number });
+    if (this.#host.isConfirmedLeader()) this.#host.send(from, { type: 'ended', from, number });
   }
 
   #refuse(from: string, number: number, reason: string): void {
     this.#host.send(from, { type: 'refused', from, number, reason });
   }
 
-  #propose(entry: MoveEntry): number {
-    return this.#host.propose(encodeMoveEntry(entry));
+  #propose(entry: MigrationEntry): number {
+    return this.#host.propose(encodeMigrationEntry(entry));
   }
 }
 
-function newProgress(from: string, number: number, proposed: number, heardMs: number): Progress {
+function newProgress(from: string, number: number, proposed: number, receivedMs: number): Progress {
   const askedMs = Number.NEGATIVE_INFINITY;
-  const nothing = { told: -1, toldPrepared: false, index: 0, isEnd: false, askedMs };
+  const nothing = { reportedPieces: -1, reportedPrepared: false, index: 0, isEnd: false, askedMs };
   return {
     from,
     number,
@@ -268,6 +275,6 @@ function newProgress(from: string, number: number, proposed: number, heardMs: nu
     digestAt: 0,
     digesting: null,
     ...nothing,
-    heardMs,
+    receivedMs,
   };
 }

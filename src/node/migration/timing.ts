@@ -1,2 +1,2 @@
 /** Defines the interval at which unanswered slot migration frames are retransmitted. */
-export const SAID_AGAIN_MS = 200;
+export const RETRANSMIT_MS = 200;

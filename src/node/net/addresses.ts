@@ -10,18 +10,18 @@ import { isIP } from 'node:net';
 
 export interface AddressesOptions {
   /** The longest wait for DNS if a working address is already known. Default 300. */
-  readonly patienceMs?: number;
+  readonly dnsTimeoutMs?: number;
   /** Replaces the DNS lookup in tests. */
   readonly ask?: (host: string) => Promise<string>;
 }
 
 export class Addresses {
-  readonly #patienceMs: number;
+  readonly #dnsTimeoutMs: number;
   readonly #ask: (host: string) => Promise<string>;
   readonly #lastGood = new Map<string, string>();
 
   constructor(options: AddressesOptions = {}) {
-    this.#patienceMs = options.patienceMs ?? 300;
+    this.#dnsTimeoutMs = options.dnsTimeoutMs ?? 300;
     this.#ask = options.ask ?? askDns;
   }
 
@@ -33,7 +33,7 @@ export class Addresses {
     if (isIP(host) !== 0) return [host];
     const known = this.#lastGood.get(host);
     if (known === undefined) return [await this.#ask(host)];
-    const fresh = await withPatience(this.#ask(host), this.#patienceMs);
+    const fresh = await withTimeout(this.#ask(host), this.#dnsTimeoutMs);
     return fresh === null || fresh === known ? [known] : [fresh, known];
   }
 
@@ -48,11 +48,11 @@ export class Addresses {
   }
 }
 
-/** Returns the result of `promise`, or null if it rejects or takes longer than `patienceMs`. */
-async function withPatience(promise: Promise<string>, patienceMs: number): Promise<string | null> {
+/** Returns the result of `promise`, or null if it rejects or takes longer than `dnsTimeoutMs`. */
+async function withTimeout(promise: Promise<string>, dnsTimeoutMs: number): Promise<string | null> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<null>((resolve) => {
-    timer = setTimeout(() => resolve(null), patienceMs);
+    timer = setTimeout(() => resolve(null), dnsTimeoutMs);
   });
   const result = await Promise.race([promise.catch(() => null), late]);
   clearTimeout(timer);

@@ -3,7 +3,7 @@ import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 
 export interface HeldConnection extends ClientConnection {
   /** The memberId of the member that proxies this client, or null for a direct connection. */
-  readonly passedOnBy: string | null;
+  readonly proxiedBy: string | null;
   /** Resolves after the socket has closed and the handler has been notified. */
   readonly gone: Promise<void>;
   /** True once the client has finished sending. */

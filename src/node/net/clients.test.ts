@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { connect as tlsConnect } from 'node:tls';
 import type { ConnectionOptions as TlsConnectionOptions, TLSSocket } from 'node:tls';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { Porters } from '#node/io-threads/pool.ts';
+import { IoThreadPool } from '#node/io-threads/pool.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
 import type { ClientListenerOptions } from './clients.ts';
@@ -14,7 +14,7 @@ import { TlsFiles } from './tls-files.ts';
 import { issue, makeCa, writeTls } from './testing/certificates.ts';
 
 /** The number of I/O threads. With 0, the command thread owns the sockets. */
-let porters = 0;
+let ioThreads = 0;
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
@@ -73,11 +73,11 @@ async function start(clients: Clients, options: Partial<ClientListenerOptions> =
       clientAuth: 'none',
       maxConnections: 100,
       keepAliveSeconds: () => 300,
-      takers:
-        porters === 0
+      ioThreads:
+        ioThreads === 0
           ? null
-          : new Porters({
-              count: porters,
+          : new IoThreadPool({
+              count: ioThreads,
               afterClients: 0,
               tls,
               clientAuth,
@@ -149,7 +149,7 @@ describe.each([
   { socketsOf: 'another thread', threads: 1 },
 ])('with sockets on $socketsOf', ({ threads }) => {
   beforeAll(() => {
-    porters = threads;
+    ioThreads = threads;
   });
 
   test.skipIf(!hasIpv6)(

@@ -10,7 +10,7 @@ import type { Socket } from 'node:net';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import { Connection, type ConnectionIdentity } from './connection.ts';
-import { Entrance, WIDE } from './listener.ts';
+import { Listener, STORM_SOCKETS } from './listener.ts';
 import { FRAME_CLIENT, writeFrame } from './frames.ts';
 import { Handshakes } from './handshakes.ts';
 import type { HeldConnection } from './client-socket.ts';
@@ -19,7 +19,7 @@ import { RawStream } from './raw-stream.ts';
 import type { TlsFiles } from './tls-files.ts';
 
 /** Threads that handle client sockets instead of the command thread. */
-export interface SocketTakers {
+export interface SocketThreads {
   /** The number of sockets that the threads own. */
   readonly sockets: number;
   /**
@@ -60,7 +60,7 @@ export interface ClientListenerOptions {
   /** Whether to use the shared read buffer. Default true. */
   readonly staticRead?: boolean;
   /** If null or absent, the command thread owns all sockets. */
-  readonly takers?: SocketTakers | null;
+  readonly ioThreads?: SocketThreads | null;
 }
 
 /** Connection statistics since startup, read when metrics are scraped. */
@@ -83,7 +83,7 @@ const TAKEN = new ByteWriter();
 writeFrame(TAKEN, FRAME_CLIENT, new Uint8Array(0));
 
 /** The handler for rejected clients, which ignores all events. */
-const DEAF: ClientHandler = {
+const IGNORE_EVENTS: ClientHandler = {
   data: () => undefined,
   drained: () => undefined,
   closed: () => undefined,
@@ -103,18 +103,18 @@ export class ClientListener {
   readonly #options: ClientListenerOptions;
   readonly #clients: Clients;
   readonly #connections = new Set<HeldConnection>();
-  readonly #entrance: Entrance;
+  readonly #listener: Listener;
   readonly #handshakes: Handshakes;
-  readonly #takers: SocketTakers | null;
+  readonly #ioThreads: SocketThreads | null;
   readonly #stopWatching: () => void;
   /** The number of TLS sockets on this thread, including those in a handshake. */
   #rawSockets = 0;
 
   constructor(options: ClientListenerOptions, clients: Clients) {
-    const { host, port, tls, clientAuth, takers = null } = options;
+    const { host, port, tls, clientAuth, ioThreads = null } = options;
     this.#options = options;
     this.#clients = clients;
-    this.#takers = takers;
+    this.#ioThreads = ioThreads;
     this.#handshakes = new Handshakes(
       { tls: tls?.current ?? null, clientAuth, timeoutMs: options.handshakeTimeoutMs ?? 10_000 },
       (socket) => this.#begin(this.#connectionOf(socket)),
@@ -122,24 +122,24 @@ export class ClientListener {
     this.#stopWatching =
       tls?.onChange((material) => this.#handshakes.use(material)) ?? (() => undefined);
     // A socket that has been read cannot be transferred to another thread.
-    const pauseOnConnect = takers !== null;
-    this.#entrance = new Entrance(
-      { host, port, width: WIDE, allowHalfOpen: true, noDelay: true, pauseOnConnect },
+    const pauseOnConnect = ioThreads !== null;
+    this.#listener = new Listener(
+      { host, port, width: STORM_SOCKETS, allowHalfOpen: true, noDelay: true, pauseOnConnect },
       (socket) => this.#accept(socket),
     );
     this.stats.staticRead = options.staticRead !== false && RawStream.isKnown;
-    takers?.onOpened((client) => this.#begin(client(this.#identity())));
+    ioThreads?.onOpened((client) => this.#begin(client(this.#identity())));
   }
 
   /** Starts accepting and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */
   listen(): Promise<number> {
-    return this.#entrance.open();
+    return this.#listener.open();
   }
 
   /** Stops accepting. Open connections continue. */
   stopAccepting(): void {
     this.#stopWatching();
-    this.#entrance.close();
+    this.#listener.close();
   }
 
   /** Stops accepting, sends what is queued, closes every connection; resolves when all are gone. */
@@ -148,7 +148,7 @@ export class ClientListener {
     const gone = [...this.#connections].map((connection) => connection.gone);
     for (const connection of this.#connections) connection.dismiss();
     await Promise.all(gone);
-    await this.#takers?.close();
+    await this.#ioThreads?.close();
   }
 
   /**
@@ -156,13 +156,13 @@ export class ClientListener {
    * connection. Returns null, or the reason for refusing.
    */
   adopt(introduction: Introduction, take: () => Socket): string | null {
-    const { forwarded } = this.#clients;
-    if (forwarded?.areTaken !== true) return 'this member is not the primary';
+    const { proxying } = this.#clients;
+    if (proxying?.isAccepting !== true) return 'this member is not the primary';
     const socket = take();
     socket.write(TAKEN.written);
     this.#keepAlive(socket);
     this.#begin(this.#connectionOf(socket, introduction), (connection) =>
-      forwarded.open(connection, introduction.profile),
+      proxying.open(connection, introduction.profile),
     );
     return null;
   }
@@ -170,21 +170,21 @@ export class ClientListener {
   /** Closes all connections proxied by `memberId`, after the link to that member has gone down. */
   lost(memberId: string): void {
     for (const connection of this.#connections) {
-      if (connection.passedOnBy === memberId) connection.destroy();
+      if (connection.proxiedBy === memberId) connection.destroy();
     }
   }
 
   #accept(socket: Socket): void {
     // Clients often disconnect with a reset. A 'close' event follows.
     socket.on('error', () => undefined);
-    if (this.#options.tls !== null && !this.#hasRoomFor(socket)) return;
+    if (this.#options.tls !== null && !this.#admitHandshake(socket)) return;
     this.#keepAlive(socket);
-    if (this.#takers?.take(socket, this.stats.open) !== true) this.#handshakes.begin(socket);
+    if (this.#ioThreads?.take(socket, this.stats.open) !== true) this.#handshakes.begin(socket);
   }
 
   /** Checks the limits for a socket before its TLS handshake, and destroys it if they are exceeded. */
-  #hasRoomFor(socket: Socket): boolean {
-    const sockets = this.#rawSockets + (this.#takers?.sockets ?? 0);
+  #admitHandshake(socket: Socket): boolean {
+    const sockets = this.#rawSockets + (this.#ioThreads?.sockets ?? 0);
     const handshakes = sockets - this.stats.open - HANDSHAKE_ALLOWANCE;
     const lacksMemory = handshakes > 0 && this.#options.hasMemoryFor?.(handshakes) === false;
     if (lacksMemory || sockets >= this.#options.maxConnections + HANDSHAKE_ALLOWANCE) {
@@ -230,7 +230,7 @@ export class ClientListener {
     const { maxConnections, hasMemoryFor } = this.#options;
     if (this.stats.open >= maxConnections || hasMemoryFor?.(1) === false) {
       this.stats.rejected++;
-      connection.begin(DEAF, () => undefined);
+      connection.begin(IGNORE_EVENTS, () => undefined);
       connection.send(TOO_MANY, 0, TOO_MANY.length);
       connection.close();
       return;

@@ -56,7 +56,7 @@ export class Connection implements HeldConnection {
   readonly tls: boolean;
   readonly listener: string;
   /** The memberId of the member that proxies this client, or null for a direct connection. */
-  readonly passedOnBy: string | null;
+  readonly proxiedBy: string | null;
   /** Resolves after the socket has closed and the handler has been notified. */
   readonly gone: Promise<void>;
   readonly #socket: Socket;
@@ -78,7 +78,7 @@ export class Connection implements HeldConnection {
     this.id = options.id;
     this.tls = options.tls;
     this.listener = options.listener;
-    this.passedOnBy = origin?.from ?? null;
+    this.proxiedBy = origin?.from ?? null;
     this.remoteAddress =
       origin?.remoteAddress ?? hostAndPort(socket.remoteAddress, socket.remotePort);
     this.localAddress = origin?.localAddress ?? hostAndPort(socket.localAddress, socket.localPort);

@@ -118,7 +118,7 @@ export class Link {
   }
 
   /** The address on which the peer listens: the dialed port, or the port from its hello. */
-  get place(): { readonly host: string; readonly port: number } {
+  get peerAddress(): { readonly host: string; readonly port: number } {
     const { remoteAddress: host = '', remotePort = 0 } = this.#socket;
     return { host, port: this.dialled ? remotePort : (this.identity?.peerPort ?? 0) };
   }

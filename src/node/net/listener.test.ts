@@ -3,21 +3,21 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { Entrance, WIDE } from './listener.ts';
+import { Listener, STORM_SOCKETS } from './listener.ts';
 
 const host = '127.0.0.1';
 
-function entranceAt(port: number, width: number, accepted: Socket[] = []): Entrance {
-  const entrance = new Entrance({ host, port, width }, (socket) => accepted.push(socket));
+function listenerAt(port: number, width: number, accepted: Socket[] = []): Listener {
+  const listener = new Listener({ host, port, width }, (socket) => accepted.push(socket));
   onTestFinished(() => {
-    entrance.close();
+    listener.close();
     for (const socket of accepted) socket.destroy();
   });
-  return entrance;
+  return listener;
 }
 
 /** Blocks this thread until `count` connections are waiting on the port. */
-function crowdAt(port: number, count: number): void {
+function connectStorm(port: number, count: number): void {
   const program = `
     let left = ${count};
     for (let i = 0; i < ${count}; i++) {
@@ -29,9 +29,9 @@ function crowdAt(port: number, count: number): void {
 test.runIf(process.platform === 'linux')(
   'a connection storm is accepted in a few event-loop iterations, not one connection in each',
   async () => {
-    const count = 10 * WIDE;
+    const count = 10 * STORM_SOCKETS;
     const accepted: Socket[] = [];
-    crowdAt(await entranceAt(0, WIDE, accepted).open(), count);
+    connectStorm(await listenerAt(0, STORM_SOCKETS, accepted).open(), count);
     let rounds = 0;
     for (; accepted.length < count; rounds++) await nextRound();
     // The kernel distributes connections by hash: 10 per socket on average, and 50 with a probability of 1 in 10^17.
@@ -40,37 +40,37 @@ test.runIf(process.platform === 'linux')(
 );
 
 test.each([
-  [WIDE, WIDE],
-  [WIDE, 1],
-  [1, WIDE],
+  [STORM_SOCKETS, STORM_SOCKETS],
+  [STORM_SOCKETS, 1],
+  [1, STORM_SOCKETS],
 ])(
   'a port with %i listening sockets stays open and cannot be opened by a listener with %i',
   async (first, second) => {
     const accepted: Socket[] = [];
-    const port = await entranceAt(0, first, accepted).open();
-    await expect(entranceAt(port, second).open()).rejects.toMatchObject({ code: 'EADDRINUSE' });
-    crowdAt(port, WIDE);
-    while (accepted.length < WIDE) await nextRound();
+    const port = await listenerAt(0, first, accepted).open();
+    await expect(listenerAt(port, second).open()).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    connectStorm(port, STORM_SOCKETS);
+    while (accepted.length < STORM_SOCKETS) await nextRound();
   },
 );
 
 test('a listener opens the requested port', async () => {
-  const any = entranceAt(0, 1);
+  const any = listenerAt(0, 1);
   const port = await any.open();
   any.close();
   const accepted: Socket[] = [];
-  expect(await entranceAt(port, WIDE, accepted).open()).toBe(port);
-  crowdAt(port, 1);
+  expect(await listenerAt(port, STORM_SOCKETS, accepted).open()).toBe(port);
+  connectStorm(port, 1);
   while (accepted.length === 0) await nextRound();
 });
 
 test.each(['after', 'while'])(
   'no connection is accepted if the listener is closed %s it opens',
   async (when) => {
-    const entrance = entranceAt(0, WIDE);
-    const opening = entrance.open();
+    const listener = listenerAt(0, STORM_SOCKETS);
+    const opening = listener.open();
     if (when === 'after') await opening;
-    entrance.close();
+    listener.close();
     const socket = connect(await opening, host);
     expect(await once(socket, 'error')).toMatchObject([{ code: 'ECONNREFUSED' }]);
   },

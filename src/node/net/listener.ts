@@ -17,11 +17,11 @@ import {
 } from 'node:net';
 
 /** The number of listening sockets for a port on which all clients may connect at once. */
-export const WIDE = 32;
+export const STORM_SOCKETS = 32;
 /** The listen backlog of each socket. */
 const BACKLOG = 511;
 
-export interface EntranceOptions extends ServerOpts {
+export interface ListenerOptions extends ServerOpts {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
@@ -29,13 +29,13 @@ export interface EntranceOptions extends ServerOpts {
   readonly width: number;
 }
 
-export class Entrance {
-  readonly #options: EntranceOptions;
+export class Listener {
+  readonly #options: ListenerOptions;
   readonly #accept: (socket: Socket) => void;
   readonly #servers: Server[] = [];
   #closed = false;
 
-  constructor(options: EntranceOptions, accept: (socket: Socket) => void) {
+  constructor(options: ListenerOptions, accept: (socket: Socket) => void) {
     this.#options = options;
     this.#accept = accept;
   }

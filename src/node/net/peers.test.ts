@@ -402,7 +402,7 @@ test('mutual TLS requires a member certificate of this cluster on both sides', a
 
 test('the last working address is used if DNS is slow or unavailable', async () => {
   let answer: () => Promise<string> = () => Promise.resolve('10.0.0.1');
-  const addresses = new Addresses({ patienceMs: 20, ask: () => answer() });
+  const addresses = new Addresses({ dnsTimeoutMs: 20, ask: () => answer() });
   expect(await addresses.resolve('127.0.0.1')).toEqual(['127.0.0.1']);
   expect(await addresses.resolve('a.example')).toEqual(['10.0.0.1']);
   addresses.worked('a.example', '10.0.0.1');

@@ -17,7 +17,7 @@ import {
 import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
-import { Entrance, WIDE } from './listener.ts';
+import { Listener, STORM_SOCKETS } from './listener.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
 import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
@@ -82,7 +82,7 @@ export class PeerLinks implements Peers, LinkOwner {
   readonly #past = { inputBytes: 0, outputBytes: 0 };
   readonly #options: PeerLinksOptions;
   readonly #events: PeerEvents;
-  readonly #entrance: Entrance;
+  readonly #listener: Listener;
   readonly #addresses: Addresses;
   readonly #links = new Map<string, Link>();
   /** Connections without a hello yet, with the target that was dialed. */
@@ -106,9 +106,13 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#addresses = options.addresses ?? new Addresses();
     const { tls, host, port, self } = options;
     // Proxied clients also connect to a data member's peer port.
-    const place = { host, port, width: self.kind === 'data' && self.link === 'peer' ? WIDE : 1 };
+    const endpoint = {
+      host,
+      port,
+      width: self.kind === 'data' && self.link === 'peer' ? STORM_SOCKETS : 1,
+    };
     if (tls === null) {
-      this.#entrance = new Entrance(place, (socket) => this.#greet(socket, null));
+      this.#listener = new Listener(endpoint, (socket) => this.#greet(socket, null));
       this.#stopWatching = () => undefined;
       return;
     }
@@ -130,7 +134,7 @@ export class PeerLinks implements Peers, LinkOwner {
       server.setSecureContext(secureContext(material, TLS_VERSION));
     });
     // A proxied client may half-close its connection and still wait for replies.
-    this.#entrance = new Entrance({ ...place, allowHalfOpen: true }, (socket) => {
+    this.#listener = new Listener({ ...endpoint, allowHalfOpen: true }, (socket) => {
       server.emit('connection', socket);
     });
   }
@@ -141,7 +145,7 @@ export class PeerLinks implements Peers, LinkOwner {
    * @param pulsePort the heartbeat port to announce in hellos; defaults to that of `self`.
    */
   async listen(pulsePort = this.#self.pulsePort): Promise<number> {
-    const port = await this.#entrance.open();
+    const port = await this.#listener.open();
     if (this.#closed) return port;
     this.#self = { ...this.#self, peerPort: port, pulsePort };
     const tickMs = Math.ceil(this.#options.silenceMs / QUIET_TICKS);
@@ -200,7 +204,7 @@ export class PeerLinks implements Peers, LinkOwner {
     }
   }
 
-  get relaysToSomebody(): boolean {
+  get hasRelayTargets(): boolean {
     for (const { identity } of this.#links.values()) {
       if (identity !== null && isForMessages(identity)) return true;
     }
@@ -257,7 +261,7 @@ export class PeerLinks implements Peers, LinkOwner {
     if (this.#tickTimer !== null) clearInterval(this.#tickTimer);
     for (const target of this.#targets.values()) target.stop();
     for (const link of [...this.#greeting.keys(), ...this.#links.values()]) link.close('stopping');
-    this.#entrance.close();
+    this.#listener.close();
   }
 
   /**
@@ -265,9 +269,9 @@ export class PeerLinks implements Peers, LinkOwner {
    * null if there is no link, or without TLS, because the other member could not trust the client's identity.
    */
   dialFor(memberId: string): TLSSocket | null {
-    const place = this.#links.get(memberId)?.place;
+    const endpoint = this.#links.get(memberId)?.peerAddress;
     const { tls } = this.#options;
-    return place === undefined || tls === null ? null : this.#connectSecurely(tls, place);
+    return endpoint === undefined || tls === null ? null : this.#connectSecurely(tls, endpoint);
   }
 
   get memberId(): string {
@@ -392,7 +396,7 @@ export class PeerLinks implements Peers, LinkOwner {
     });
   }
 
-  #connectSecurely(tls: TlsFiles, place: { host: string; port: number }): TLSSocket {
+  #connectSecurely(tls: TlsFiles, endpoint: { host: string; port: number }): TLSSocket {
     const { current } = tls;
     if (this.#dialling?.material !== current) {
       const context = createSecureContext(secureContext(current, TLS_VERSION));
@@ -400,7 +404,7 @@ export class PeerLinks implements Peers, LinkOwner {
     }
     const socket = tlsConnect({
       secureContext: this.#dialling.context,
-      ...place,
+      ...endpoint,
       rejectUnauthorized: true,
       checkServerIdentity: (_, certificate) => this.#checkCertificate(certificate),
     });
@@ -429,13 +433,13 @@ export class PeerLinks implements Peers, LinkOwner {
   }
 
   #acceptSecure(socket: TLSSocket): void {
-    const trouble = this.#checkCertificate(socket.getPeerCertificate());
-    if (trouble === undefined) {
+    const certificateError = this.#checkCertificate(socket.getPeerCertificate());
+    if (certificateError === undefined) {
       this.#greet(socket, null);
       return;
     }
     socket.on('error', () => undefined);
-    this.#refused(hostAndPort(socket.remoteAddress, socket.remotePort), trouble.message);
+    this.#refused(hostAndPort(socket.remoteAddress, socket.remotePort), certificateError.message);
     socket.destroy();
   }
 

@@ -5,9 +5,14 @@ import { connect, type Socket } from 'node:net';
 import { connect as tlsConnect } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import type { ClientConnection, ClientHandler, Clients, Way } from '#node/shard/ports.ts';
+import type {
+  ClientConnection,
+  ClientHandler,
+  Clients,
+  UpstreamConnection,
+} from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
-import { Passages } from './proxied-connections.ts';
+import { ProxiedConnections } from './proxied-connections.ts';
 import { PeerLinks } from './peers.ts';
 import { issue, makeCa, writeTls } from './testing/certificates.ts';
 import { CLUSTER, identityOf } from './testing/identity.ts';
@@ -23,19 +28,19 @@ afterEach(async () => {
 
 /** Echoes the bytes of a proxied client and records its profile. */
 class Primary implements Clients {
-  areTaken = true;
+  isAccepting = true;
   readonly opened: [ClientConnection, unknown][] = [];
   readonly events: string[] = [];
   received = 0;
   onData = (connection: ClientConnection, bytes: Uint8Array): void =>
     connection.send(bytes, 0, bytes.length);
 
-  get forwarded() {
+  get proxying() {
     const open = (connection: ClientConnection, profile: unknown): ClientHandler => {
       this.opened.push([connection, profile]);
       return this.open(connection);
     };
-    return { areTaken: this.areTaken, open };
+    return { isAccepting: this.isAccepting, open };
   }
 
   open(connection: ClientConnection): ClientHandler {
@@ -57,12 +62,12 @@ class Primary implements Clients {
 /** Echoes bytes itself until the first `>`, and proxies the rest to the other member. */
 class Replica implements Clients {
   readonly events: string[] = [];
-  way: Way | null = null;
-  readonly #passages: Passages;
+  way: UpstreamConnection | null = null;
+  readonly #proxiedConnections: ProxiedConnections;
   readonly #to: string;
 
-  constructor(passages: Passages, to: string) {
-    this.#passages = passages;
+  constructor(proxiedConnections: ProxiedConnections, to: string) {
+    this.#proxiedConnections = proxiedConnections;
     this.#to = to;
   }
 
@@ -79,7 +84,7 @@ class Replica implements Clients {
         held.push(...bytes.subarray(at, end));
         connection.pause();
         if (this.way !== null) return;
-        this.way = this.#passages.open(connection, this.#to, PROFILE, {
+        this.way = this.#proxiedConnections.open(connection, this.#to, PROFILE, {
           opened: () => {
             this.events.push('opened');
             this.way?.take(Uint8Array.from(held));
@@ -124,7 +129,7 @@ async function start(clientTls: boolean): Promise<Pair> {
         frame: () => undefined,
         linkUp: () => undefined,
         linkDown: (memberId) => {
-          if (number === 2) passages.lost(memberId);
+          if (number === 2) proxiedConnections.lost(memberId);
           else listeners[0].lost(memberId);
         },
         refused: () => undefined,
@@ -134,12 +139,12 @@ async function start(clientTls: boolean): Promise<Pair> {
     cleanups.push(() => made.close());
     return made;
   });
-  const passages = new Passages(links[1]);
+  const proxiedConnections = new ProxiedConnections(links[1]);
   const port = await links[0].listen();
   await links[1].listen();
   links[1].setMembers([{ name: 'member-1', shard: '0001', host: '127.0.0.1', port }]);
   await expect.poll(() => links[1].linked.length, { timeout: 20_000 }).toBe(1);
-  const replica = new Replica(passages, links[0].memberId);
+  const replica = new Replica(proxiedConnections, links[0].memberId);
   const ports: number[] = [];
   for (const clients of [primary, replica]) {
     const listener = new ClientListener(
@@ -214,14 +219,14 @@ for (const clientTls of [false, true]) {
     const socket = await dial();
     for (let i = 0; i < BLOCKS; i++) socket.write(block);
     await expect.poll(() => primary.received, { timeout: 20_000 }).toBeGreaterThan(0);
-    await standsStill(() => socket.writableLength);
+    await untilStable(() => socket.writableLength);
     expect(socket.writableLength).toBeGreaterThan((BLOCKS * block.length) / 2);
     expect(primary.received).toBeLessThan(block.length);
     // Now the opposite direction.
     const [[connection]] = primary.opened;
     socket.pause();
     for (let i = 0; i < BLOCKS; i++) connection.send(block, 0, block.length);
-    await standsStill(() => connection.bufferedBytes);
+    await untilStable(() => connection.bufferedBytes);
     expect(connection.bufferedBytes).toBeGreaterThan((BLOCKS * block.length) / 2);
     // Both directions continue once the readers resume.
     let taken = 0;
@@ -255,7 +260,7 @@ test('a stopping member still delivers the replies to commands that it has proxi
 
 test('a member that is not the primary refuses a proxied client, whose connection stays open', async () => {
   const { primary, replica, dial } = await start(false);
-  primary.areTaken = false;
+  primary.isAccepting = false;
   const socket = await dial();
   socket.write('>');
   const refusal = 'closed refused: this member is not the primary';
@@ -275,9 +280,9 @@ test('losing the peer link closes its proxied connections on both members', asyn
   await expect.poll(() => primary.events).toContain('closed');
 });
 
-async function standsStill(figure: () => number): Promise<void> {
-  for (let last = -1; last !== figure(); ) {
-    last = figure();
+async function untilStable(measure: () => number): Promise<void> {
+  for (let last = -1; last !== measure(); ) {
+    last = measure();
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
 }

@@ -14,8 +14,8 @@ import type {
   ClientConnection,
   ClientHandler,
   Forwarder,
-  Way,
-  WayEvents,
+  UpstreamConnection,
+  UpstreamEvents,
 } from '#node/shard/ports.ts';
 import { Connection } from './connection.ts';
 import { FRAME_CLIENT, FRAME_HEADER_BYTES, writeFrame } from './frames.ts';
@@ -29,69 +29,75 @@ const MOST_WAITING_BYTES = 64 * 1024;
  * If a client does not read, the serving member may disconnect it, but this member sees that only by reading on. It
  * therefore reads a little more at intervals, up to a limit.
  */
-const LOOK_ON_EVERY_MS = 10_000;
-const LOOK_ON_BYTES = 1024 * 1024;
-const MOST_LOOKED_ON_BYTES = 16 * 1024 * 1024;
+const READ_AHEAD_EVERY_MS = 10_000;
+const READ_AHEAD_BYTES = 1024 * 1024;
+const MAX_READ_AHEAD_BYTES = 16 * 1024 * 1024;
 /** The timeout for the other member to accept the client. */
 const OPENING_TIMEOUT_MS = 2000;
 /** The longest wait for replies after the listener has closed. */
 const CLOSE_TIMEOUT_MS = 10_000;
 
-export class Passages implements Forwarder {
+export class ProxiedConnections implements Forwarder {
   readonly #links: PeerLinks;
-  readonly #open = new Map<Passage, string>();
+  readonly #open = new Map<ProxiedConnection, string>();
 
   constructor(links: PeerLinks) {
     this.#links = links;
   }
 
-  open(client: ClientConnection, memberId: string, profile: object, events: WayEvents): Way | null {
+  open(
+    client: ClientConnection,
+    memberId: string,
+    profile: object,
+    events: UpstreamEvents,
+  ): UpstreamConnection | null {
     invariant(isHeld(client), 'the client connection comes from the network layer');
     const socket = this.#links.dialFor(memberId);
     if (socket === null) return null;
     const { remoteAddress, localAddress, tls, listener } = client;
     const { memberId: from } = this.#links;
     const to = memberId;
-    const passage = new Passage(
+    const proxiedConnection = new ProxiedConnection(
       client,
       socket,
       encodeIntroduction({ from, to, remoteAddress, localAddress, tls, listener, profile }),
       {
         opened: () => events.opened(),
         closed: (reason) => {
-          this.#open.delete(passage);
+          this.#open.delete(proxiedConnection);
           events.closed(reason);
         },
       },
     );
-    this.#open.set(passage, memberId);
-    return passage;
+    this.#open.set(proxiedConnection, memberId);
+    return proxiedConnection;
   }
 
   /** Closes all connections proxied to `memberId`, after the link to that member has gone down. */
   lost(memberId: string): void {
-    for (const [passage, to] of this.#open) if (to === memberId) passage.close();
+    for (const [proxiedConnection, to] of this.#open)
+      if (to === memberId) proxiedConnection.close();
   }
 }
 
-class Passage implements Way {
+class ProxiedConnection implements UpstreamConnection {
   readonly #client: HeldConnection;
-  readonly #far: Connection;
-  readonly #events: WayEvents;
+  readonly #upstream: Connection;
+  readonly #events: UpstreamEvents;
   readonly #timer: NodeJS.Timeout;
   /** Bytes received from the other member before relaying starts. */
   readonly #early = new ByteWriter();
   #state: 'opening' | 'opened' | 'passing' = 'opening';
   #reason = '';
   /** The other member is not read while more than this many bytes are buffered for the client. */
-  #roomForClient = MOST_WAITING_BYTES;
-  #lookOnTimer: NodeJS.Timeout | null = null;
+  #clientBufferLimit = MOST_WAITING_BYTES;
+  #readAheadTimer: NodeJS.Timeout | null = null;
 
   constructor(
     client: HeldConnection,
     socket: TLSSocket,
     introduction: Uint8Array,
-    events: WayEvents,
+    events: UpstreamEvents,
   ) {
     this.#client = client;
     this.#events = events;
@@ -100,7 +106,7 @@ class Passage implements Way {
     socket.on('error', (error) => {
       this.#reason ||= error.message;
     });
-    this.#far = new Connection({
+    this.#upstream = new Connection({
       id: 0,
       socket,
       tls: true,
@@ -115,11 +121,11 @@ class Passage implements Way {
       ended: () => this.#fail('closed by the other member'),
       closed: () => this.#closed(),
     };
-    this.#far.begin(handler, () => undefined);
+    this.#upstream.begin(handler, () => undefined);
     socket.once('secureConnect', () => {
       const frame = new ByteWriter();
       writeFrame(frame, FRAME_CLIENT, introduction);
-      this.#far.send(frame.bytes, 0, frame.length);
+      this.#upstream.send(frame.bytes, 0, frame.length);
     });
   }
 
@@ -130,18 +136,18 @@ class Passage implements Way {
     );
     this.#state = 'passing';
     const client = this.#client;
-    const far = this.#far;
+    const upstream = this.#upstream;
     client.send(this.#early.bytes, FRAME_HEADER_BYTES, this.#early.length);
-    far.follow(this.#toClient(), () => undefined);
+    upstream.follow(this.#toClient(), () => undefined);
     client.follow(this.#fromClient(), () => this.#dismiss());
-    far.send(first, 0, first.length);
-    far.resume();
-    if (client.hasEnded) far.finish();
-    else if (far.bufferedBytes <= MOST_WAITING_BYTES) client.resume();
+    upstream.send(first, 0, first.length);
+    upstream.resume();
+    if (client.hasEnded) upstream.finish();
+    else if (upstream.bufferedBytes <= MOST_WAITING_BYTES) client.resume();
   }
 
   close(): void {
-    this.#far.destroy();
+    this.#upstream.destroy();
     if (this.#state === 'passing') this.#client.destroy();
   }
 
@@ -155,25 +161,25 @@ class Passage implements Way {
       return;
     }
     clearTimeout(this.#timer);
-    this.#far.pause();
+    this.#upstream.pause();
     this.#state = 'opened';
     this.#events.opened();
   }
 
   #toClient(): ClientHandler {
     const client = this.#client;
-    const far = this.#far;
+    const upstream = this.#upstream;
     return {
       data: (bytes, start, end) => {
         client.send(bytes, start, end);
-        if (client.bufferedBytes <= this.#roomForClient) return;
-        far.pause();
-        this.#lookOnTimer ??= setTimeout(() => this.#lookOn(), LOOK_ON_EVERY_MS);
+        if (client.bufferedBytes <= this.#clientBufferLimit) return;
+        upstream.pause();
+        this.#readAheadTimer ??= setTimeout(() => this.#readAhead(), READ_AHEAD_EVERY_MS);
       },
       drained: () => client.resume(),
       ended: () => {
         client.close();
-        far.close();
+        upstream.close();
       },
       closed: () => {
         client.close();
@@ -184,51 +190,51 @@ class Passage implements Way {
 
   #fromClient(): ClientHandler {
     const client = this.#client;
-    const far = this.#far;
+    const upstream = this.#upstream;
     return {
       data: (bytes, start, end) => {
-        far.send(bytes, start, end);
-        if (far.bufferedBytes > MOST_WAITING_BYTES) client.pause();
+        upstream.send(bytes, start, end);
+        if (upstream.bufferedBytes > MOST_WAITING_BYTES) client.pause();
       },
       drained: () => {
-        this.#stopLookingOn();
-        this.#roomForClient = MOST_WAITING_BYTES;
-        far.resume();
+        this.#stopReadingAhead();
+        this.#clientBufferLimit = MOST_WAITING_BYTES;
+        upstream.resume();
       },
       // The client's last commands still receive replies.
-      ended: () => far.finish(),
-      closed: () => far.close(),
+      ended: () => upstream.finish(),
+      closed: () => upstream.close(),
     };
   }
 
-  #lookOn(): void {
-    this.#lookOnTimer = null;
-    const room = this.#client.bufferedBytes + LOOK_ON_BYTES;
-    if (room > MOST_LOOKED_ON_BYTES) return;
-    this.#roomForClient = room;
-    this.#far.resume();
+  #readAhead(): void {
+    this.#readAheadTimer = null;
+    const limit = this.#client.bufferedBytes + READ_AHEAD_BYTES;
+    if (limit > MAX_READ_AHEAD_BYTES) return;
+    this.#clientBufferLimit = limit;
+    this.#upstream.resume();
   }
 
-  #stopLookingOn(): void {
-    if (this.#lookOnTimer !== null) clearTimeout(this.#lookOnTimer);
-    this.#lookOnTimer = null;
+  #stopReadingAhead(): void {
+    if (this.#readAheadTimer !== null) clearTimeout(this.#readAheadTimer);
+    this.#readAheadTimer = null;
   }
 
   /** Stops reading from the client, delivers the outstanding replies, and then closes it. */
   #dismiss(): void {
     this.#client.pause();
-    this.#far.finish();
+    this.#upstream.finish();
     setTimeout(() => this.close(), CLOSE_TIMEOUT_MS).unref();
   }
 
   #fail(reason: string): void {
     this.#reason ||= reason;
-    this.#far.destroy();
+    this.#upstream.destroy();
   }
 
   #closed(): void {
     clearTimeout(this.#timer);
-    this.#stopLookingOn();
+    this.#stopReadingAhead();
     this.#events.closed(this.#reason);
   }
 }

@@ -35,8 +35,8 @@ export function decodeIntroduction(bytes: Uint8Array): Introduction | null {
     return null;
   }
   if (typeof decoded !== 'object' || decoded === null) return null;
-  const said = decoded as Partial<Record<string, unknown>>;
-  const { from, to, remoteAddress, localAddress, tls, listener, profile } = said;
+  const fields = decoded as Partial<Record<string, unknown>>;
+  const { from, to, remoteAddress, localAddress, tls, listener, profile } = fields;
   if (typeof from !== 'string' || typeof to !== 'string' || typeof tls !== 'boolean') return null;
   if (typeof remoteAddress !== 'string' || typeof localAddress !== 'string') return null;
   if (typeof listener !== 'string') return null;

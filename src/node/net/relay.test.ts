@@ -56,7 +56,7 @@ test('a message is relayed to the data members that support it, in all shards or
     'older version': await listen(5, { takesMessages: false }),
   };
   const peers = Object.values(others);
-  expect(sender.links.relaysToSomebody).toBe(false);
+  expect(sender.links.hasRelayTargets).toBe(false);
   sender.links.setMembers(
     peers.map(({ port }, at) => ({
       name: `member-${at + 2}`,
@@ -66,7 +66,7 @@ test('a message is relayed to the data members that support it, in all shards or
     })),
   );
   await expect.poll(() => sender.links.linked.length, { timeout: 20_000 }).toBe(peers.length);
-  expect(sender.links.relaysToSomebody).toBe(true);
+  expect(sender.links.hasRelayTargets).toBe(true);
   sender.links.relay(utf8('to all'), false);
   sender.links.relay(utf8('to the shard'), true);
   sender.links.broadcast(99, utf8('end'));

@@ -13,7 +13,7 @@ const BIG = Number.MAX_SAFE_INTEGER;
 const SAMPLES: { readonly [K in Message['type']]: Extract<Message, { type: K }> } = {
   'pre-vote': { ...TO, type: 'pre-vote', lastIndex: BIG, lastTerm: 3 },
   'pre-vote-reply': { ...TO, type: 'pre-vote-reply', granted: true },
-  vote: { ...TO, type: 'vote', lastIndex: 7, lastTerm: 3, handOver: true },
+  vote: { ...TO, type: 'vote', lastIndex: 7, lastTerm: 3, leadershipTransfer: true },
   'vote-reply': { ...TO, type: 'vote-reply', granted: false },
   append: {
     ...TO,

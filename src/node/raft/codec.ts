@@ -41,7 +41,7 @@ export class MemberIds {
 
   /** The id in bytes[start, end). */
   of(bytes: Uint8Array, start: number, end: number): string {
-    for (const id of this.#known) if (spells(id, bytes, start, end)) return id;
+    for (const id of this.#known) if (equalsBytes(id, bytes, start, end)) return id;
     const id = latin1(bytes, start, end);
     if (this.#known.length === MEMBER_IDS_MAX) this.#known = [];
     this.#known.push(id);
@@ -51,7 +51,7 @@ export class MemberIds {
 
 const MEMBER_IDS_MAX = 16;
 
-function spells(id: string, bytes: Uint8Array, start: number, end: number): boolean {
+function equalsBytes(id: string, bytes: Uint8Array, start: number, end: number): boolean {
   if (id.length !== end - start) return false;
   for (let i = 0; i < id.length; i++) if (id.charCodeAt(i) !== bytes[start + i]) return false;
   return true;
@@ -68,7 +68,7 @@ export function encodeMessage(message: Message, writer: ByteWriter): void {
     case 'vote':
       writer.uint53(message.lastIndex);
       writer.uint53(message.lastTerm);
-      if (message.type === 'vote') writer.uint8(message.handOver ? 1 : 0);
+      if (message.type === 'vote') writer.uint8(message.leadershipTransfer ? 1 : 0);
       return;
     case 'pre-vote-reply':
     case 'vote-reply':
@@ -140,7 +140,7 @@ function readMessage(reader: ByteReader, ids: MemberIds): Message {
     case 'vote': {
       const lastIndex = readInteger(reader);
       const lastTerm = readInteger(reader);
-      return { type, from, to, term, lastIndex, lastTerm, handOver: readFlag(reader) };
+      return { type, from, to, term, lastIndex, lastTerm, leadershipTransfer: readFlag(reader) };
     }
     case 'pre-vote-reply':
     case 'vote-reply':

@@ -20,13 +20,13 @@ import type { SnapshotMeta, SnapshotOffer } from './snapshot.ts';
  * The random extension of the election timeout, as a fraction of it (dissertation §9.3). It is large enough to make
  * split votes rare, and small enough to keep failover short.
  */
-const WAIT_SPREAD = 0.5;
+const TIMEOUT_JITTER = 0.5;
 
 /**
  * The maximum election backoff factor. From the second consecutive election without a winner, the timeout doubles each
  * time, because votes may take long to persist on slow disks.
  */
-const MOST_PATIENCE = 8;
+const MAX_BACKOFF = 8;
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
@@ -50,11 +50,11 @@ export class Core {
   /** The members that granted this member's current pre-vote or vote request. */
   granted: Set<string> = new Set();
   /** The time at which a non-leader starts an election, unless it receives a message from a leader first. */
-  standAtMs = 0;
+  electionDeadlineMs = 0;
   /** This member grants no vote until this time, because a leader's lease may depend on that. */
   promisedUntilMs: number;
   /** The last time that the heartbeat thread acknowledged a leader's heartbeat. */
-  pulseMs = -Infinity;
+  threadHeartbeatMs = -Infinity;
   /** The state machine has applied the entries up to this index and no longer needs them. */
   appliedIndex: number;
   /** This member's newest durable snapshot. It limits log compaction and is the one offered to followers. */
@@ -62,9 +62,9 @@ export class Core {
   /** A snapshot to fetch once the term in which it was offered is durable. */
   fetch: SnapshotOffer | null = null;
   /** The last snapshot offer that has not been acknowledged: its leader, term and send time. */
-  unanswered: { readonly leader: string; readonly term: number; readonly sentMs: number } | null =
+  pendingOffer: { readonly leader: string; readonly term: number; readonly sentMs: number } | null =
     null;
-  freeToStand = true;
+  mayCampaign = true;
   standDelayMs: number;
 
   constructor(options: RaftOptions, recovered: Recovered, nowMs: number) {
@@ -116,16 +116,16 @@ export class Core {
 
   /** Resets the election timer to a new randomized timeout. */
   restartElectionTimer(): void {
-    this.standAtMs = this.nowMs + this.drawWait();
+    this.electionDeadlineMs = this.nowMs + this.randomElectionTimeout();
   }
 
   /** Returns a randomized election timeout in milliseconds, including backoff and the configured delay. */
-  drawWait(): number {
+  randomElectionTimeout(): number {
     const { electionTimeoutMs, random } = this.options;
-    const spread = 1 + WAIT_SPREAD * (random.uint32() / 0x1_0000_0000);
-    const wonByNobody = Math.max(0, this.term - this.ledTerm - 1);
-    const patience = Math.min(MOST_PATIENCE, 2 ** wonByNobody);
-    return electionTimeoutMs * spread * patience + this.standDelayMs;
+    const spread = 1 + TIMEOUT_JITTER * (random.uint32() / 0x1_0000_0000);
+    const failedElections = Math.max(0, this.term - this.ledTerm - 1);
+    const backoff = Math.min(MAX_BACKOFF, 2 ** failedElections);
+    return electionTimeoutMs * spread * backoff + this.standDelayMs;
   }
 
   /** Becomes a follower in `term`, of `leaderId` if that is known. */
@@ -173,11 +173,12 @@ export class Core {
 
   /** Evicts cached entries that exceed the memory limit or that all followers have. */
   trimLog(): void {
-    let spreadIndex = this.log.lastIndex;
+    let replicatedIndex = this.log.lastIndex;
     if (this.leadership !== null) {
-      for (const { match } of this.leadership.followers) spreadIndex = Math.min(spreadIndex, match);
+      for (const { match } of this.leadership.followers)
+        replicatedIndex = Math.min(replicatedIndex, match);
     }
-    this.log.trim(this.durability.durableIndex, this.appliedIndex, spreadIndex);
+    this.log.trim(this.durability.durableIndex, this.appliedIndex, replicatedIndex);
   }
 
   /** Resets the log and the membership to a snapshot. The log is then empty and starts after the snapshot. */

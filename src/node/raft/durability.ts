@@ -65,7 +65,7 @@ export class Durability {
     pending.length = 0;
     this.#truncateFrom = Math.min(this.#truncateFrom ?? from, from);
     this.#durableIndex = Math.min(this.#durableIndex, from - 1);
-    for (const unit of this.#writing) unit.lastIndex = Math.min(unit.lastIndex, from - 1);
+    for (const write of this.#writing) write.lastIndex = Math.min(write.lastIndex, from - 1);
   }
 
   /** Records that the log restarts empty after this entry, superseding its content and all writes in flight. */
@@ -74,7 +74,7 @@ export class Durability {
     this.#truncateFrom = null;
     this.#restart = { index, term };
     this.#durableIndex = 0;
-    for (const unit of this.#writing) unit.lastIndex = 0;
+    for (const write of this.#writing) write.lastIndex = 0;
   }
 
   /** Sends with the next Ready. */
@@ -123,11 +123,11 @@ export class Durability {
 
   /** Records that write `seq` is durable. Returns the messages that waited for it, to send or deliver locally. */
   persisted(seq: number): readonly Message[] {
-    const unit = this.#writing.shift();
-    invariant(unit !== undefined && unit.seq === seq, 'writes must be persisted in order');
+    const write = this.#writing.shift();
+    invariant(write !== undefined && write.seq === seq, 'writes must be persisted in order');
     this.#persistedSeq = seq;
-    this.unsyncedBytes -= unit.bytes;
-    this.#durableIndex = Math.max(this.#durableIndex, unit.lastIndex);
+    this.unsyncedBytes -= write.bytes;
+    this.#durableIndex = Math.max(this.#durableIndex, write.lastIndex);
     let count = 0;
     while (count < this.#held.length && this.#held[count].seq <= seq) count++;
     if (count === 0) return [];

@@ -8,19 +8,19 @@
  * yet. Only the vote request of a leadership transfer bypasses it, because the leader has given up its lease.
  */
 import type { Core } from './core.ts';
-import { lead } from './leader/leader.ts';
+import { becomeLeader } from './leader/leader.ts';
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts';
 import { majorityOf } from './leader/quorum.ts';
 
 /** Handles an election timeout by starting a pre-vote. */
-export function standIfElectable(core: Core): void {
+export function startPreVote(core: Core): void {
   core.restartElectionTimer();
-  if (!core.isVoter || !core.freeToStand || core.isPromised(core.term + 1)) return;
+  if (!core.isVoter || !core.mayCampaign || core.isPromised(core.term + 1)) return;
   core.follow(core.term, '');
   core.role = 'pre-candidate';
   core.granted.add(core.id);
   if (hasMajority(core)) {
-    stand(core, false);
+    campaign(core, false);
     return;
   }
   for (const voter of core.memberships.current.voters) {
@@ -37,8 +37,8 @@ export function standIfElectable(core: Core): void {
 }
 
 /** Becomes a candidate in the next term. The own vote counts, and requests are sent, only once they are durable. */
-export function stand(core: Core, handOver: boolean): void {
-  if (!handOver && core.isPromised(core.term + 1)) {
+export function campaign(core: Core, leadershipTransfer: boolean): void {
+  if (!leadershipTransfer && core.isPromised(core.term + 1)) {
     core.follow(core.term, core.leaderId);
     return;
   }
@@ -51,7 +51,15 @@ export function stand(core: Core, handOver: boolean): void {
   durability.sendWhenPersisted({ type: 'vote-reply', from, to: from, term, granted: true });
   for (const to of core.memberships.current.voters) {
     if (to === from) continue;
-    durability.sendWhenPersisted({ type: 'vote', from, to, term, lastIndex, lastTerm, handOver });
+    durability.sendWhenPersisted({
+      type: 'vote',
+      from,
+      to,
+      term,
+      lastIndex,
+      lastTerm,
+      leadershipTransfer,
+    });
   }
 }
 
@@ -75,12 +83,13 @@ export function onPreVote(core: Core, message: PreVote): void {
 export function onPreVoteReply(core: Core, message: PreVoteReply): void {
   if (!message.granted || core.role !== 'pre-candidate' || message.term !== core.term + 1) return;
   core.granted.add(message.from);
-  if (hasMajority(core)) stand(core, false);
+  if (hasMajority(core)) campaign(core, false);
 }
 
 /** Handles a vote request. */
 export function onVote(core: Core, message: Vote): void {
-  if (!message.handOver && message.term >= core.term && core.isPromised(message.term)) return;
+  if (!message.leadershipTransfer && message.term >= core.term && core.isPromised(message.term))
+    return;
   if (message.term > core.term) core.follow(message.term, '');
   const free = core.vote === message.from || (core.vote === '' && core.leaderId === '');
   const granted =
@@ -105,7 +114,7 @@ export function onVote(core: Core, message: Vote): void {
 export function onVoteReply(core: Core, message: VoteReply): void {
   if (!message.granted || core.role !== 'candidate') return;
   core.granted.add(message.from);
-  if (hasMajority(core)) lead(core);
+  if (hasMajority(core)) becomeLeader(core);
 }
 
 function hasMajority(core: Core): boolean {

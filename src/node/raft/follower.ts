@@ -8,7 +8,7 @@ import { type Append, type Commit, type Heartbeat, NOTHING_SENT_MS } from './mes
 
 /** Handles an append message of the current term. */
 export function onAppend(core: Core, message: Append): void {
-  heed(core, message.from);
+  followLeader(core, message.from);
   const { log } = core;
   const { prevIndex } = message;
   if (!log.matches(prevIndex, message.prevTerm)) {
@@ -45,19 +45,19 @@ export function accept(core: Core, leader: string, index: number, sentMs: number
 
 /** Handles a heartbeat of the current term. */
 export function onHeartbeat(core: Core, message: Heartbeat): void {
-  heed(core, message.from);
+  followLeader(core, message.from);
   const { commit, commitTerm } = message;
   if (commit > core.log.commitIndex) {
     if (core.log.matches(commit, commitTerm)) core.log.commitTo(commit);
     // The leader names only entries that this member has acknowledged, so the entry was lost (SPEC R10).
     else refuse(core, message, commit, commitTerm);
   }
-  answer(core, message.from, message.sentMs);
+  sendHeartbeatReply(core, message.from, message.sentMs);
 }
 
 /** Handles a commit message of the current term. */
 export function onCommit(core: Core, { from, commit, commitTerm }: Commit): void {
-  heed(core, from);
+  followLeader(core, from);
   // If the entry does not match, the append that carries it is still in transit or was lost.
   if (commit > core.log.commitIndex && core.log.matches(commit, commitTerm)) {
     core.log.commitTo(commit);
@@ -65,7 +65,7 @@ export function onCommit(core: Core, { from, commit, commitTerm }: Commit): void
 }
 
 /** Sends a heartbeat reply that acknowledges the leader's message sent at `sentMs`. */
-export function answer(core: Core, to: string, sentMs: number): void {
+export function sendHeartbeatReply(core: Core, to: string, sentMs: number): void {
   const { id: from, term } = core;
   const freeBytes = core.freeBytes();
   core.durability.send({ type: 'heartbeat-reply', from, to, term, sentMs, freeBytes });
@@ -77,24 +77,24 @@ export function answer(core: Core, to: string, sentMs: number): void {
  * an acknowledgment, because by the time it arrives the recipient may lead the current term, even in a new process.
  */
 export function refuseEarlierTerm(core: Core, leader: string): void {
-  answer(core, leader, NOTHING_SENT_MS);
+  sendHeartbeatReply(core, leader, NOTHING_SENT_MS);
 }
 
 /**
  * Records that the heartbeat thread acknowledged the current term's leader at `atMs`, which is a promise not to vote.
  */
-export function heardPulse(core: Core, atMs: number): void {
-  if (core.role === 'leader' || atMs <= core.pulseMs || atMs > core.nowMs) return;
-  core.pulseMs = atMs;
+export function onThreadHeartbeat(core: Core, atMs: number): void {
+  if (core.role === 'leader' || atMs <= core.threadHeartbeatMs || atMs > core.nowMs) return;
+  core.threadHeartbeatMs = atMs;
   const promisedUntilMs = atMs + core.options.electionTimeoutMs;
   if (promisedUntilMs <= core.nowMs) return;
   core.follow(core.term, core.leaderId);
-  core.standAtMs = Math.max(core.standAtMs, atMs + core.drawWait());
+  core.electionDeadlineMs = Math.max(core.electionDeadlineMs, atMs + core.randomElectionTimeout());
   core.promisedUntilMs = Math.max(core.promisedUntilMs, promisedUntilMs);
 }
 
 /** Follows the leader of the current term, resets the election timer and renews the promise not to vote. */
-export function heed(core: Core, leader: string): void {
+export function followLeader(core: Core, leader: string): void {
   invariant(core.role !== 'leader', 'a term must have at most one leader');
   core.follow(core.term, leader);
   core.restartElectionTimer();

@@ -31,7 +31,7 @@ test('an acknowledged thread heartbeat counts for the lease and as contact, from
   const startedMs = a.nowMs;
   for (let i = 0; i < 40; i++) {
     a.pass(10);
-    a.raft.pulseAcked('b', a.nowMs - 5, a.nowMs);
+    a.raft.threadHeartbeatAcked('b', a.nowMs - 5, a.nowMs);
   }
   expect(a.nowMs - startedMs).toBeGreaterThan(3 * TIMEOUT_MS);
   expect(a.raft.role).toBe('leader');
@@ -41,7 +41,7 @@ test('an acknowledged thread heartbeat counts for the lease and as contact, from
   expect(a.raft.leaseValid(sentMs + LEASE_MS)).toBe(false);
   for (let i = 0; i < 12; i++) {
     a.pass(10);
-    a.raft.pulseAcked('b', sentMs, a.nowMs);
+    a.raft.threadHeartbeatAcked('b', sentMs, a.nowMs);
   }
   expect(a.raft.role, 'a repeated acknowledgment is not a new contact').toBe('follower');
 });
@@ -52,16 +52,16 @@ test('an acknowledgment is ignored if it predates the term, is in the future or 
   const startedMs = a.nowMs;
   a.pass(10);
   const before = a.raft.progress();
-  a.raft.pulseAcked('b', startedMs - 1, a.nowMs);
-  a.raft.pulseAcked('b', a.nowMs + 1, a.nowMs);
-  a.raft.pulseAcked('c', a.nowMs, a.nowMs);
-  a.raft.pulseAcked('z', a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatAcked('b', startedMs - 1, a.nowMs);
+  a.raft.threadHeartbeatAcked('b', a.nowMs + 1, a.nowMs);
+  a.raft.threadHeartbeatAcked('c', a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatAcked('z', a.nowMs, a.nowMs);
   expect(a.raft.progress()).toEqual(before);
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
-  a.raft.pulseAcked('b', a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatAcked('b', a.nowMs, a.nowMs);
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
   const b = new Solo();
-  b.raft.pulseAcked('b', b.nowMs, b.nowMs);
+  b.raft.threadHeartbeatAcked('b', b.nowMs, b.nowMs);
   expect(b.raft.leaseValid(b.nowMs), 'it is not the leader').toBe(false);
 });
 
@@ -72,9 +72,9 @@ test('a thread heartbeat acknowledged by a removed member is ignored', () => {
   a.raft.proposeMembership({ kind: 'remove', id: 'd' }, 0, a.nowMs);
   a.act();
   a.pass(LEASE_MS);
-  a.raft.pulseAcked('d', a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatAcked('d', a.nowMs, a.nowMs);
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
-  a.raft.pulseAcked('c', a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatAcked('c', a.nowMs, a.nowMs);
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
 });
 
@@ -88,7 +88,7 @@ test('§3.10 after TimeoutNow is sent, no thread heartbeat of this term counts',
   expect(a.take('timeout-now').length).toBe(1);
   const before = a.raft.progress();
   a.nowMs += 5;
-  a.raft.pulseAcked('c', a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatAcked('c', a.nowMs, a.nowMs);
   expect(a.raft.progress()).toEqual(before);
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
 });
@@ -97,15 +97,15 @@ test('acknowledging a thread heartbeat delays elections and votes, counted from 
   const a = new Solo('abc', { term: 3 });
   for (let i = 0; i < 50; i++) {
     a.pass(20);
-    a.raft.heardPulse(3, a.nowMs - 10, a.nowMs);
+    a.raft.threadHeartbeatReceived(3, a.nowMs - 10, a.nowMs);
   }
   expect(a.raft.role).toBe('follower');
   const atMs = a.nowMs - 10;
   a.nowMs = atMs + TIMEOUT_MS - 1;
-  a.hear('vote', 'c', { ...ASK, term: 4, handOver: false });
+  a.receive('vote', 'c', { ...ASK, term: 4, leadershipTransfer: false });
   expect(a.raft.term).toBe(3);
   a.nowMs = atMs + TIMEOUT_MS;
-  a.hear('vote', 'c', { ...ASK, term: 4, handOver: false });
+  a.receive('vote', 'c', { ...ASK, term: 4, leadershipTransfer: false });
   expect(a.raft.term).toBe(4);
 });
 
@@ -113,10 +113,10 @@ test('a thread heartbeat from another term, the future or long ago does not dela
   const a = new Solo('abc', { term: 3 });
   for (let i = 0; i < 21; i++) {
     a.pass(10);
-    a.raft.heardPulse(2, a.nowMs, a.nowMs);
-    a.raft.heardPulse(4, a.nowMs, a.nowMs);
-    a.raft.heardPulse(3, a.nowMs + 1, a.nowMs);
-    a.raft.heardPulse(3, a.nowMs - TIMEOUT_MS, a.nowMs);
+    a.raft.threadHeartbeatReceived(2, a.nowMs, a.nowMs);
+    a.raft.threadHeartbeatReceived(4, a.nowMs, a.nowMs);
+    a.raft.threadHeartbeatReceived(3, a.nowMs + 1, a.nowMs);
+    a.raft.threadHeartbeatReceived(3, a.nowMs - TIMEOUT_MS, a.nowMs);
   }
   expect(a.raft.role).toBe('pre-candidate');
 });
@@ -125,31 +125,31 @@ test('a pre-candidate becomes a follower when its heartbeat thread acknowledges 
   const a = new Solo('abc', { term: 3 });
   a.pass(2 * TIMEOUT_MS + 10);
   expect(a.raft.role).toBe('pre-candidate');
-  a.raft.heardPulse(3, a.nowMs, a.nowMs);
+  a.raft.threadHeartbeatReceived(3, a.nowMs, a.nowMs);
   expect(a.raft.role).toBe('follower');
-  a.hear('pre-vote-reply', 'b', { term: 4, granted: true });
+  a.receive('pre-vote-reply', 'b', { term: 4, granted: true });
   expect([a.raft.role, a.raft.term]).toEqual(['follower', 3]);
 });
 
 test('votes and pre-votes are ignored during a promise of the heartbeat thread, checked with the requested term', () => {
   const { a, cell } = promised(1);
-  a.hear('pre-vote', 'b', { ...ASK, term: 4 });
-  a.hear('vote', 'b', { ...ASK, term: 5, handOver: false });
-  a.hear('vote', 'b', { ...ASK, term: 3, handOver: false });
+  a.receive('pre-vote', 'b', { ...ASK, term: 4 });
+  a.receive('vote', 'b', { ...ASK, term: 5, leadershipTransfer: false });
+  a.receive('vote', 'b', { ...ASK, term: 3, leadershipTransfer: false });
   expect([a.raft.term, a.take('vote-reply'), a.take('pre-vote-reply')]).toEqual([3, [], []]);
   expect(cell.terms).toEqual([4, 5, 3]);
   a.nowMs += 1;
-  a.hear('vote', 'b', { ...ASK, term: 5, handOver: false });
+  a.receive('vote', 'b', { ...ASK, term: 5, leadershipTransfer: false });
   a.sync();
   expect(a.take('vote-reply')).toMatchObject([{ term: 5, granted: true }]);
 });
 
 test('the heartbeat thread is not consulted while the promise of the core is valid', () => {
   const { a, cell } = promised(0);
-  a.hear('heartbeat', 'b', { commit: 0, commitTerm: 0, sentMs: 0 });
-  a.hear('vote', 'c', { ...ASK, term: 9, handOver: false });
-  a.hear('pre-vote', 'c', { ...ASK, term: 9 });
-  a.hear('pre-vote', 'c', { ...ASK, term: 3 });
+  a.receive('heartbeat', 'b', { commit: 0, commitTerm: 0, sentMs: 0 });
+  a.receive('vote', 'c', { ...ASK, term: 9, leadershipTransfer: false });
+  a.receive('pre-vote', 'c', { ...ASK, term: 9 });
+  a.receive('pre-vote', 'c', { ...ASK, term: 3 });
   expect(cell.terms).toEqual([]);
 });
 
@@ -161,17 +161,17 @@ test('a member neither starts a pre-vote nor votes for itself during a promise o
   a.pass(8 * TIMEOUT_MS);
   expect(a.raft.role).toBe('pre-candidate');
   cell.promisedUntilMs = a.nowMs + 1;
-  a.hear('pre-vote-reply', 'b', { term: 4, granted: true });
+  a.receive('pre-vote-reply', 'b', { term: 4, granted: true });
   expect([a.raft.role, a.raft.term]).toEqual(['follower', 3]);
 });
 
 test('§3.10 a leadership transfer bypasses the promise of the heartbeat thread, like that of the core', () => {
   const { a } = promised(TIMEOUT_MS);
-  a.hear('vote', 'b', { ...ASK, term: 4, handOver: true });
+  a.receive('vote', 'b', { ...ASK, term: 4, leadershipTransfer: true });
   a.sync();
   expect(a.take('vote-reply')).toMatchObject([{ term: 4, granted: true }]);
   const { a: b } = promised(TIMEOUT_MS);
-  b.hear('timeout-now', 'c', {});
+  b.receive('timeout-now', 'c', {});
   expect([b.raft.role, b.raft.term]).toEqual(['candidate', 4]);
 });
 
@@ -180,10 +180,10 @@ test('a leader tracks the free disk space of a majority of the voters from their
   expect(a.raft.majorityFreeBytes(), 'on its own').toBe(500);
   a.lead();
   expect(a.raft.majorityFreeBytes(), 'unreported space counts as unlimited').toBe(Infinity);
-  a.hear('heartbeat-reply', 'd', { sentMs: a.nowMs, freeBytes: 50 });
-  a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs, freeBytes: 100 });
+  a.receive('heartbeat-reply', 'd', { sentMs: a.nowMs, freeBytes: 50 });
+  a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs, freeBytes: 100 });
   expect(a.raft.majorityFreeBytes()).toBe(500);
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs, freeBytes: 300 });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs, freeBytes: 300 });
   expect(a.raft.majorityFreeBytes()).toBe(300);
   a.ack('b');
   expect(a.raft.majorityFreeBytes()).toBe(500);
@@ -194,7 +194,7 @@ test('a leader tracks the free disk space of a majority of the voters from their
     ['d', 50],
   ]);
   const full = new Solo('abc', { options: { freeBytes: () => -7 } });
-  full.hear('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
+  full.receive('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
   expect(full.take('heartbeat-reply')).toMatchObject([{ freeBytes: 0 }]);
 });
 
@@ -208,7 +208,7 @@ test('the core sends few heartbeats while thread heartbeats are acknowledged and
     a.take('heartbeat');
     for (let passedMs = 0; passedMs < durationMs; passedMs += 10) {
       a.pass(10);
-      for (const id of heard) a.raft.pulseAcked(id, a.nowMs - 1, a.nowMs);
+      for (const id of heard) a.raft.threadHeartbeatAcked(id, a.nowMs - 1, a.nowMs);
     }
     return a.take('heartbeat').length;
   };

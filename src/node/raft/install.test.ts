@@ -21,18 +21,18 @@ function leader(length: number, dropped: number, learners = ''): Solo {
 /** Delivers an append rejection, by default from c, with the hint that its log ends at `hintIndex`. */
 function refuse(a: Solo, index: number, hintIndex = 0, from = 'c'): void {
   const hintTerm = hintIndex === 0 ? 0 : 1;
-  a.hear('append-reply', from, { sentMs: a.nowMs, accepted: false, index, hintIndex, hintTerm });
+  a.receive('append-reply', from, { sentMs: a.nowMs, accepted: false, index, hintIndex, hintTerm });
 }
 
 /** Delivers an offer of the snapshot `meta` from leader b. */
 function offer(a: Solo, meta: SnapshotMeta, sentMs = 0, term = a.raft.term): void {
-  a.hear('offer', 'b', { term, meta, sentMs });
+  a.receive('offer', 'b', { term, meta, sentMs });
 }
 
 const NOTHING = { prevIndex: 0, prevTerm: 0, commit: 0, sentMs: 0, entries: [] };
 
 test('an inconsistent recovered log violates an invariant', () => {
-  const start = (change: (solo: Solo) => object, words: string): void => {
+  const start = (change: (solo: Solo) => object, message: string): void => {
     const solo = new Solo('abc', { log: [1, 1, 2], snapshot: metaOf(2, 1) });
     const recovered = { ...solo.disk.recover(solo.membership), ...change(solo) };
     const options = {
@@ -46,7 +46,7 @@ test('an inconsistent recovered log violates an invariant', () => {
       maxCachedBytes: 0,
       random: { uint32: () => 0 },
     };
-    expect(() => new Raft(options as never, recovered, 0)).toThrow(words);
+    expect(() => new Raft(options as never, recovered, 0)).toThrow(message);
   };
   const terms = [{ from: 4, term: 2 }];
   const late = { firstIndex: 4, lastIndex: 4, termBefore: 2, terms };
@@ -73,22 +73,22 @@ test('a member starts with the commit index, next entry to apply and membership 
   const { raft } = a;
   expect([raft.firstIndex, raft.lastIndex, raft.commitIndex]).toEqual([3, 4, 3]);
   expect([raft.configIndex, raft.membership, raft.termAt(2)]).toEqual([2, membership, 1]);
-  a.hear('heartbeat', 'b', { commit: 4, commitTerm: 2, sentMs: 0 });
+  a.receive('heartbeat', 'b', { commit: 4, commitTerm: 2, sentMs: 0 });
   expect(a.committed.map(({ index }) => index)).toEqual([4]);
 });
 
 test('§5.3 a follower that needs compacted entries is offered the newest snapshot, again after each heartbeat reply', () => {
   const a = leader(9, 5);
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   const first = a.take('offer');
   expect(first).toMatchObject([{ to: 'c', meta: { index: 5, term: 1 } }]);
   expect(a.raft.progress()[1]).toMatchObject({ id: 'c', offeredIndex: 5, caughtUp: false });
-  a.hear('heartbeat-reply', 'c', { sentMs: first[0].sentMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: first[0].sentMs });
   expect(a.take('offer'), 'this was the reply to the offer itself').toEqual([]);
   a.snapshot(8, 6);
   a.pass(10);
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   expect(a.take('offer')).toMatchObject([{ meta: { index: 8 } }]);
   a.propose();
   refuse(a, 2, 1);
@@ -123,7 +123,7 @@ test('a replicating follower is offered a snapshot when the leader compacts entr
   a.take('offer');
   a.act();
   expect(a.raft.progress()[1]).toMatchObject({ match: 2 });
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   expect(a.take('offer')).toMatchObject([{ to: 'c', meta: { index: 10 } }]);
   expect(a.raft.progress()[1].bytesInFlight).toBe(0);
   refuse(a, 8, 2);
@@ -138,7 +138,7 @@ test('a follower that lost acknowledged entries is offered no snapshot and never
   refuse(a, 7, 1);
   expect(a.raft.progress()[1]).toMatchObject({ id: 'c', lostLog: true });
   a.pass(10);
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   expect(a.take('offer')).toEqual([]);
   a.ack('c', 9);
   expect(a.raft.progress()[1]).toMatchObject({ match: 0, lostLog: true });
@@ -177,7 +177,7 @@ test('§5.3 each offer of a missing snapshot requests a fetch and counts as a he
   a.pass(TIMEOUT_MS - 5);
   expect(a.raft.role).toBe('follower');
   a.nowMs -= 1;
-  a.hear('vote', 'c', { term: 4, lastIndex: 9, lastTerm: 9, handOver: false });
+  a.receive('vote', 'c', { term: 4, lastIndex: 9, lastTerm: 9, leadershipTransfer: false });
   expect(a.raft.term).toBe(3);
 });
 
@@ -189,7 +189,7 @@ test('a snapshot is fetched or published only after the term in which it is know
   a.sync();
   expect(a.disk.hardState.term).toBe(4);
   expect(a.fetches).toMatchObject([{ index: 5 }]);
-  a.hear('append', 'c', { ...NOTHING, term: 5, prevIndex: 1, prevTerm: 1, commit: 1 });
+  a.receive('append', 'c', { ...NOTHING, term: 5, prevIndex: 1, prevTerm: 1, commit: 1 });
   expect([a.raft.commitIndex, a.raft.settledIndex]).toEqual([1, 0]);
   a.sync();
   expect(a.raft.settledIndex).toBe(1);
@@ -200,7 +200,7 @@ test('§5.3 the log restarts after an installed snapshot, and the leader is noti
   const meta = metaOf(6, 3, { configIndex: 5, membership });
   const a = new Solo('abc', { log: [1, 1, 2], term: 3 });
   const entries = [entry(4, 2), entry(5, 2), entry(6, 2), entry(7, 2), entry(8, 2)];
-  a.hear('append', 'c', { ...NOTHING, prevIndex: 3, prevTerm: 2, entries });
+  a.receive('append', 'c', { ...NOTHING, prevIndex: 3, prevTerm: 2, entries });
   offer(a, meta, 9, 4);
   a.take('append-reply');
   expect(a.install(meta)).toBe(true);
@@ -210,7 +210,7 @@ test('§5.3 the log restarts after an installed snapshot, and the leader is noti
   expect(raft.cachedBytes).toBe(0);
   expect(raft.durableIndex).toBe(0);
   const next = entry(7, 4);
-  a.hear('append', 'b', { ...NOTHING, prevIndex: 6, prevTerm: 3, commit: 7, entries: [next] });
+  a.receive('append', 'b', { ...NOTHING, prevIndex: 6, prevTerm: 3, commit: 7, entries: [next] });
   expect(a.committed).toEqual([next]);
   a.syncOne();
   expect(raft.durableIndex, 'entries of the old log no longer count').toBe(0);
@@ -241,13 +241,13 @@ test('§5.3 a log that has the last entry of the snapshot is kept, and only late
   const a = new Solo('abc', { log: [1] });
   offer(a, metaOf(3, 1), 5, 2);
   const entries = [entry(2, 1), entry(3, 1), entry(4, 2)];
-  a.hear('append', 'b', { ...NOTHING, prevIndex: 1, prevTerm: 1, commit: 1, entries });
+  a.receive('append', 'b', { ...NOTHING, prevIndex: 1, prevTerm: 1, commit: 1, entries });
   a.sync();
   a.take('append-reply');
   expect(a.install(metaOf(3, 1))).toBe(true);
   expect([a.raft.firstIndex, a.raft.lastIndex, a.raft.commitIndex]).toEqual([1, 4, 3]);
   expect(a.take('append-reply')).toMatchObject([{ accepted: true, index: 3, sentMs: 5 }]);
-  a.hear('heartbeat', 'b', { commit: 4, commitTerm: 2, sentMs: 0 });
+  a.receive('heartbeat', 'b', { commit: 4, commitTerm: 2, sentMs: 0 });
   expect(a.committed.map(({ index }) => index)).toEqual([1, 4]);
   a.raft.compact(3);
   expect(a.raft.firstIndex).toBe(4);
@@ -264,12 +264,12 @@ test('a snapshot is not installed on a leader, or if the commit index already co
 test('after a leader change, an install is reported only in replies to the new leader', () => {
   const a = new Solo('abc', { log: [1] });
   offer(a, metaOf(3, 1), 5, 2);
-  a.hear('heartbeat', 'c', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
+  a.receive('heartbeat', 'c', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
   a.sync();
   expect(a.install(metaOf(3, 1))).toBe(true);
   a.sync();
   expect(a.take('append-reply')).toEqual([]);
-  a.hear('append', 'c', { ...NOTHING, prevIndex: 9, prevTerm: 3 });
+  a.receive('append', 'c', { ...NOTHING, prevIndex: 9, prevTerm: 3 });
   expect(a.take('append-reply')).toMatchObject([{ accepted: false, hintIndex: 3, hintTerm: 1 }]);
 });
 
@@ -277,8 +277,8 @@ test('compacted entries are assumed to match the log of any leader', () => {
   const a = new Solo('abc', { log: [1, 1, 1], snapshot: metaOf(3, 1) });
   a.raft.compact(3);
   const entries = [entry(2, 1), entry(3, 1), entry(4, 2)];
-  a.hear('append', 'b', { ...NOTHING, term: 2, prevIndex: 1, prevTerm: 1, entries });
-  a.hear('append', 'b', { ...NOTHING, prevIndex: 0, prevTerm: 0, entries: [entry(1, 1)] });
+  a.receive('append', 'b', { ...NOTHING, term: 2, prevIndex: 1, prevTerm: 1, entries });
+  a.receive('append', 'b', { ...NOTHING, prevIndex: 0, prevTerm: 0, entries: [entry(1, 1)] });
   a.sync();
   expect(a.take('append-reply')).toMatchObject([
     { accepted: true, index: 4 },
@@ -287,7 +287,7 @@ test('compacted entries are assumed to match the log of any leader', () => {
   expect([a.raft.firstIndex, a.raft.lastIndex]).toEqual([4, 4]);
   const b = new Solo('abc', { log: [2, 2, 2], snapshot: metaOf(3, 2) });
   b.raft.compact(3);
-  b.hear('append', 'b', { ...NOTHING, term: 3, prevIndex: 5, prevTerm: 1 });
+  b.receive('append', 'b', { ...NOTHING, term: 3, prevIndex: 5, prevTerm: 1 });
   expect(b.take('append-reply'), 'the logs always match at the snapshot index').toMatchObject([
     { accepted: false, hintIndex: 3, hintTerm: 2 },
   ]);
@@ -300,7 +300,7 @@ test('compaction drops only entries that are in a local snapshot, applied and du
   a.restart();
   expect(() => a.raft.compact(2)).toThrow('must be covered by a snapshot');
   const entries = [entry(3, 1), entry(4, 1)];
-  a.hear('append', 'b', { ...NOTHING, term: 1, prevIndex: 2, prevTerm: 1, commit: 4, entries });
+  a.receive('append', 'b', { ...NOTHING, term: 1, prevIndex: 2, prevTerm: 1, commit: 4, entries });
   a.raft.snapshotTaken(metaOf(4, 1));
   a.raft.snapshotTaken(metaOf(1, 1));
   a.raft.compact(4);

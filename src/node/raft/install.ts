@@ -8,13 +8,13 @@
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from './core.ts';
-import { accept, answer, heed } from './follower.ts';
+import { accept, sendHeartbeatReply, followLeader } from './follower.ts';
 import type { Offer } from './message.ts';
 import type { SnapshotMeta, SnapshotOffer } from './snapshot.ts';
 
 /** Handles a snapshot offer of the current term. */
 export function onOffer(core: Core, message: Offer): void {
-  heed(core, message.from);
+  followLeader(core, message.from);
   const { from, meta, sentMs } = message;
   if (core.log.matches(meta.index, meta.term)) {
     core.log.commitTo(meta.index);
@@ -26,8 +26,8 @@ export function onOffer(core: Core, message: Offer): void {
     'an offered snapshot must not conflict with a committed entry',
   );
   core.fetch = { ...meta, from };
-  core.unanswered = { leader: from, term: core.term, sentMs };
-  answer(core, from, sentMs);
+  core.pendingOffer = { leader: from, term: core.term, sentMs };
+  sendHeartbeatReply(core, from, sentMs);
 }
 
 /** Returns the snapshot to fetch, once for each offer, after the term is durable. */
@@ -44,7 +44,7 @@ export function takeFetch(core: Core): SnapshotOffer | null {
  * if the snapshot is no longer needed, because this member has committed that far or is the leader.
  */
 export function install(core: Core, meta: SnapshotMeta): boolean {
-  const { log, unanswered } = core;
+  const { log, pendingOffer } = core;
   if (core.role === 'leader' || meta.index <= log.commitIndex) return false;
   invariant(
     core.term >= meta.term,
@@ -56,8 +56,8 @@ export function install(core: Core, meta: SnapshotMeta): boolean {
   core.snapshot = meta;
   core.fetch = null;
   // A leader of a later term discovers this member's position by probing.
-  const asked = unanswered !== null && unanswered.term === core.term;
-  if (asked) accept(core, unanswered.leader, meta.index, unanswered.sentMs);
-  core.unanswered = null;
+  const asked = pendingOffer !== null && pendingOffer.term === core.term;
+  if (asked) accept(core, pendingOffer.leader, meta.index, pendingOffer.sentMs);
+  core.pendingOffer = null;
   return true;
 }

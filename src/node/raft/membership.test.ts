@@ -63,12 +63,12 @@ test('§4.1 a config applies when it is appended, and the previous one applies a
   const payload = encodeMembership({ voters: ['a', 'b', 'c', 'd'], learners: [] });
   const config = { index: 2, term: 2, kind: ENTRY_CONFIG, payload };
   const at = { term: 2, prevIndex: 1, prevTerm: 1, commit: 0, sentMs: 0 };
-  a.hear('append', 'b', { ...at, entries: [config] });
+  a.receive('append', 'b', { ...at, entries: [config] });
   expect([a.raft.configIndex, a.raft.membership.voters.length]).toEqual([2, 4]);
   a.sync();
   a.restart();
   expect([a.raft.configIndex, a.raft.membership.voters.length]).toEqual([2, 4]);
-  a.hear('append', 'c', { ...at, term: 3, entries: [entry(2, 3)] });
+  a.receive('append', 'c', { ...at, term: 3, entries: [entry(2, 3)] });
   expect([a.raft.configIndex, a.raft.membership.voters.length]).toEqual([0, 3]);
 });
 
@@ -105,11 +105,11 @@ test('§4.2.1 a learner receives the log, does not count toward commits, and can
   a.ack('b');
   expect(change(a, 'promote', 'e')).toEqual({ refused: 'InvalidChange' });
   a.pass(60);
-  a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs });
   a.pass(60);
-  a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs });
   expect(change(a, 'promote', 'd'), 'd is unreachable').toEqual({ refused: 'NotCaughtUp' });
-  a.hear('heartbeat-reply', 'd', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'd', { sentMs: a.nowMs });
   expect(change(a, 'promote', 'd')).toHaveProperty('index');
   expect(a.raft.progress().find(({ id }) => id === 'd')?.learner).toBe(false);
 });
@@ -118,15 +118,15 @@ test('a change that leaves no live, caught-up majority is refused', () => {
   const a = leader('abcd');
   for (let i = 0; i < 12; i++) {
     a.pass(10);
-    a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
-    if (i < 8) a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+    a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs });
+    if (i < 8) a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   }
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   expect(change(a, 'remove', 'b')).toEqual({ index: 2 });
   const b = leader('abc');
   for (let i = 0; i < 12; i++) {
     b.pass(10);
-    b.hear('heartbeat-reply', 'b', { sentMs: b.nowMs });
+    b.receive('heartbeat-reply', 'b', { sentMs: b.nowMs });
   }
   expect(change(b, 'remove', 'b'), 'c is silent').toEqual({ refused: 'NoLiveMajority' });
   expect(change(b, 'remove', 'c')).toEqual({ index: 2 });
@@ -141,6 +141,6 @@ test('a non-voter never starts an election', () => {
   const a = new Solo('bcd', { learners: 'a' });
   a.pass(2000);
   expect(a.raft.role).toBe('follower');
-  a.hear('timeout-now', 'b', {});
+  a.receive('timeout-now', 'b', {});
   expect(a.raft.role).toBe('follower');
 });

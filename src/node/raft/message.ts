@@ -42,7 +42,7 @@ export interface Vote extends Envelope {
    * True for a leadership transfer. The leader of `term - 1` has given up its lease, so the request bypasses promises
    * made to earlier leaders (§3.10).
    */
-  readonly handOver: boolean;
+  readonly leadershipTransfer: boolean;
 }
 
 /** The reply to a {@link Vote}. A grant is sent only after the vote is durable. */
@@ -92,7 +92,7 @@ export interface Heartbeat extends Envelope {
 }
 
 /**
- * Sends the commit index to a follower that serves reads (`Raft.tellReaders`) when no append carries it. There is no
+ * Sends the commit index to a follower that serves reads (`Raft.sendCommitToReaders`) when no append carries it. There is no
  * reply. If it is lost, the next append or heartbeat carries the same information.
  */
 export interface Commit extends Envelope {

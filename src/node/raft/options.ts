@@ -4,7 +4,7 @@ import type { Prng } from '#base/prng.ts';
 import type { Entry } from './entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Membership } from './membership.ts';
-import { logGoesOn, type SnapshotMeta } from './snapshot.ts';
+import { logContinuesFrom, type SnapshotMeta } from './snapshot.ts';
 
 /** Read-only access to the log on disk, for entries that the core no longer keeps in memory. */
 export interface LogReader {
@@ -30,7 +30,7 @@ export interface VotePort {
 }
 
 /** The implementation for a member without a heartbeat thread. */
-export const NO_PULSE: VotePort = { beforeVote: () => -Infinity };
+export const NO_HEARTBEAT_THREAD: VotePort = { beforeVote: () => -Infinity };
 
 export interface RaftOptions {
   /** This member's memberId. */
@@ -62,7 +62,7 @@ export interface RaftOptions {
 
 /**
  * The state found on disk at startup. An empty disk has term 0, firstIndex 1 and lastIndex 0. The caller must already
- * have restarted a log that does not continue from its snapshot (`logGoesOn`).
+ * have restarted a log that does not continue from its snapshot (`logContinuesFrom`).
  */
 export interface Recovered {
   hardState: HardState;
@@ -122,7 +122,7 @@ export function checkRecovered(recovered: Recovered): void {
   }
   const { index, configIndex } = snapshot;
   invariant(index >= firstIndex - 1, 'there must be no gap between the snapshot and the log');
-  invariant(logGoesOn(recovered, snapshot), 'the log must continue from its snapshot');
+  invariant(logContinuesFrom(recovered, snapshot), 'the log must continue from its snapshot');
   invariant(hardState.term >= snapshot.term, 'the snapshot term must not exceed the stored term');
   invariant(configIndex <= index, 'the config index of a snapshot must not exceed its index');
   let folded = 0;

@@ -67,8 +67,8 @@ export class PayloadPool {
   #spanFor(length: number): Span | null {
     if (length === 0) return null;
     const newest = this.#spans.at(-1);
-    const goesOn = newest !== undefined && newest.end < this.#fullAt;
-    return goesOn && newest.end + length <= this.#gapEnd ? newest : this.#beginSpan(length);
+    const canExtend = newest !== undefined && newest.end < this.#fullAt;
+    return canExtend && newest.end + length <= this.#gapEnd ? newest : this.#beginSpan(length);
   }
 
   #beginSpan(length: number): Span | null {

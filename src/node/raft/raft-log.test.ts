@@ -17,7 +17,7 @@ function emptyLog(maxCachedBytes = 1 << 16): { log: RaftLog; disk: SimulatedDisk
  * A log and a reference array of entries, which also serves as the disk. The array keeps the entries that the log
  * compacts, and has filler entries where the log restarted.
  */
-class Twin {
+class ModeledLog {
   readonly random: Prng;
   readonly log: RaftLog;
   readonly model: Entry[];
@@ -109,7 +109,7 @@ class Twin {
 
 test('the log matches a reference array at any index after random operations', () => {
   for (let seed = 1; seed <= 50; seed++) {
-    const twin = new Twin(seed);
+    const twin = new ModeledLog(seed);
     for (let step = 0; step < 200; step++) {
       twin.change();
       const { said, expected } = twin.compare();

@@ -19,7 +19,7 @@ const KEPT_PART = 0.75;
 const SPARE_PART = 1 / 64;
 
 /** A placeholder for trimmed entries until the array is spliced, so that they can be garbage collected. */
-const FORGOTTEN: Entry = { index: 0, term: 0, kind: 0, payload: new Uint8Array(0) };
+const EVICTED: Entry = { index: 0, term: 0, kind: 0, payload: new Uint8Array(0) };
 
 export class RaftLog {
   readonly #reader: LogReader;
@@ -31,7 +31,7 @@ export class RaftLog {
   readonly #runs: { readonly from: number; readonly term: number }[];
   #lastIndex: number;
   #commitIndex: number;
-  #handedOut: number;
+  #deliveredIndex: number;
   /** #cache[#cacheHead] has the index #cacheFrom. */
   readonly #cache: Entry[] = [];
   #cacheHead = 0;
@@ -54,7 +54,7 @@ export class RaftLog {
     this.#runs = [...terms];
     this.#lastIndex = lastIndex;
     this.#commitIndex = Math.max(covered, Math.min(recovered.hardState.commit, lastIndex));
-    this.#handedOut = covered;
+    this.#deliveredIndex = covered;
     this.#cacheFrom = lastIndex + 1;
   }
 
@@ -141,7 +141,7 @@ export class RaftLog {
     }
     this.#lastIndex = from - 1;
     if (from <= this.#cacheFrom) {
-      this.#forgetCache(from);
+      this.#clearCache(from);
       return;
     }
     this.#slice = [];
@@ -157,7 +157,7 @@ export class RaftLog {
    */
   compact(index: number): void {
     if (index < this.#firstIndex) return;
-    invariant(index <= this.#handedOut, 'only delivered entries can be compacted');
+    invariant(index <= this.#deliveredIndex, 'only delivered entries can be compacted');
     this.#termBefore = this.termAt(index);
     this.#firstIndex = index + 1;
     let past = 0;
@@ -172,7 +172,7 @@ export class RaftLog {
     this.#termBefore = term;
     this.#firstIndex = index + 1;
     this.#lastIndex = index;
-    this.#forgetCache(index + 1);
+    this.#clearCache(index + 1);
     this.coverTo(index);
   }
 
@@ -183,7 +183,7 @@ export class RaftLog {
       'the snapshot index must be between the commit index and the last index',
     );
     this.#commitIndex = index;
-    this.#handedOut = index;
+    this.#deliveredIndex = index;
   }
 
   /** Advances the commit index to `index`. A lower index is ignored. */
@@ -195,9 +195,9 @@ export class RaftLog {
 
   /** Returns the next committed entries that were not yet delivered, up to about `maxBytes`. More may remain. */
   takeCommitted(maxBytes: number): readonly Entry[] {
-    if (this.#handedOut === this.#commitIndex) return [];
-    const entries = this.slice(this.#handedOut + 1, this.#commitIndex + 1, maxBytes);
-    this.#handedOut += entries.length;
+    if (this.#deliveredIndex === this.#commitIndex) return [];
+    const entries = this.slice(this.#deliveredIndex + 1, this.#commitIndex + 1, maxBytes);
+    this.#deliveredIndex += entries.length;
     return entries;
   }
 
@@ -243,18 +243,18 @@ export class RaftLog {
 
   /**
    * Evicts the oldest durable and applied entries until the cache is at a fraction of its limit, which leaves space for
-   * new entries. It keeps only a few of the entries up to `spreadIndex`, which no follower is known to lack.
+   * new entries. It keeps only a few of the entries up to `replicatedIndex`, which no follower is known to lack.
    */
-  trim(durableIndex: number, appliedIndex: number, spreadIndex: number): void {
-    const last = Math.min(durableIndex, appliedIndex, this.#handedOut);
+  trim(durableIndex: number, appliedIndex: number, replicatedIndex: number): void {
+    const last = Math.min(durableIndex, appliedIndex, this.#deliveredIndex);
     const cache = this.#cache;
     while (this.#cacheFrom <= last) {
-      const part = this.#cacheFrom <= spreadIndex ? SPARE_PART : KEPT_PART;
+      const part = this.#cacheFrom <= replicatedIndex ? SPARE_PART : KEPT_PART;
       if (this.#cachedBytes <= this.#maxCachedBytes * part) break;
       const entry = cache[this.#cacheHead];
       this.#cachedBytes -= entryBytes(entry);
       this.#payloads.free(entry.payload);
-      cache[this.#cacheHead] = FORGOTTEN;
+      cache[this.#cacheHead] = EVICTED;
       this.#cacheHead++;
       this.#cacheFrom++;
     }
@@ -265,7 +265,7 @@ export class RaftLog {
   }
 
   /** Empties the cache, which then starts at index `from`. */
-  #forgetCache(from: number): void {
+  #clearCache(from: number): void {
     this.#slice = [];
     // A disk write may still use the dropped payloads, so their memory is not reused.
     this.#payloads = new PayloadPool(this.#maxCachedBytes);

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { CALM, Cluster } from './testing/cluster.ts';
-import { type Deeds, Nemesis } from './testing/nemesis.ts';
+import { NO_FAULTS, Cluster } from './testing/cluster.ts';
+import { type ActionCounts, Nemesis } from './testing/nemesis.ts';
 
 const FAULTS_MS = 6000;
 const SEED_TIMEOUT_MS = 1000;
@@ -13,32 +13,32 @@ const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 300);
 
 interface Run {
   readonly cluster: Cluster;
-  readonly deeds: Deeds;
+  readonly deeds: ActionCounts;
 }
 
-/** @param gasping injects only repeated leader stalls, with heartbeat threads enabled. */
-function runSeed(seed: number, gasping: boolean): Run {
-  const cluster = gasping ? new Cluster(seed, { pulses: true }) : new Cluster(seed);
+/** @param stallsOnly injects only repeated leader stalls, with heartbeat threads enabled. */
+function runSeed(seed: number, stallsOnly: boolean): Run {
+  const cluster = stallsOnly ? new Cluster(seed, { heartbeatThreads: true }) : new Cluster(seed);
   const nemesis = new Nemesis(cluster);
-  nemesis.begin({ gasping });
+  nemesis.begin({ stallsOnly });
   for (let passed = 0; passed < FAULTS_MS; passed += 500) {
     cluster.schedule.run(500);
     cluster.checker.logs();
   }
-  nemesis.end(CALM);
+  nemesis.end(NO_FAULTS);
   cluster.schedule.run(4000);
   expectRecovered(cluster);
-  return { cluster, deeds: nemesis.deeds };
+  return { cluster, deeds: nemesis.counts };
 }
 
 /** Runs the seeds selected by the environment and returns their number. */
-function runSeeds(gasping: boolean, ran: (run: Run) => void): number {
+function runSeeds(stallsOnly: boolean, ran: (run: Run) => void): number {
   const only = process.env['RAFT_SEED'];
   const first = only === undefined ? 1 : Number(only);
   const count = only === undefined ? SEEDS : 1;
   for (let seed = first; seed < first + count; seed++) {
     try {
-      ran(runSeed(seed, gasping));
+      ran(runSeed(seed, stallsOnly));
     } catch (error) {
       throw new Error(`RAFT_SEED=${seed} fails`, { cause: error });
     }

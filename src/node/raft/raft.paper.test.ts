@@ -14,16 +14,16 @@ test('§3.3 a message of a newer term makes a leader a follower', () => {
   const a = new Solo();
   a.lead();
   expect([a.raft.role, a.raft.term, a.raft.leaderId]).toEqual(['leader', 1, 'a']);
-  a.hear('append', 'b', append({ term: 2 }));
+  a.receive('append', 'b', append({ term: 2 }));
   expect([a.raft.role, a.raft.term, a.raft.leaderId]).toEqual(['follower', 2, 'b']);
 });
 
 test('§3.3 a leader of an earlier term is sent the current term and is not followed', () => {
   const a = new Solo('abc', { term: 5 });
-  a.hear('append', 'b', append({ term: 4 }));
+  a.receive('append', 'b', append({ term: 4 }));
   expect(a.raft.leaderId).toBe('');
   expect(a.take('heartbeat-reply')).toMatchObject([{ to: 'b', term: 5 }]);
-  a.hear('heartbeat', 'b', { term: 4, commit: 0, commitTerm: 0, sentMs: 1 });
+  a.receive('heartbeat', 'b', { term: 4, commit: 0, commitTerm: 0, sentMs: 1 });
   expect(a.take('heartbeat-reply')).toMatchObject([{ to: 'b', term: 5 }]);
 });
 
@@ -31,7 +31,7 @@ test('§3.4 a member starts an election only after an election timeout without a
   const a = new Solo();
   for (let i = 0; i < 20; i++) {
     a.pass(TIMEOUT_MS - 5);
-    a.hear('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
+    a.receive('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
   }
   expect(a.take('pre-vote')).toEqual([]);
   a.pass(TIMEOUT_MS - 5);
@@ -44,10 +44,10 @@ test('§3.4 a member starts an election only after an election timeout without a
 test('§3.4 a candidate counts its own vote and requests others only once its vote is durable', () => {
   const a = new Solo();
   a.pass(2 * TIMEOUT_MS + 10);
-  a.hear('pre-vote-reply', 'b', { term: 1, granted: true });
+  a.receive('pre-vote-reply', 'b', { term: 1, granted: true });
   expect([a.raft.role, a.raft.term]).toEqual(['candidate', 1]);
   expect(a.take('vote')).toEqual([]);
-  a.hear('vote-reply', 'b', { granted: true });
+  a.receive('vote-reply', 'b', { granted: true });
   expect(a.raft.role).toBe('candidate');
   a.sync();
   expect(a.disk.hardState).toMatchObject({ term: 1, vote: 'a' });
@@ -57,11 +57,11 @@ test('§3.4 a candidate counts its own vote and requests others only once its vo
 test('§3.4 a candidate that a majority rejects does not become leader', () => {
   const a = new Solo();
   a.pass(2 * TIMEOUT_MS + 10);
-  a.hear('pre-vote-reply', 'b', { term: 1, granted: true });
+  a.receive('pre-vote-reply', 'b', { term: 1, granted: true });
   a.sync();
-  a.hear('vote-reply', 'b', { granted: false });
-  a.hear('vote-reply', 'c', { granted: false });
-  a.hear('vote-reply', 'z', { granted: true });
+  a.receive('vote-reply', 'b', { granted: false });
+  a.receive('vote-reply', 'c', { granted: false });
+  a.receive('vote-reply', 'z', { granted: true });
   expect(a.raft.role).toBe('candidate');
 });
 
@@ -69,17 +69,17 @@ test('§3.4 a member votes once per term, even across a restart, and replies onl
   const a = new Solo();
   a.pass(TIMEOUT_MS - 5);
   a.nowMs += 10;
-  const request = { term: 3, lastIndex: 0, lastTerm: 0, handOver: false };
-  a.hear('vote', 'b', request);
+  const request = { term: 3, lastIndex: 0, lastTerm: 0, leadershipTransfer: false };
+  a.receive('vote', 'b', request);
   expect(a.take('vote-reply')).toEqual([]);
   a.sync();
   expect(a.take('vote-reply')).toMatchObject([{ to: 'b', term: 3, granted: true }]);
-  a.hear('vote', 'c', request);
+  a.receive('vote', 'c', request);
   expect(a.take('vote-reply')).toMatchObject([{ to: 'c', granted: false }]);
   a.restart();
   a.nowMs += TIMEOUT_MS;
-  a.hear('vote', 'c', request);
-  a.hear('vote', 'b', request);
+  a.receive('vote', 'c', request);
+  a.receive('vote', 'b', request);
   a.sync();
   expect(a.take('vote-reply')).toMatchObject([
     { to: 'c', granted: false },
@@ -90,7 +90,7 @@ test('§3.4 a member votes once per term, even across a restart, and replies onl
 test('§3.4 a vote that was not durable at a crash is never sent', () => {
   const a = new Solo();
   a.nowMs += TIMEOUT_MS;
-  a.hear('vote', 'b', { term: 3, lastIndex: 0, lastTerm: 0, handOver: false });
+  a.receive('vote', 'b', { term: 3, lastIndex: 0, lastTerm: 0, leadershipTransfer: false });
   a.restart();
   a.sync();
   expect(a.take('vote-reply')).toEqual([]);
@@ -99,30 +99,30 @@ test('§3.4 a vote that was not durable at a crash is never sent', () => {
 
 test('§3.5 a follower rejects an append that does not match its log, with a hint where the logs can match', () => {
   const a = new Solo('abc', { log: [1, 1, 2, 2, 2, 4, 4] });
-  a.hear('append', 'b', append({ term: 6, prevIndex: 9, prevTerm: 6 }));
+  a.receive('append', 'b', append({ term: 6, prevIndex: 9, prevTerm: 6 }));
   expect(a.take('append-reply')).toMatchObject([
     { accepted: false, index: 9, hintIndex: 7, hintTerm: 4 },
   ]);
-  a.hear('append', 'b', append({ term: 6, prevIndex: 7, prevTerm: 3 }));
+  a.receive('append', 'b', append({ term: 6, prevIndex: 7, prevTerm: 3 }));
   expect(a.take('append-reply')).toMatchObject([{ index: 7, hintIndex: 5, hintTerm: 2 }]);
 });
 
 test('§3.5 a follower truncates only conflicting entries, and acknowledges entries once they are durable', () => {
   const a = new Solo('abc', { log: [1, 1, 2, 2] });
   const entries = [entry(2, 1), entry(3, 3), entry(4, 3)];
-  a.hear('append', 'b', append({ term: 3, prevIndex: 1, prevTerm: 1, entries }));
+  a.receive('append', 'b', append({ term: 3, prevIndex: 1, prevTerm: 1, entries }));
   expect(a.raft.lastIndex).toBe(4);
   expect(a.take('append-reply')).toEqual([]);
   a.sync();
   expect(a.take('append-reply')).toMatchObject([{ accepted: true, index: 4 }]);
   expect(a.disk.entries.map(({ term }) => term)).toEqual([1, 1, 3, 3]);
-  a.hear('append', 'b', append({ prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)] }));
+  a.receive('append', 'b', append({ prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)] }));
   expect(a.raft.lastIndex, 'an older append truncates nothing').toBe(4);
 });
 
 test('§3.5 a follower commits no further than the append proves that the logs match', () => {
   const a = new Solo('abc', { log: [1, 1, 1] });
-  a.hear('append', 'b', append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 3 }));
+  a.receive('append', 'b', append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 3 }));
   expect(a.raft.commitIndex).toBe(1);
   expect(a.committed.map(({ index }) => index)).toEqual([1]);
 });
@@ -132,9 +132,9 @@ test('§3.5 a leader finds where the log of a follower matches in one round trip
   a.lead();
   expect(a.take('append').filter(({ to }) => to === 'b')).toMatchObject([{ prevIndex: 9 }]);
   const refusal = { sentMs: 0, accepted: false };
-  a.hear('append-reply', 'b', { ...refusal, index: 9, hintIndex: 8, hintTerm: 3 });
+  a.receive('append-reply', 'b', { ...refusal, index: 9, hintIndex: 8, hintTerm: 3 });
   expect(a.take('append')).toMatchObject([{ to: 'b', prevIndex: 3, prevTerm: 1 }]);
-  a.hear('append-reply', 'b', { ...refusal, index: 9, hintIndex: 1, hintTerm: 1 });
+  a.receive('append-reply', 'b', { ...refusal, index: 9, hintIndex: 1, hintTerm: 1 });
   expect(a.take('append'), 'a stale rejection changes nothing').toEqual([]);
   a.ack('b', 3);
   const sent = a.take('append').flatMap(({ entries }) => entries);
@@ -147,9 +147,9 @@ test('§3.5 a lost append is detected after the next heartbeat reply', () => {
   a.ack('b');
   a.propose();
   a.take('append');
-  a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs });
   expect(a.take('append')).toMatchObject([{ to: 'b', prevIndex: 2, entries: [] }]);
-  a.hear('append-reply', 'b', {
+  a.receive('append-reply', 'b', {
     sentMs: a.nowMs,
     accepted: false,
     index: 2,
@@ -163,9 +163,14 @@ test('§3.6.1 a member does not vote for a candidate whose log is behind its own
   const a = new Solo('abc', { log: [1, 2, 2] });
   a.nowMs += TIMEOUT_MS;
   const ask = (lastIndex: number, lastTerm: number): boolean => {
-    a.hear('pre-vote', 'b', { term: a.raft.term + 1, lastIndex, lastTerm });
+    a.receive('pre-vote', 'b', { term: a.raft.term + 1, lastIndex, lastTerm });
     const [{ granted }] = a.take('pre-vote-reply');
-    a.hear('vote', 'b', { term: a.raft.term + 1, lastIndex, lastTerm, handOver: false });
+    a.receive('vote', 'b', {
+      term: a.raft.term + 1,
+      lastIndex,
+      lastTerm,
+      leadershipTransfer: false,
+    });
     a.sync();
     expect(a.take('vote-reply')).toMatchObject([{ granted }]);
     return granted;
@@ -194,8 +199,8 @@ test('§6.2 a leader that cannot reach a majority for an election timeout steps 
   const led: boolean[] = [];
   for (let i = 0; i < 30; i++) {
     a.pass(10);
-    a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
-    if (i < 10) a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+    a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs });
+    if (i < 10) a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
     led.push(a.raft.role === 'leader');
   }
   expect(led.indexOf(false)).toBe(19);
@@ -208,7 +213,7 @@ test('§6.2 a leader that was paused processes pending messages before it checks
   a.nowMs += 10 * TIMEOUT_MS;
   a.raft.tick(a.nowMs);
   expect(a.raft.role).toBe('leader');
-  a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs - 10 });
+  a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs - 10 });
   a.pass(TIMEOUT_MS - 10);
   expect(a.raft.role).toBe('leader');
 });
@@ -217,15 +222,15 @@ test('§9.6 a member that cannot win raises no term, not even its own', () => {
   const a = new Solo('abc', { term: 4 });
   a.pass(20 * TIMEOUT_MS);
   expect([a.raft.role, a.raft.term]).toEqual(['pre-candidate', 4]);
-  a.hear('pre-vote', 'b', { term: 9, lastIndex: 0, lastTerm: 0 });
+  a.receive('pre-vote', 'b', { term: 9, lastIndex: 0, lastTerm: 0 });
   expect(a.raft.term).toBe(4);
-  a.hear('pre-vote-reply', 'b', { term: 7, granted: false });
+  a.receive('pre-vote-reply', 'b', { term: 7, granted: false });
   expect([a.raft.role, a.raft.term]).toEqual(['follower', 7]);
 });
 
 test('§9.6 a pre-vote for a past term is rejected with the current term', () => {
   const a = new Solo('abc', { term: 4 });
-  a.hear('pre-vote', 'b', { term: 4, lastIndex: 9, lastTerm: 9 });
+  a.receive('pre-vote', 'b', { term: 4, lastIndex: 9, lastTerm: 9 });
   expect(a.take('pre-vote-reply')).toMatchObject([{ term: 4, granted: false }]);
 });
 
@@ -317,10 +322,10 @@ test('an election delay postpones elections, and a member that may not campaign 
   const a = new Solo('abc', { options: { standDelayMs: 500 } });
   a.pass(590);
   expect(a.raft.role).toBe('follower');
-  a.raft.setFreeToStand(false);
+  a.raft.setMayCampaign(false);
   a.pass(2000);
   expect(a.raft.role).toBe('follower');
-  a.raft.setFreeToStand(true);
+  a.raft.setMayCampaign(true);
   a.raft.setStandDelay(0);
   a.pass(1000);
   expect(a.raft.role).toBe('pre-candidate');
@@ -339,27 +344,27 @@ test('entries that reached the disk without their hard state raise the term', ()
 test('the commit hint covers only durable entries', () => {
   const a = new Solo('abc', { log: [1] });
   const entries = [entry(2, 2), entry(3, 2)];
-  a.hear('append', 'b', append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 3, entries }));
+  a.receive('append', 'b', append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 3, entries }));
   expect(a.raft.commitIndex).toBe(3);
-  a.hear('append', 'b', append({ term: 3, prevIndex: 3, prevTerm: 2, commit: 3 }));
+  a.receive('append', 'b', append({ term: 3, prevIndex: 3, prevTerm: 2, commit: 3 }));
   a.sync();
   expect(a.disk.hardState).toEqual({ term: 3, vote: '', commit: 1 });
 });
 
 test('a heartbeat commits nothing that differs from the log of the leader, even after a disk rollback', () => {
   const a = new Solo('abc', { log: [1, 1], term: 2 });
-  a.hear('heartbeat', 'b', { term: 2, commit: 2, commitTerm: 2, sentMs: 0 });
+  a.receive('heartbeat', 'b', { term: 2, commit: 2, commitTerm: 2, sentMs: 0 });
   expect(a.raft.commitIndex).toBe(0);
-  a.hear('heartbeat', 'b', { term: 2, commit: 2, commitTerm: 1, sentMs: 0 });
+  a.receive('heartbeat', 'b', { term: 2, commit: 2, commitTerm: 1, sentMs: 0 });
   expect(a.raft.commitIndex).toBe(2);
 });
 
 test('a commit message commits nothing that differs from the log of the leader', () => {
   const a = new Solo('abc', { log: [1, 1], term: 2 });
-  a.hear('commit', 'b', { term: 2, commit: 2, commitTerm: 2 });
-  a.hear('commit', 'b', { term: 2, commit: 3, commitTerm: 1 });
+  a.receive('commit', 'b', { term: 2, commit: 2, commitTerm: 2 });
+  a.receive('commit', 'b', { term: 2, commit: 3, commitTerm: 1 });
   expect(a.raft.commitIndex).toBe(0);
-  a.hear('commit', 'b', { term: 2, commit: 2, commitTerm: 1 });
+  a.receive('commit', 'b', { term: 2, commit: 2, commitTerm: 1 });
   expect(a.raft.commitIndex).toBe(2);
   expect([a.take('append-reply'), a.take('heartbeat-reply')]).toEqual([[], []]);
 });
@@ -376,30 +381,30 @@ test('a follower that serves reads is sent the commit index immediately, unless 
     a.take('commit');
     a.ack('c');
   };
-  const told = (): string[] => {
-    a.raft.tellReaders();
+  const sentCommits = (): string[] => {
+    a.raft.sendCommitToReaders();
     a.act();
     return a.take('commit').map(({ to, commit }) => `${to} ${commit}`);
   };
   write();
-  expect(told()).toEqual(['b 2']);
-  expect(told()).toEqual([]);
+  expect(sentCommits()).toEqual(['b 2']);
+  expect(sentCommits()).toEqual([]);
   write();
   a.propose();
-  expect(told(), 'the new append carried the commit index').toEqual([]);
+  expect(sentCommits(), 'the new append carried the commit index').toEqual([]);
   a.pass(100);
   write();
-  expect(told(), 'the follower no longer serves reads').toEqual([]);
+  expect(sentCommits(), 'the follower no longer serves reads').toEqual([]);
 });
 
 test('a follower whose disk was rolled back rejects a heartbeat that names an entry it had acknowledged', () => {
   const a = new Solo('abc', { log: [1, 1], term: 2 });
   const heartbeat = { term: 2, commit: 3, commitTerm: 2, sentMs: 7 };
-  a.hear('heartbeat', 'b', heartbeat);
+  a.receive('heartbeat', 'b', heartbeat);
   const refusal = { to: 'b', sentMs: 7, accepted: false, index: 3, hintIndex: 2, hintTerm: 1 };
   expect(a.take('append-reply')).toMatchObject([refusal]);
-  a.hear('heartbeat', 'b', { ...heartbeat, commit: 2, commitTerm: 1 });
-  a.hear('heartbeat', 'b', { ...heartbeat, commit: 0, commitTerm: 0 });
+  a.receive('heartbeat', 'b', { ...heartbeat, commit: 2, commitTerm: 1 });
+  a.receive('heartbeat', 'b', { ...heartbeat, commit: 0, commitTerm: 0 });
   expect(a.take('append-reply')).toEqual([]);
 });
 
@@ -412,9 +417,9 @@ test('a follower that lost acknowledged entries is detected and no longer counts
   a.ack('c', 1);
   a.pass(10);
   const lost = { accepted: false, index: 2, hintIndex: 0, hintTerm: 0 };
-  a.hear('append-reply', 'b', { ...lost, sentMs: a.nowMs - 50 });
+  a.receive('append-reply', 'b', { ...lost, sentMs: a.nowMs - 50 });
   expect(a.raft.progress()[0].lostLog, 'it may have been sent before').toBe(false);
-  a.hear('append-reply', 'b', { ...lost, sentMs: a.nowMs });
+  a.receive('append-reply', 'b', { ...lost, sentMs: a.nowMs });
   expect(a.raft.progress()[0]).toMatchObject({ id: 'b', lostLog: true, match: 0, caughtUp: false });
   a.take('append');
   a.propose();

@@ -12,7 +12,7 @@ import { Core, type Role } from './core.ts';
 import * as election from './election.ts';
 import { ENTRY_CONFIG, ENTRY_KIND_MAX } from './entry.ts';
 import * as follower from './follower.ts';
-import * as handOver from './leader/leadership-transfer.ts';
+import * as transfer from './leader/leadership-transfer.ts';
 import * as snapshots from './install.ts';
 import * as leader from './leader/leader.ts';
 import type { Membership, MembershipChange, MembershipOutcome } from './membership.ts';
@@ -144,7 +144,7 @@ export class Raft {
 
   /** True from `transferTo` until the leadership transfer succeeds (the role changes) or fails. */
   get transferring(): boolean {
-    return (this.#core.leadership?.handOver ?? null) !== null;
+    return (this.#core.leadership?.transfer ?? null) !== null;
   }
 
   /** Returns the term of the entry at `index`, from firstIndex - 1 to lastIndex. The term at index 0 is 0. */
@@ -168,20 +168,24 @@ export class Raft {
       !this.#wasLate && core.nowMs - this.#lastTickMs > core.options.electionTimeoutMs / 2;
     this.#wasLate = late;
     this.#lastTickMs = core.nowMs;
-    if (late) core.standAtMs = Math.max(core.standAtMs, core.nowMs + core.options.heartbeatMs);
+    if (late)
+      core.electionDeadlineMs = Math.max(
+        core.electionDeadlineMs,
+        core.nowMs + core.options.heartbeatMs,
+      );
     if (core.leadership !== null) {
-      handOver.tickHandOver(core, core.leadership);
+      transfer.tickTransfer(core, core.leadership);
       if (core.leadership !== null) leader.tickLeader(core, core.leadership, late);
-    } else if (core.nowMs >= core.standAtMs) {
-      election.standIfElectable(core);
+    } else if (core.nowMs >= core.electionDeadlineMs) {
+      election.startPreVote(core);
     }
   }
 
   /** The time at which the next {@link tick} is due if there is no input before then. */
   get dueMs(): number {
     const core = this.#core;
-    const { leadership, standAtMs } = core;
-    return leadership === null ? standAtMs : leader.heartbeatDueMs(core, leadership);
+    const { leadership, electionDeadlineMs } = core;
+    return leadership === null ? electionDeadlineMs : leader.heartbeatDueMs(core, leadership);
   }
 
   /**
@@ -195,7 +199,7 @@ export class Raft {
       'an application entry must have a kind from 2 to 255',
     );
     const { leadership } = this.#core;
-    if (leadership === null || leadership.handOver !== null) return 0;
+    if (leadership === null || leadership.transfer !== null) return 0;
     return leader.appendOwn(this.#core, leadership, kind, payload);
   }
 
@@ -258,9 +262,9 @@ export class Raft {
    */
   snapshotLost(older: SnapshotMeta): boolean {
     const core = this.#core;
-    const goesOn = older.index >= core.log.firstIndex - 1;
-    if (goesOn) core.snapshot = older;
-    return goesOn;
+    const continues = older.index >= core.log.firstIndex - 1;
+    if (continues) core.snapshot = older;
+    return continues;
   }
 
   /** The index of the newest snapshot known to the core, or 0 if there is none. */
@@ -301,10 +305,10 @@ export class Raft {
    * counts like a heartbeat reply, for the lease and for reachability. Report new acknowledgments before `tick`. A time
    * after `nowMs` is ignored.
    */
-  pulseAcked(id: string, sentMs: number, nowMs: number): void {
+  threadHeartbeatAcked(id: string, sentMs: number, nowMs: number): void {
     this.#advance(nowMs);
     const { leadership } = this.#core;
-    if (leadership !== null) leader.onPulseAck(this.#core, leadership, id, sentMs);
+    if (leadership !== null) leader.onThreadHeartbeatAck(this.#core, leadership, id, sentMs);
   }
 
   /**
@@ -312,12 +316,12 @@ export class Raft {
    * votes like a heartbeat received at that time. Call it before `tick`. A time after `nowMs`, or not after the
    * previously reported time, is ignored.
    */
-  heardPulse(term: number, atMs: number, nowMs: number): void {
+  threadHeartbeatReceived(term: number, atMs: number, nowMs: number): void {
     this.#advance(nowMs);
-    if (term === this.#core.term) follower.heardPulse(this.#core, atMs);
+    if (term === this.#core.term) follower.onThreadHeartbeat(this.#core, atMs);
   }
 
-  /** Records that member `id` serves reads until `untilMs`, so that {@link tellReaders} includes it. */
+  /** Records that member `id` serves reads until `untilMs`, so that {@link sendCommitToReaders} includes it. */
   readersAt(id: string, untilMs: number): void {
     const follower = this.#core.leadership?.find(id);
     if (follower) follower.readersUntilMs = untilMs;
@@ -335,9 +339,9 @@ export class Raft {
    * Sends the commit index to followers that serve reads, unless an append has just carried it. Without this call they
    * receive it with the next entries or after a tick. Returns true if a message was queued.
    */
-  tellReaders(): boolean {
+  sendCommitToReaders(): boolean {
     const { leadership } = this.#core;
-    return leadership !== null && leader.tellReaders(this.#core, leadership);
+    return leadership !== null && leader.sendCommitToReaders(this.#core, leadership);
   }
 
   /**
@@ -385,7 +389,7 @@ export class Raft {
   transferTo(target: string, nowMs: number): boolean {
     this.#advance(nowMs);
     const { leadership } = this.#core;
-    return leadership !== null && handOver.startHandOver(this.#core, leadership, target);
+    return leadership !== null && transfer.startTransfer(this.#core, leadership, target);
   }
 
   /** Returns the leader's view of every other member. Empty on a non-leader. */
@@ -406,8 +410,8 @@ export class Raft {
   }
 
   /** If false, this member starts no election, not even on TimeoutNow. Used while its disk is stalled. */
-  setFreeToStand(on: boolean): void {
-    this.#core.freeToStand = on;
+  setMayCampaign(on: boolean): void {
+    this.#core.mayCampaign = on;
   }
 
   /** Sets the extra delay before this member starts an election. It applies from the next timer reset. */
@@ -446,7 +450,7 @@ export class Raft {
         this.#dispatchLeader(message);
         return;
       case 'timeout-now':
-        handOver.onTimeoutNow(core, message);
+        transfer.onTimeoutNow(core, message);
         return;
       case 'pre-vote-reply':
       case 'vote-reply':
@@ -490,7 +494,7 @@ export class Raft {
       election.onVoteReply(core, message);
     } else if (message.type === 'append-reply' && leadership !== null) {
       leader.onAppendReply(core, leadership, message);
-      handOver.tellWhenCaughtUp(core, leadership);
+      transfer.sendTimeoutNowIfCaughtUp(core, leadership);
     } else if (message.type === 'heartbeat-reply' && leadership !== null) {
       leader.onHeartbeatReply(core, leadership, message);
     }

@@ -23,7 +23,7 @@ export function reconfigure(
 ): MembershipOutcome {
   const { leadership, memberships } = core;
   if (leadership === null) return { refused: 'NotLeader' };
-  if (leadership.handOver !== null) return { refused: 'Transferring' };
+  if (leadership.transfer !== null) return { refused: 'Transferring' };
   if (plannedFrom !== memberships.index) return { refused: 'StaleConfig' };
   if (memberships.index > core.log.commitIndex) return { refused: 'ChangePending' };
   if (core.log.commitIndex < leadership.firstIndex) return { refused: 'OwnTermUncommitted' };
@@ -31,13 +31,15 @@ export function reconfigure(
   const next = change.id === core.id ? null : changeMembership(memberships.current, change);
   if (next === null) return { refused: 'InvalidChange' };
   const refused =
-    next.voters === memberships.current.voters ? null : judge(core, change, next.voters);
+    next.voters === memberships.current.voters
+      ? null
+      : checkLiveMajority(core, change, next.voters);
   if (refused !== null) return { refused };
   return { index: appendOwn(core, leadership, ENTRY_CONFIG, encodeMembership(next)) };
 }
 
 /** Returns null if the group could make progress immediately with `voters`, and otherwise the reason why not. */
-function judge(
+function checkLiveMajority(
   core: Core,
   change: MembershipChange,
   voters: readonly string[],

@@ -35,7 +35,7 @@ interface LogOutline {
  * has a different entry at that index. Such a log counts as empty, with `snapshot.index + 1` as its next index, because
  * its entries are either covered by the snapshot or were never committed.
  */
-export function logGoesOn(
+export function logContinuesFrom(
   log: LogOutline,
   snapshot: { readonly index: number; readonly term: number },
 ): boolean {

@@ -21,7 +21,7 @@ const MAX_FLOAT_LENGTH = 5 * 1024;
  * The maximum number of bytes converted to a string. Names and options are shorter, and V8 cannot create a 512 MiB
  * string.
  */
-const MOST_TEXT_BYTES = 1024 * 1024;
+const MAX_TEXT_BYTES = 1024 * 1024;
 
 export class Arguments {
   /** The buffer that the ranges point into. */
@@ -144,7 +144,7 @@ export class Arguments {
   }
 
   #textEnd(i: number): number {
-    return Math.min(this.end(i), this.start(i) + MOST_TEXT_BYTES);
+    return Math.min(this.end(i), this.start(i) + MAX_TEXT_BYTES);
   }
 
   /** A view (not a copy) of argument `i`. */

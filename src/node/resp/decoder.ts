@@ -69,7 +69,7 @@ const QUICK_BULK_BYTES = 1_000_000;
 /** Returned instead of an end offset if the fast path cannot decode the command. */
 const NONE_QUICK = -1;
 /** The maximum number of commands that the fast path reads in one pass. */
-const MOST_AHEAD = 16;
+const MAX_READ_AHEAD = 16;
 /**
  * The layout of one read-ahead command in `words`: its end offset, its argument count, and the start and end of each
  * argument.
@@ -79,7 +79,7 @@ const COUNT = 1;
 const RANGES = 2;
 /** The commands that the fast path read last, in `words[next, length)`. All decoders share this buffer. */
 const ahead = {
-  words: new Int32Array(MOST_AHEAD * (RANGES + 2 * QUICK_ARGUMENTS)),
+  words: new Int32Array(MAX_READ_AHEAD * (RANGES + 2 * QUICK_ARGUMENTS)),
   length: 0,
   /** The offset of the next command in `words`. */
   next: 0,
@@ -88,7 +88,7 @@ const ahead = {
 };
 
 /** A buffer larger than this is not kept for the few bytes that remain after a large request. */
-const ROOMY_BYTES = 1024 * 1024;
+const OVERSIZED_BYTES = 1024 * 1024;
 
 /** No bulk length read yet. */
 const UNKNOWN = -1;
@@ -223,7 +223,7 @@ export class RequestDecoder {
    */
   next(): Decoded {
     const isRead = ahead.owner === this && ahead.next < ahead.length;
-    if (!isRead && !this.#readAhead(1)) return this.#careful();
+    if (!isRead && !this.#readAhead(1)) return this.#slowPath();
     const { words } = ahead;
     const at = ahead.next;
     const count = words[at + COUNT];
@@ -243,7 +243,7 @@ export class RequestDecoder {
   firstKeysAhead(into: Arguments, most: number): void {
     const source = this.#source;
     into.reset(source);
-    if (!this.#readAhead(Math.min(most, MOST_AHEAD))) return;
+    if (!this.#readAhead(Math.min(most, MAX_READ_AHEAD))) return;
     const { words, length } = ahead;
     for (let at = 0; at < length; ) {
       const count = words[at + COUNT];
@@ -261,7 +261,7 @@ export class RequestDecoder {
     if (this.#missing > 0 || this.#searched > 0) return false;
     let length = 0;
     for (let at = this.#at, left = most; left > 0; left--) {
-      at = this.#quick(at, length);
+      at = this.#fastPath(at, length);
       if (at === NONE_QUICK) break;
       length += RANGES + ahead.words[length + COUNT] * 2;
     }
@@ -275,7 +275,7 @@ export class RequestDecoder {
    * The fast path: parses one complete array of bulk strings with short, well-formed lengths, starting at `from`, into
    * the words at `to`. Returns its end offset, or {@link NONE_QUICK} for any other input.
    */
-  #quick(from: number, to: number): number {
+  #fastPath(from: number, to: number): number {
     const source = this.#source;
     const end = this.#end;
     let at = from;
@@ -320,7 +320,7 @@ export class RequestDecoder {
     return at;
   }
 
-  #careful(): Decoded {
+  #slowPath(): Decoded {
     if (this.error !== '') return 'error';
     for (;;) {
       if (this.#missing === 0) {
@@ -475,7 +475,7 @@ export class RequestDecoder {
     const bytes =
       Math.max(this.heldBytes, announced) + (begun ? this.args.count * ARGUMENT_BYTES : 0);
     if (bytes > this.#limits.requestBytes) return this.#fail(PROTOCOL_ERRORS.requestTooBig);
-    const wasteful = this.#own.length > ROOMY_BYTES && this.heldBytes < this.#own.length / 4;
+    const wasteful = this.#own.length > OVERSIZED_BYTES && this.heldBytes < this.#own.length / 4;
     if (wasteful || !this.#held) this.#keep();
     return 'more';
   }
@@ -485,13 +485,13 @@ export class RequestDecoder {
     invariant(this.#held, 'unconsumed input is held');
     const kept = this.#end - this.#commandStart;
     const need = kept + end - start;
-    if (this.#end + end - start > this.#own.length) this.#makeRoom(kept, need);
+    if (this.#end + end - start > this.#own.length) this.#ensureCapacity(kept, need);
     this.#own.set(bytes.subarray(start, end), this.#end);
     this.#end += end - start;
   }
 
   /** Moves the `kept` bytes to the front of a buffer with a capacity of at least `need`. */
-  #makeRoom(kept: number, need: number): void {
+  #ensureCapacity(kept: number, need: number): void {
     const start = this.#commandStart;
     let target = this.#own;
     if (need > this.#own.length) {

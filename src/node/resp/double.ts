@@ -17,7 +17,7 @@ const ZERO = 0x30;
 const EXACT_DIGITS = 15;
 /** Numbers below this are printed digit by digit. */
 const PLAIN_LIMIT = 2 ** 52;
-const MOST_SMALL = 0x3fff_ffff;
+const MAX_SMALL_INTEGER = 0x3fff_ffff;
 /** A decimal is printed by division if its digits form an integer below this. */
 const SHORT_LIMIT = 1e15;
 /** The maximum decimal places on the fast path. Redis sometimes prints longer decimals with an exponent. */
@@ -89,7 +89,7 @@ function writeDigits(out: Uint8Array, at: number, digits: number, places: number
   const least = places > 0 ? places + 2 : 1;
   let count = 0;
   let rest = digits;
-  while (rest > MOST_SMALL) {
+  while (rest > MAX_SMALL_INTEGER) {
     if (count === places && places > 0) reversed[count++] = DOT;
     const quotient = Math.floor(rest / 10);
     reversed[count++] = ZERO + rest - quotient * 10;

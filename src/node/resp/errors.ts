@@ -21,7 +21,8 @@ export const ERRORS = {
   dbIndexOutOfRange: 'ERR DB index is out of range',
   firstDbInvalid: 'ERR invalid first DB index',
   secondDbInvalid: 'ERR invalid second DB index',
-  keptName: 'ERR no key may begin with these bytes: the prefix is reserved for internal use',
+  reservedKeyPrefix:
+    'ERR no key may begin with these bytes: the prefix is reserved for internal use',
   patternTooCostly: 'ERR pattern takes too long to match; shorten the parts between its wildcards',
   keyNotAdmitted: (name: string): string =>
     `ERR '${name}' tried to access a key that is not among its key arguments`,
@@ -114,7 +115,7 @@ export const ERRORS = {
     `ERR TESTFAILED Too big error. card:${count} abserr:${error}`,
 
   // Geo
-  geoPlace: (longitude: string, latitude: string): string =>
+  geoPosition: (longitude: string, latitude: string): string =>
     `ERR invalid longitude,latitude pair ${longitude},${latitude}`,
   geoUnit: 'ERR unsupported unit provided. please use M, KM, FT, MI',
   geoMember: 'ERR could not decode requested zset member',
@@ -127,7 +128,7 @@ export const ERRORS = {
   geoAnyWithoutCount: 'ERR the ANY argument requires COUNT argument',
   geoStoreWith: (what: string): string =>
     `ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`,
-  geoNoMiddle: (command: string): string =>
+  geoNoCenter: (command: string): string =>
     `ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${command}`,
   geoNoShape: (command: string): string =>
     `ERR exactly one of BYRADIUS and BYBOX can be specified for ${command}`,
@@ -181,7 +182,7 @@ export const ERRORS = {
 
   // SORT
   sortInCluster: (option: string): string => `ERR ${option} option of SORT denied in Cluster mode.`,
-  sortWithoutRights: (option: string): string =>
+  sortWithoutPermission: (option: string): string =>
     `ERR ${option} option of SORT denied due to insufficient ACL permissions.`,
   elementNotDouble: "ERR One or more scores can't be converted into double",
 
@@ -243,9 +244,9 @@ export const ERRORS = {
     'ERR Error registering functions: FUNCTION LOAD timeout, or not enough stack or memory',
   librariesTooSlow: (limitMs: number): string =>
     `ERR All libraries together would take more than ${limitMs} ms to load`,
-  scriptIsLong:
+  busyScript:
     'BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.',
-  functionIsLong:
+  busyFunction:
     'BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.',
   noLua:
     'ERR This node has no interpreter for scripts: lua.wasm is missing. Run `npm run setup` where the node was installed, and restart it.',
@@ -404,7 +405,7 @@ export const ERRORS = {
   execAborted: 'EXECABORT Transaction discarded because of previous errors.',
   execAbortedBecause: (error: string): string =>
     `EXECABORT Transaction discarded because of: ${error.replace(/^ERR /, '')}`,
-  rightsChanged: (denial: 'command' | 'key' | 'channel'): string => {
+  permissionsChanged: (denial: 'command' | 'key' | 'channel'): string => {
     const reason = {
       command: 'no permission to execute the command or subcommand',
       key: 'no permission to touch the specified keys',

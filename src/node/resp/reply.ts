@@ -31,7 +31,7 @@ const INITIAL_BYTES = 256;
 /** A larger buffer is dropped when it has been emptied. */
 const KEPT_BYTES = 16 * 1024;
 /** The maximum size of the unsent replies of one connection (rule W9). */
-const MOST_BYTES = 1024 * 1024 * 1024;
+const MAX_BYTES = 1024 * 1024 * 1024;
 /** Beyond this the buffer grows in larger steps: untouched pages take no memory, but each copy does. */
 const LARGE_BYTES = 4 * 1024 * 1024;
 /** Space for a type byte, 20 digits and a CRLF. */
@@ -44,26 +44,26 @@ const SMALL_LIMIT = 1_000_000_000;
 
 const PRINTABLE_ASCII = /^[ -~]*$/;
 
-const aside = new Uint8Array(64);
+const scratch = new Uint8Array(64);
 
 export class ReplyWriter {
   bytes = new Uint8Array(INITIAL_BYTES);
   length = 0;
   /**
-   * A reply exceeded {@link mostBytes}. Nothing more is written, and the buffer may end within a reply, so the owner
+   * A reply exceeded {@link maxBytes}. Nothing more is written, and the buffer may end within a reply, so the owner
    * must discard that reply.
    */
   overflowed = false;
   /** The connection's protocol; HELLO changes it. */
   protocol: 2 | 3 = 2;
   /** The limit of {@link length}. */
-  mostBytes: number;
+  maxBytes: number;
   #view = new DataView(this.bytes.buffer);
   readonly #keptBytes: number;
 
   /** @param keptBytes a buffer larger than this is dropped when it has been emptied. */
-  constructor(mostBytes = MOST_BYTES, keptBytes = KEPT_BYTES) {
-    this.mostBytes = mostBytes;
+  constructor(maxBytes = MAX_BYTES, keptBytes = KEPT_BYTES) {
+    this.maxBytes = maxBytes;
     this.#keptBytes = keptBytes;
   }
 
@@ -327,7 +327,7 @@ export class ReplyWriter {
     const count = this.length - end;
     const { bytes } = this;
     // Headers are short, so they fit in the scratch buffer without an allocation.
-    const moved = count <= aside.length ? aside : new Uint8Array(count);
+    const moved = count <= scratch.length ? scratch : new Uint8Array(count);
     for (let i = 0; i < count; i++) moved[i] = bytes[end + i];
     bytes.copyWithin(at + count, at, end);
     for (let i = 0; i < count; i++) bytes[at + i] = moved[i];
@@ -404,21 +404,19 @@ export class ReplyWriter {
 
   /** Ensures capacity for `count` more bytes. Returns false if that would exceed the limit. */
   #reserve(count: number): boolean {
-    return this.length + count <= this.bytes.length && !this.overflowed
-      ? true
-      : this.#makeRoom(count);
+    return this.length + count <= this.bytes.length && !this.overflowed ? true : this.#grow(count);
   }
 
-  #makeRoom(count: number): boolean {
+  #grow(count: number): boolean {
     const need = this.length + count;
-    if (need > this.mostBytes || this.overflowed) {
+    if (need > this.maxBytes || this.overflowed) {
       this.overflowed = true;
       return false;
     }
     let capacity = this.bytes.length * 2;
     while (capacity < need) capacity *= 2;
     if (capacity > LARGE_BYTES) capacity *= 4;
-    const grown = new Uint8Array(Math.min(capacity, this.mostBytes));
+    const grown = new Uint8Array(Math.min(capacity, this.maxBytes));
     grown.set(this.bytes.subarray(0, this.length));
     this.#use(grown);
     return true;

@@ -122,7 +122,7 @@ export function writeRole(reply: ReplyWriter, { name, master }: ShardView): void
   if (master !== null) reply.bulkText(name);
 }
 
-export interface ServerFacts {
+export interface ServerInfo {
   readonly engine: {
     readonly name: string;
     readonly version: string;
@@ -134,16 +134,16 @@ export interface ServerFacts {
 }
 
 /** @param wanted section names in lower case; empty for all sections. */
-export function infoText(view: ShardView, facts: ServerFacts, wanted: readonly string[]): string {
+export function infoText(view: ShardView, server: ServerInfo, wanted: readonly string[]): string {
   const { name, master, replicas, sentinels } = view;
-  const isValkey = facts.engine.name === 'valkey';
+  const isValkey = server.engine.name === 'valkey';
   const sections: Readonly<Record<string, readonly string[]>> = {
     Server: [
-      `redis_version:${facts.engine.redisVersion}`,
-      ...(isValkey ? ['server_name:valkey', `valkey_version:${facts.engine.version}`] : []),
+      `redis_version:${server.engine.redisVersion}`,
+      ...(isValkey ? ['server_name:valkey', `valkey_version:${server.engine.version}`] : []),
       `${isValkey ? 'server_mode' : 'redis_mode'}:sentinel`,
-      `run_id:${nodeIdOf(facts.self)}`,
-      `tcp_port:${facts.port}`,
+      `run_id:${nodeIdOf(server.self)}`,
+      `tcp_port:${server.port}`,
     ],
     Sentinel: [
       `sentinel_masters:${master === null ? 0 : 1}`,

@@ -27,7 +27,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
     arity: -1,
     run: ({ reply, sentinel }, args) => {
       const sections = textsFrom(args, 1).map((section) => section.toLowerCase());
-      reply.verbatim('txt', infoText(sentinel.view, sentinel.options.facts, sections));
+      reply.verbatim('txt', infoText(sentinel.view, sentinel.options.server, sections));
     },
   },
   role: { arity: 1, run: ({ reply, sentinel }) => writeRole(reply, sentinel.view) },
@@ -58,7 +58,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
   'client|setinfo': { arity: 4, run: ({ reply }) => reply.ok() },
   'sentinel|myid': {
     arity: 2,
-    run: ({ reply, sentinel }) => reply.bulkText(nodeIdOf(sentinel.options.facts.self)),
+    run: ({ reply, sentinel }) => reply.bulkText(nodeIdOf(sentinel.options.server.self)),
   },
   'sentinel|masters': {
     arity: 2,
@@ -145,7 +145,7 @@ function ping({ reply, protocol, subscribed }: SentinelClient, args: Arguments):
 
 function hello(client: SentinelClient, args: Arguments): void {
   const { reply, sentinel, connection } = client;
-  const { engine } = sentinel.options.facts;
+  const { engine } = sentinel.options.server;
   const protocol = args.count === 1 ? reply.protocol : args.integer(1);
   if (protocol !== 2 && protocol !== 3) {
     reply.error(protocol === undefined ? ERRORS.protocolNotInteger : ERRORS.noProtocol);

@@ -85,7 +85,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
   }
 
   /** Answers the waiting request if there is a primary now or its deadline has passed. */
-  goOn(): void {
+  retryWaitingRequest(): void {
     const question = this.#question;
     const { sentinel } = this;
     if (question === null) return;
@@ -122,7 +122,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
         this.leave();
       } else if (needsPrimary(args) && !sentinel.hasPrimary) {
         this.#question = args.copy();
-        this.#untilMs = sentinel.options.clock.monotonicMs() + sentinel.options.patienceMs;
+        this.#untilMs = sentinel.options.clock.monotonicMs() + sentinel.options.primaryWaitMs;
         sentinel.waiting.add(this);
       } else answer(this, args);
     }

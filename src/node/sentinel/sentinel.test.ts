@@ -58,13 +58,13 @@ class Shard {
   descriptor = this.#descriptor(A, []);
   readonly sentinel = new Sentinel({
     name: 'shop',
-    facts: {
+    server: {
       engine: { name: 'redis', version: '7.2.4', redisVersion: '7.2.4' },
       self: B,
       port: 26379,
     },
     clock: { monotonicMs: () => this.nowMs, wallMs: () => 0 },
-    patienceMs: PATIENCE_MS,
+    primaryWaitMs: PATIENCE_MS,
     maxSubscriptionBytes: 2000,
     clientMemory: new ClientMemory(() => ({
       clientBytes: Infinity,

@@ -2,7 +2,7 @@
  * Emulates Redis Sentinel: reports the primary's address and notifies subscribers when it changes. Any client may
  * connect, with any password or none, because only member addresses are exposed.
  *
- * While there is no primary, requests wait for the next one for up to `patienceMs`. A client that asks during a
+ * While there is no primary, requests wait for the next one for up to `primaryWaitMs`. A client that asks during a
  * failover therefore gets the new primary's address in its first reply.
  */
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
@@ -12,16 +12,16 @@ import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
 import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';
 import type { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection, Clients } from '#node/shard/ports.ts';
-import type { ServerFacts } from './answers.ts';
+import type { ServerInfo } from './answers.ts';
 import { SentinelClient } from './sentinel-client.ts';
 import { eventsBetween, type ShardView, viewOf } from './shard-view.ts';
 
 export interface SentinelOptions {
   /** The master name that clients use, which is the cluster's name. */
   readonly name: string;
-  readonly facts: ServerFacts;
+  readonly server: ServerInfo;
   readonly clock: Clock;
-  readonly patienceMs: number;
+  readonly primaryWaitMs: number;
   /** The memory limit for the subscriptions of all clients together. */
   readonly maxSubscriptionBytes: number;
   /** The member's account of client memory. */
@@ -36,11 +36,11 @@ export interface SentinelOptions {
  * permanently if a notification arrives during its lookup. A client that subscribes in the meantime already knows the
  * new primary and is not notified.
  */
-const TELL_AFTER_MS = 500;
+const NOTIFY_DELAY_MS = 500;
 /** Deferred clients that continue at each tick. */
 const RESUMED_IN_A_TICK = 4;
 
-interface News {
+interface Notification {
   readonly dueMs: number;
   readonly client: SentinelClient;
   readonly kind: SubscriptionKind;
@@ -57,8 +57,8 @@ export class Sentinel implements Clients {
   readonly deferred = new Set<SentinelClient>();
   view: ShardView;
   /** The last view for which notifications were queued. */
-  #told: ShardView;
-  readonly #news: News[] = [];
+  #notifiedView: ShardView;
+  readonly #notifications: Notification[] = [];
   #descriptor: ShardDescriptor;
   #primary: string;
 
@@ -66,8 +66,8 @@ export class Sentinel implements Clients {
     this.options = options;
     this.#descriptor = options.descriptor();
     this.#primary = options.primary();
-    this.view = this.#look();
-    this.#told = this.view;
+    this.view = this.#currentView();
+    this.#notifiedView = this.view;
   }
 
   open(connection: ClientConnection): SentinelClient {
@@ -82,12 +82,12 @@ export class Sentinel implements Clients {
     if (descriptor !== this.#descriptor || primary !== this.#primary) {
       this.#descriptor = descriptor;
       this.#primary = primary;
-      this.view = this.#look();
-      if (this.hasPrimary) this.#tell();
+      this.view = this.#currentView();
+      if (this.hasPrimary) this.#queueNotifications();
     }
-    for (const client of this.waiting) client.goOn();
+    for (const client of this.waiting) client.retryWaitingRequest();
     if (this.deferred.size > 0) this.#resumeDeferred();
-    if (this.#news.length > 0) this.#sendNews();
+    if (this.#notifications.length > 0) this.#sendNotifications();
   }
 
   #resumeDeferred(): void {
@@ -103,38 +103,38 @@ export class Sentinel implements Clients {
     return this.view.master?.online === true;
   }
 
-  #look(): ShardView {
-    const { name, facts } = this.options;
-    return viewOf(name, this.#descriptor, facts.self, this.#primary);
+  #currentView(): ShardView {
+    const { name, server } = this.options;
+    return viewOf(name, this.#descriptor, server.self, this.#primary);
   }
 
   /** Queues notifications of the changes for the current subscribers. */
-  #tell(): void {
-    const events = eventsBetween(this.#told, this.view);
-    this.#told = this.view;
-    const dueMs = this.options.clock.monotonicMs() + TELL_AFTER_MS;
+  #queueNotifications(): void {
+    const events = eventsBetween(this.#notifiedView, this.view);
+    this.#notifiedView = this.view;
+    const dueMs = this.options.clock.monotonicMs() + NOTIFY_DELAY_MS;
     for (const [event, text] of events) {
       const channel = fromLatin1(event);
       const payload = utf8(text);
       const topic = this.subscriptions.topic('channel', event);
       for (const client of topic?.subscribers ?? []) {
         const message = messageOf(client.protocol, false, channel, payload);
-        this.#news.push({ dueMs, client, kind: 'channel', name: event, message });
+        this.#notifications.push({ dueMs, client, kind: 'channel', name: event, message });
       }
       for (const { name, subscribers } of this.subscriptions.matching(channel)) {
         for (const client of subscribers) {
           const message = patternMessageOf(client.protocol, name, channel, payload);
-          this.#news.push({ dueMs, client, kind: 'pattern', name: latin1(name), message });
+          this.#notifications.push({ dueMs, client, kind: 'pattern', name: latin1(name), message });
         }
       }
     }
   }
 
-  #sendNews(): void {
+  #sendNotifications(): void {
     const nowMs = this.options.clock.monotonicMs();
-    while (this.#news.length > 0 && this.#news[0].dueMs <= nowMs) {
-      const { client, kind, name, message } = this.#news[0];
-      this.#news.shift();
+    while (this.#notifications.length > 0 && this.#notifications[0].dueMs <= nowMs) {
+      const { client, kind, name, message } = this.#notifications[0];
+      this.#notifications.shift();
       if (client.subscribed.names(kind).has(name)) client.push(message);
     }
   }

@@ -13,12 +13,12 @@ import { invariant } from '#base/invariant.ts';
 import type {
   Answer,
   BootstrapRecord,
-  HeldSeed,
+  HeldInitialSnapshot,
   Refusal,
-  Seed,
-  SeedCheck,
+  InitialSnapshot,
+  InitialSnapshotCheck,
 } from '#node/admin/handler.ts';
-import type { SeedKeeper } from '#node/admin/member-admin.ts';
+import type { InitialSnapshotStore } from '#node/admin/member-admin.ts';
 import {
   openSnapshots,
   type SnapshotDirectory,
@@ -34,7 +34,7 @@ const SLICE_BYTES = 256 << 10;
 const MOST_PENDING_BYTES = 8 << 20;
 const DISK_PAUSE_MS = 5;
 
-export interface SeedOptions {
+export interface InitialSnapshotOptions {
   /** The folder and write options of the snapshot. */
   readonly storage: SnapshotOptions;
   readonly memberId: string;
@@ -51,13 +51,13 @@ interface Incoming {
   state: 'open' | 'publishing';
 }
 
-interface Held extends HeldSeed {
+interface Held extends HeldInitialSnapshot {
   readonly clusterId: string;
   readonly sizeBytes: number;
 }
 
-export class Seeds implements SeedKeeper {
-  readonly #options: SeedOptions;
+export class InitialSnapshotFiles implements InitialSnapshotStore {
+  readonly #options: InitialSnapshotOptions;
   readonly #files: SnapshotDirectory;
   #held: Held | null;
   #incoming: Incoming | null = null;
@@ -67,13 +67,13 @@ export class Seeds implements SeedKeeper {
   #taking: Promise<unknown> = Promise.resolve();
 
   /** Throws a system error, or an error if an encryption key is missing. */
-  constructor(options: SeedOptions) {
+  constructor(options: InitialSnapshotOptions) {
     this.#options = options;
     this.#files = openSnapshots(options.storage);
     this.#held = this.#find();
   }
 
-  get held(): HeldSeed | null {
+  get held(): HeldInitialSnapshot | null {
     if (this.#held === null) return null;
     const { digest, records, voters } = this.#held;
     return { digest, records, voters };
@@ -85,7 +85,7 @@ export class Seeds implements SeedKeeper {
     return taken;
   }
 
-  async finish(sizeBytes: number): Promise<Answer<Seed | SeedCheck>> {
+  async finish(sizeBytes: number): Promise<Answer<InitialSnapshot | InitialSnapshotCheck>> {
     await this.#taking;
     if (this.#failure !== '') {
       const message = this.#failure;
@@ -108,7 +108,7 @@ export class Seeds implements SeedKeeper {
   }
 
   /** Returns null if this member holds the snapshot that `record` names, or else the reason why it cannot start. */
-  misfit(record: BootstrapRecord): string | null {
+  mismatch(record: BootstrapRecord): string | null {
     const held = this.#held;
     const wanted = record.seed?.digest ?? '';
     if (held === null)
@@ -173,7 +173,7 @@ export class Seeds implements SeedKeeper {
     try {
       read();
       const { head } = incoming.reader;
-      if (head !== null) message = this.#unfit(head);
+      if (head !== null) message = this.#headerMismatch(head);
     } catch (error) {
       if ((error as { code?: string }).code !== 'SNAPSHOT_CORRUPT') throw error;
       ({ message } = error as Error);
@@ -184,7 +184,7 @@ export class Seeds implements SeedKeeper {
   }
 
   /** Returns the reason why a snapshot with this header cannot be this member's initial snapshot, or null. */
-  #unfit(head: SnapshotHead): string | null {
+  #headerMismatch(head: SnapshotHead): string | null {
     const { clusterId, shard, memberId } = this.#options;
     const { membership, settings, ownership } = head;
     if (clusterId !== '' && head.clusterId !== clusterId) {
@@ -204,7 +204,7 @@ export class Seeds implements SeedKeeper {
   /** Starts making the file durable. Returns a refusal if the file is incomplete or corrupt. */
   #publish(incoming: Incoming): { readonly refusal: Refusal } | null {
     const { reader, sink, sizeBytes } = incoming;
-    let content: Seed = { digest: '', records: 0 };
+    let content: InitialSnapshot = { digest: '', records: 0 };
     const damage = this.#check(incoming, () => {
       content = reader.end();
     });
@@ -240,7 +240,7 @@ export class Seeds implements SeedKeeper {
       ) {
         head = readSnapshotHead(this.#files.read(index, 0, bytes));
       }
-      if (head === null || this.#unfit(head) !== null) return null;
+      if (head === null || this.#headerMismatch(head) !== null) return null;
       const { clusterId, membership } = head;
       return { ...content, voters: membership.voters, clusterId, sizeBytes };
     } catch (error) {

@@ -5,7 +5,7 @@
 import type { Clock } from '#base/clock.ts';
 import type { Member } from '#node/shard/member.ts';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
-import { Pace } from '#node/shard/tick-interval.ts';
+import { TickInterval } from '#node/shard/tick-interval.ts';
 
 export interface LoopOptions {
   readonly clock: Clock;
@@ -20,14 +20,14 @@ export interface LoopOptions {
 
 export class Loop {
   readonly #options: LoopOptions;
-  readonly #pace: Pace;
+  readonly #pace: TickInterval;
   #nextTick: NodeJS.Timeout | undefined;
   #turnScheduled = false;
   #reactionScheduled = false;
 
   constructor(options: LoopOptions) {
     this.#options = options;
-    this.#pace = new Pace(options.electionTimeoutMs);
+    this.#pace = new TickInterval(options.electionTimeoutMs);
   }
 
   /** Starts ticking. The member must exist. */
@@ -38,7 +38,7 @@ export class Loop {
   /** Schedules `turn` for when all input of this event-loop iteration has been read. */
   wake(): void {
     if (this.#turnScheduled) return;
-    if (this.#pace.stir()) this.#tickAfter(TICK_MS);
+    if (this.#pace.onInput()) this.#tickAfter(TICK_MS);
     this.#turnScheduled = true;
     setImmediate(this.#turn);
   }

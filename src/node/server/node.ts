@@ -5,7 +5,6 @@
  * record. After that, the member runs until the process exits.
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
-import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Logger } from 'pino';
 import type { Clock } from '#base/clock.ts';
@@ -14,16 +13,15 @@ import { Prng } from '#base/prng.ts';
 import { AdminServer } from '#node/admin/admin.ts';
 import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
 import { logMemberEvents } from '#node/admin/event-log.ts';
-import { MemberAdmin, type NodeFacts, roleOf } from '#node/admin/member-admin.ts';
+import { MemberAdmin, type AdminNode, roleOf } from '#node/admin/member-admin.ts';
 import { ProbeServer } from '#node/admin/probes.ts';
-import { processFacts } from '#node/admin/process-info.ts';
+import { processInfo } from '#node/admin/process-info.ts';
 import { Metrics } from '#node/admin/metrics/registry.ts';
 import { sampleOf } from '#node/admin/metrics/sample.ts';
 import type { MetricsSample } from '#node/admin/metrics/metrics.ts';
 import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
-import { affordableIoThreads } from '#node/config/budget.ts';
 import type { Options } from '#node/config/options.ts';
 import { isDamage, LogCorruptionError } from '#node/log/errors.ts';
 import { type Identity, openIdentityOrDamage } from '#node/log/identity.ts';
@@ -32,9 +30,8 @@ import { ClientListener } from '#node/net/clients.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
 import { clusterIdOf } from '#node/net/identity.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
-import { Porters, portersBy } from '#node/io-threads/pool.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
-import { NO_PULSE } from '#node/raft/options.ts';
+import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
 import { Member } from '#node/shard/member.ts';
@@ -43,15 +40,16 @@ import type { Directory } from '#node/shard/directory.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import { GarbageWatch } from './gc-monitor.ts';
+import { createIoThreadPool } from './io-thread-pool.ts';
 import { Loop } from './loop.ts';
 import { luaParts } from './lua-program.ts';
-import { Neighbours } from './peers.ts';
-import { Seeds } from './initial-snapshot.ts';
+import { PeerNetwork } from './peers.ts';
+import { InitialSnapshotFiles } from './initial-snapshot.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
 
 /** The delay that lets a response be sent before the process exits. */
-const FAREWELL_MS = 100;
+const EXIT_DELAY_MS = 100;
 
 const clock: Clock = {
   monotonicMs: () => performance.now(),
@@ -59,7 +57,7 @@ const clock: Clock = {
 };
 
 /** The member was removed from its shard. This is not a fault, but the process must restart. */
-class SetAsideError extends Error {
+class MemberRemovedError extends Error {
   readonly code = 'SET_ASIDE';
 
   constructor(memberId: string) {
@@ -72,7 +70,7 @@ class SetAsideError extends Error {
 /** Exits the process after a fatal error in an asynchronous callback. */
 export type Fatal = (error: unknown, what: string) => never;
 
-export class Node implements NodeFacts {
+export class Node implements AdminNode {
   readonly name: string;
   readonly memberId: string;
   readonly clusterId: string;
@@ -82,7 +80,7 @@ export class Node implements NodeFacts {
   readonly maxmemoryBytes: number;
   readonly handOverTimeoutMs: number;
   member: Member | null = null;
-  damage: NodeFacts['damage'] = null;
+  damage: AdminNode['damage'] = null;
   readonly #options: Options;
   readonly #logger: Logger;
   readonly #fatal: Fatal;
@@ -90,14 +88,14 @@ export class Node implements NodeFacts {
   readonly #identity: Identity<BootstrapRecord, PeerHint>;
   readonly #clientTls: TlsFiles | null;
   readonly #peerTls: TlsFiles | null;
-  readonly #neighbours: Neighbours;
+  readonly #peers: PeerNetwork;
   readonly #admin: AdminServer;
   readonly #probes: ProbeServer;
   readonly #commands: CommandIndex;
   readonly #runId = randomBytes(20).toString('hex');
   #clients: ClientListener | null = null;
   /** Null once the disk belongs to a shard. */
-  #seeds: Seeds | null;
+  #initialSnapshots: InitialSnapshotFiles | null;
   #sentinel: SentinelPort | null = null;
   readonly #loop: Loop;
   #stopping = false;
@@ -127,13 +125,13 @@ export class Node implements NodeFacts {
     const peerTls = this.#peerTls;
     const ownCluster = peerTls === null ? '' : clusterIdOf(peerTls.current.cert);
     this.clusterId = this.record?.clusterId ?? ownCluster;
-    this.#neighbours = new Neighbours({
+    this.#peers = new PeerNetwork({
       self: this.#self(),
       options,
       tls: peerTls,
       clientTls: this.#clientTls !== null,
       log,
-      guest: () => this.#probes.guest(),
+      hostedProgram: () => this.#probes.workerSpec(),
       mapChanged: () => this.#loop.wakeAtOnce(),
       frame: (from, frameType, payload) => this.#frame(from, frameType, payload),
       client: (who, take) =>
@@ -149,10 +147,10 @@ export class Node implements NodeFacts {
       },
       new MemberAdmin(this),
     );
-    this.#seeds = this.everFormed
+    this.#initialSnapshots = this.everFormed
       ? null
-      : new Seeds({
-          storage: this.#storage.seedOptions,
+      : new InitialSnapshotFiles({
+          storage: this.#storage.initialSnapshotOptions,
           memberId: this.memberId,
           clusterId: this.clusterId,
           shard: this.shard,
@@ -172,7 +170,7 @@ export class Node implements NodeFacts {
       {
         onBeat: (lateMs) => {
           metrics.loopLateNs.record(1 + Math.round(lateMs * 1e6));
-          this.#storage.lookAtSyncs(lateMs);
+          this.#storage.checkSyncs(lateMs);
         },
         host: options.metricsHost,
         port: options.metricsPort,
@@ -197,19 +195,19 @@ export class Node implements NodeFacts {
     return this.#identity.everFormed;
   }
 
-  get seeds(): Seeds | null {
-    return this.everFormed ? null : this.#seeds;
+  get initialSnapshots(): InitialSnapshotFiles | null {
+    return this.everFormed ? null : this.#initialSnapshots;
   }
 
-  get disk(): NodeFacts['disk'] {
+  get disk(): AdminNode['disk'] {
     return this.#storage.space;
   }
 
   get clientHost(): string {
-    return this.#neighbours.clientHost;
+    return this.#peers.clientHost;
   }
 
-  get certificates(): NodeFacts['certificates'] {
+  get certificates(): AdminNode['certificates'] {
     const when = (files: TlsFiles | null): string =>
       files === null ? '' : new Date(files.current.notAfterMs).toISOString();
     return { clientNotAfter: when(this.#clientTls), peerNotAfter: when(this.#peerTls) };
@@ -219,7 +217,7 @@ export class Node implements NodeFacts {
     const { member } = this;
     if (member === null) return false;
     if (member.raft.role === 'leader') return member.leaseHolds();
-    const heardMs = Math.max(member.leaderContactMs, member.pulseHeardMs);
+    const heardMs = Math.max(member.leaderContactMs, member.heartbeatContactMs);
     return clock.monotonicMs() - heardMs < this.#options.electionTimeoutMs * 2;
   }
 
@@ -233,13 +231,13 @@ export class Node implements NodeFacts {
     let opened = await this.#storage.open();
     this.#identity.form(record);
     this.#logger.info({ clusterId: record.clusterId, shard: record.shard }, 'shard formed');
-    await this.#seeds?.close();
-    this.#seeds = null;
-    if (!this.#isSeeded(record)) {
-      this.#storage.dropSeed();
+    await this.#initialSnapshots?.close();
+    this.#initialSnapshots = null;
+    if (!this.#hasInitialSnapshot(record)) {
+      this.#storage.dropInitialSnapshot();
     } else {
       try {
-        opened = await this.#storage.beginAfterSeed();
+        opened = await this.#storage.installInitialSnapshot();
       } catch (error) {
         // The next start resumes from this step.
         this.#fatal(error, 'could not install the initial snapshot');
@@ -249,7 +247,7 @@ export class Node implements NodeFacts {
   }
 
   /** Only the first voters hold the initial snapshot. Members that join later receive a regular snapshot. */
-  #isSeeded({ seed, voters }: BootstrapRecord): boolean {
+  #hasInitialSnapshot({ seed, voters }: BootstrapRecord): boolean {
     return seed !== undefined && voters.some(({ memberId }) => memberId === this.memberId);
   }
 
@@ -258,29 +256,29 @@ export class Node implements NodeFacts {
   }
 
   nameOf(memberId: string): string {
-    return this.#neighbours.nameOf(memberId);
+    return this.#peers.nameOf(memberId);
   }
 
-  setAside(): void {
-    this.#identity.setAside();
+  archiveData(): void {
+    this.#identity.archiveData();
     // Stop acting under the old memberId. The next start creates a new one.
     this.member = null;
     setTimeout(
-      () => this.#fatal(new SetAsideError(this.memberId), 'restarting as a new member'),
-      FAREWELL_MS,
+      () => this.#fatal(new MemberRemovedError(this.memberId), 'restarting as a new member'),
+      EXIT_DELAY_MS,
     );
   }
 
   keepPeers(peers: readonly PeerHint[]): Promise<void> {
-    this.#identity.keepPeers(peers);
-    this.#neighbours.use(peers);
+    this.#identity.savePeers(peers);
+    this.#peers.use(peers);
     return Promise.resolve();
   }
 
   // Lifecycle.
 
   async start(): Promise<void> {
-    await Promise.all([this.#probes.start(), this.#neighbours.listen()]);
+    await Promise.all([this.#probes.start(), this.#peers.listen()]);
     this.#clientTls?.start();
     this.#peerTls?.start();
     // Read the record first: a bootstrap request that arrives after this starts the member itself.
@@ -289,12 +287,12 @@ export class Node implements NodeFacts {
     this.#logger.info({ memberId: this.memberId, formed: record !== null }, 'node started');
     if (record === null) return;
     try {
-      await this.#startMember(record, await this.#storage.reopen(this.#isSeeded(record)));
+      await this.#startMember(record, await this.#storage.reopen(this.#hasInitialSnapshot(record)));
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.#reportDamage(error);
       // Other members count a voter with an open link as present, and would refuse a recovery.
-      this.#neighbours.links.close();
+      this.#peers.links.close();
     }
   }
 
@@ -314,7 +312,7 @@ export class Node implements NodeFacts {
     this.#logger.info({ signal }, 'stopping');
     const { member } = this;
     if (member?.state === 'primary' && member.raft.membership.voters.length > 1) {
-      const result = await member.handOver({
+      const result = await member.switchover({
         configIndex: member.raft.configIndex,
         term: member.raft.term,
         target: '',
@@ -325,7 +323,7 @@ export class Node implements NodeFacts {
     if ((member?.host.sessions.size ?? 0) > 0) await delay(this.#options.farewellMs);
     await Promise.all([this.#clients?.close(), this.#sentinel?.close()]);
     this.member?.flush();
-    await this.#neighbours.close();
+    await this.#peers.close();
     await this.#storage.close();
     this.#identity.close();
   }
@@ -337,19 +335,19 @@ export class Node implements NodeFacts {
     const options = this.#options;
     const voters = record.voters.map(({ memberId }) => memberId);
     const ownership = new Ownership(record.slots);
-    const directory = this.#neighbours.formed(record, ownership, this.#identity.peers);
+    const directory = this.#peers.formed(record, ownership, this.#identity.peers);
     const member = new Member(
       this.#memberOptions(record, ownership, log, directory),
       {
         clock,
         disk: log,
         snapshots,
-        peers: this.#neighbours.links,
+        peers: this.#peers.links,
         events: logMemberEvents(this.#logger),
         lua: luaParts(this.#logger),
-        pulse: this.#neighbours.pulse.command,
-        forwarder: this.#neighbours.passages,
-        outdated: () => this.setAside(),
+        heartbeat: this.#peers.heartbeat.command,
+        forwarder: this.#peers.proxiedConnections,
+        outdated: () => this.archiveData(),
         wake: () => this.#loop.wake(),
         wakeAtOnce: () => this.#loop.wakeAtOnce(),
       },
@@ -367,9 +365,9 @@ export class Node implements NodeFacts {
         tls: this.#clientTls,
         clientAuth: options.clientAuth,
         maxConnections: options.maxConnections,
-        hasMemoryFor: (count) => member.host.clientMemory.hasRoomFor(count * bytesEach),
+        hasMemoryFor: (count) => member.host.clientMemory.hasCapacityFor(count * bytesEach),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
-        takers: this.#porters(),
+        ioThreads: createIoThreadPool(options, this.#clientTls, this.#logger),
       },
       member.host,
     );
@@ -380,25 +378,12 @@ export class Node implements NodeFacts {
       options,
       member,
       memberId: this.memberId,
-      map: this.#neighbours.map,
+      map: this.#peers.map,
       tls: this.#clientTls,
       clock,
       log: this.#logger,
     });
     await this.#sentinel.listen();
-  }
-
-  /** Creates the I/O thread pool, or returns null if the command thread handles all sockets. */
-  #porters(): Porters | null {
-    const { ioThreads, clientAuth } = this.#options;
-    const wanted = portersBy(ioThreads, availableParallelism());
-    if (wanted === null) return null;
-    const onDied = (reason: string): void =>
-      this.#logger.error({ reason }, 'an I/O thread died; its clients were disconnected');
-    const count =
-      ioThreads > 0 ? wanted.count : Math.min(wanted.count, affordableIoThreads(this.#options));
-    if (count === 0) return null;
-    return new Porters({ ...wanted, count, tls: this.#clientTls, clientAuth, onDied });
   }
 
   #newLoop(): Loop {
@@ -408,7 +393,7 @@ export class Node implements NodeFacts {
       electionTimeoutMs: this.#options.electionTimeoutMs,
       member: () => this.member,
       ticked: ({ raft, host }, nowMs) => {
-        this.#neighbours.tick(raft, nowMs);
+        this.#peers.tick(raft, nowMs);
         this.#sentinel?.tick();
         const { clientMemory } = host;
         clientMemory.measureFreeBytes ??= () => {
@@ -418,7 +403,7 @@ export class Node implements NodeFacts {
         clientMemory.freeBytes = clientMemory.measureFreeBytes();
       },
       // Publish immediately, because clients of imported slots wait at the source shard until it learns the new owner.
-      slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),
+      slotsChanged: ({ raft }) => this.#peers.publish(raft, clock.monotonicMs()),
     });
   }
 
@@ -502,16 +487,16 @@ export class Node implements NodeFacts {
         random: new Prng(randomInt(2 ** 32)),
         reader: log,
         freeBytes: () => log.freeBytes,
-        votePort: NO_PULSE,
+        votePort: NO_HEARTBEAT_THREAD,
       },
       hashSeed: [seed.readUInt32LE(0), seed.readUInt32LE(4)],
       commands: this.#commands,
       randomBytes,
       ...(options.enableTestCommands === 'yes' ? { stall } : {}),
       ownership,
-      map: this.#neighbours.map,
+      map: this.#peers.map,
       process: () =>
-        processFacts(this.#runId, options, this.#clients?.stats ?? { accepted: 0, rejected: 0 }),
+        processInfo(this.#runId, options, this.#clients?.stats ?? { accepted: 0, rejected: 0 }),
     };
   }
 
@@ -537,11 +522,11 @@ export class Node implements NodeFacts {
       usualSyncSeconds: this.#storage.usualSync.seconds(clock.monotonicMs()),
       syncDurations: this.#storage.syncDurations,
       maxmemoryBytes: options.maxmemory,
-      linkStates: this.#neighbours.links.linkStates(),
-      pulseStates: this.#neighbours.pulse.linkStates(),
-      traffic: this.#neighbours.links.traffic,
-      droppedFrames: this.#neighbours.links.droppedFrames,
-      droppedMessages: this.#neighbours.links.droppedMessages,
+      linkStates: this.#peers.links.linkStates(),
+      heartbeatStates: this.#peers.heartbeat.linkStates(),
+      traffic: this.#peers.links.traffic,
+      droppedFrames: this.#peers.links.droppedFrames,
+      droppedMessages: this.#peers.links.droppedMessages,
       loopLagSeconds: this.#probes.takeLoopLagSeconds(),
       notAfterSeconds: { client: seconds(this.#clientTls), peer: seconds(this.#peerTls) },
       nowMs: clock.monotonicMs(),

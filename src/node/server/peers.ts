@@ -12,13 +12,17 @@ import { Gossip } from '#node/cluster/gossip.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Options } from '#node/config/options.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
-import { Passages } from '#node/net/proxied-connections.ts';
+import { ProxiedConnections } from '#node/net/proxied-connections.ts';
 import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';
 import type { PeerTarget } from '#node/net/target.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Raft } from '#node/raft/raft.ts';
-import { type PulseGuest, type PulseNews, PulseThread } from '#node/heartbeat/heartbeat.ts';
+import {
+  type HostedProgram,
+  type HeartbeatEvent,
+  HeartbeatThread,
+} from '#node/heartbeat/heartbeat.ts';
 import { Directory } from '#node/shard/directory.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 import { PEER_FRAME_GOSSIP } from '#node/shard/ports.ts';
@@ -29,11 +33,11 @@ type Reachable = Pick<PeerHint, 'name' | 'host' | 'address' | 'peerPort'> & {
 };
 
 /** Heartbeats per election timeout. Four are enough, because a dedicated thread is rarely late. */
-const PULSES_IN_TIMEOUT = 4;
+const HEARTBEATS_PER_TIMEOUT = 4;
 /** The number of members that receive a gossip digest in each interval. */
 const GOSSIP_FANOUT = 3;
 
-export interface NeighboursOptions {
+export interface PeerNetworkOptions {
   readonly self: PeerIdentity;
   readonly options: Options;
   readonly tls: TlsFiles | null;
@@ -42,7 +46,7 @@ export interface NeighboursOptions {
   readonly clientTls: boolean;
   readonly log: Logger;
   /** Returns the probe server's setup, which also runs on the heartbeat thread. */
-  readonly guest: () => PulseGuest;
+  readonly hostedProgram: () => HostedProgram;
   /** Called for each frame that is not gossip. */
   readonly frame: (fromMemberId: string, frameType: number, payload: Uint8Array) => void;
   /** Called when another member proxies a client to this one; see {@link PeerEvents.client}. */
@@ -51,23 +55,23 @@ export interface NeighboursOptions {
   readonly lost: (memberId: string) => void;
 }
 
-export class Neighbours {
+export class PeerNetwork {
   readonly links: PeerLinks;
   /** The clients that this member proxies to other members. */
-  readonly passages: Passages;
-  readonly pulse: PulseThread;
+  readonly proxiedConnections: ProxiedConnections;
+  readonly heartbeat: HeartbeatThread;
   readonly map = new SlotMap();
-  readonly #options: NeighboursOptions;
+  readonly #options: PeerNetworkOptions;
   readonly #gossip: Gossip;
   /** The directory revision and the membership that were last sent to the heartbeat thread. */
-  #pulsesRevision = 0;
-  #pulsesMembership: Membership | null = null;
+  #heartbeatRevision = 0;
+  #heartbeatMembership: Membership | null = null;
   #record: BootstrapRecord | null = null;
   #directory: Directory | null = null;
   /** The addresses of this shard's members, by name. */
-  readonly #places = new Map<string, Pick<PeerTarget, 'host' | 'address'>>();
+  readonly #addresses = new Map<string, Pick<PeerTarget, 'host' | 'address'>>();
 
-  constructor(given: NeighboursOptions) {
+  constructor(given: PeerNetworkOptions) {
     this.#options = given;
     const { options, log } = given;
     this.links = new PeerLinks(
@@ -86,15 +90,15 @@ export class Neighbours {
         linkUp: (identity) => this.#linkUp(identity),
         linkDown: (memberId, reason) => {
           log.info({ memberId, reason }, 'peer link down');
-          this.passages.lost(memberId);
+          this.proxiedConnections.lost(memberId);
           given.lost(memberId);
         },
         client: (introduction, take) => given.client(introduction, take),
         refused: (address, reason) => log.warn({ address, reason }, 'peer link refused'),
       },
     );
-    this.passages = new Passages(this.links);
-    this.pulse = newPulse(given);
+    this.proxiedConnections = new ProxiedConnections(this.links);
+    this.heartbeat = newHeartbeatThread(given);
     this.#gossip = new Gossip({
       map: this.map,
       random: new Prng(randomInt(2 ** 32)),
@@ -110,12 +114,12 @@ export class Neighbours {
 
   /** Starts accepting and dialing. Rejects with the system error. */
   async listen(): Promise<void> {
-    await this.links.listen(await this.pulse.start());
+    await this.links.listen(await this.heartbeat.start());
   }
 
   async close(): Promise<void> {
     // Stop the heartbeats first, so that no peer considers this member alive after its Raft core is disconnected.
-    await this.pulse.close();
+    await this.heartbeat.close();
     this.links.close();
   }
 
@@ -165,9 +169,9 @@ export class Neighbours {
       const { name, shard = self.shard, host, address, peerPort: port } = one;
       if (name !== self.name) targets.set(name, { name, shard, host, address, port });
     }
-    this.#places.clear();
+    this.#addresses.clear();
     for (const { name, shard, host, address } of targets.values()) {
-      if (shard === self.shard) this.#places.set(name, { host, address });
+      if (shard === self.shard) this.#addresses.set(name, { host, address });
     }
     this.links.setMembers([...targets.values()]);
     const clientHosts = new Map<string, string>();
@@ -185,7 +189,7 @@ export class Neighbours {
   tick(raft: Raft, nowMs: number): void {
     this.publish(raft, nowMs);
     this.#gossip.tick(nowMs);
-    this.#tellPulses(raft);
+    this.#updateHeartbeatThread(raft);
   }
 
   /** Sends this shard's descriptor to all members if it has changed and this member is the leader. */
@@ -194,16 +198,18 @@ export class Neighbours {
     if (descriptor !== null) this.#gossip.publish(descriptor);
   }
 
-  #tellPulses(raft: Raft): void {
+  #updateHeartbeatThread(raft: Raft): void {
     const directory = this.#directory;
     if (directory === null) return;
-    const same = directory.revision === this.#pulsesRevision;
-    if (same && raft.membership === this.#pulsesMembership) return;
-    this.#pulsesRevision = directory.revision;
-    this.#pulsesMembership = raft.membership;
+    const same = directory.revision === this.#heartbeatRevision;
+    if (same && raft.membership === this.#heartbeatMembership) return;
+    this.#heartbeatRevision = directory.revision;
+    this.#heartbeatMembership = raft.membership;
     // Heartbeat links use the same addresses as peer links, so hints apply to both.
-    const pulses = directory.pulses(raft);
-    this.pulse.setMembers(pulses.map((pulse) => ({ ...pulse, ...this.#places.get(pulse.name) })));
+    const heartbeats = directory.heartbeatAddresses(raft);
+    this.heartbeat.setMembers(
+      heartbeats.map((heartbeat) => ({ ...heartbeat, ...this.#addresses.get(heartbeat.name) })),
+    );
   }
 
   #frame(from: string, frameType: number, payload: Uint8Array): void {
@@ -219,10 +225,15 @@ export class Neighbours {
   }
 }
 
-function newPulse({ self, options, log, guest }: NeighboursOptions): PulseThread {
+function newHeartbeatThread({
+  self,
+  options,
+  log,
+  hostedProgram,
+}: PeerNetworkOptions): HeartbeatThread {
   const { electionTimeoutMs, maxStallMs } = options;
-  const heartbeatMs = electionTimeoutMs / PULSES_IN_TIMEOUT;
-  return new PulseThread({
+  const heartbeatMs = electionTimeoutMs / HEARTBEATS_PER_TIMEOUT;
+  return new HeartbeatThread({
     self,
     host: options.peerHost,
     port: options.pulsePort,
@@ -230,12 +241,12 @@ function newPulse({ self, options, log, guest }: NeighboursOptions): PulseThread
     tlsReloadMs: options.tlsReloadMs,
     silenceMs: options.peerSilenceMs,
     timing: { electionTimeoutMs, heartbeatMs, maxStallMs },
-    onNews: (news) => logPulse(log, news),
-    guest,
+    onEvent: (news) => logHeartbeatEvent(log, news),
+    hostedProgram,
   });
 }
 
-function logPulse(log: Logger, news: PulseNews): void {
+function logHeartbeatEvent(log: Logger, news: HeartbeatEvent): void {
   switch (news.what) {
     case 'died':
       log.error(news, 'the heartbeat thread died; starting a new one');

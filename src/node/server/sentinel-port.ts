@@ -22,7 +22,7 @@ const SILENT = 0.5;
  * How long requests wait for a primary, in election timeouts. A failover takes half a second, and clients start to give
  * up after one second.
  */
-const PATIENCE_ELECTIONS = 2;
+const PRIMARY_WAIT_TIMEOUTS = 2;
 
 export interface SentinelPortOptions {
   readonly options: Options;
@@ -48,9 +48,9 @@ export class SentinelPort {
     const { shard, electionTimeoutMs } = options;
     const port = sentinelPortOf(options);
     const primary = (): string => {
-      const { raft, leaderContactMs, pulseHeardMs } = member;
+      const { raft, leaderContactMs, heartbeatContactMs } = member;
       if (raft.role === 'leader') return memberId;
-      const silentMs = clock.monotonicMs() - Math.max(leaderContactMs, pulseHeardMs);
+      const silentMs = clock.monotonicMs() - Math.max(leaderContactMs, heartbeatContactMs);
       return silentMs > electionTimeoutMs * SILENT ? '' : raft.leaderId;
     };
     const { clientMemory } = member.host;
@@ -58,9 +58,9 @@ export class SentinelPort {
     this.#log = log;
     this.#sentinel = new Sentinel({
       name: options.cluster,
-      facts: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
+      server: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
       clock,
-      patienceMs: electionTimeoutMs * PATIENCE_ELECTIONS,
+      primaryWaitMs: electionTimeoutMs * PRIMARY_WAIT_TIMEOUTS,
       maxSubscriptionBytes: Math.min(options.maxSubscriptionBytes, MOST_SUBSCRIPTION_BYTES),
       clientMemory,
       descriptor: () => {
@@ -81,7 +81,7 @@ export class SentinelPort {
         tls,
         clientAuth: options.clientAuth,
         maxConnections: Math.min(MOST_CONNECTIONS, options.maxConnections),
-        hasMemoryFor: (count) => clientMemory.hasRoomFor(count * bytesEach),
+        hasMemoryFor: (count) => clientMemory.hasCapacityFor(count * bytesEach),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
       },
       this.#sentinel,

@@ -10,8 +10,8 @@ import type { Logger } from 'pino';
 import type { Clock } from '#base/clock.ts';
 import { Histogram } from '#base/histogram.ts';
 import { invariant } from '#base/invariant.ts';
-import type { NodeFacts } from '#node/admin/member-admin.ts';
-import { UsualSync } from '#node/admin/metrics/sync-median.ts';
+import type { AdminNode } from '#node/admin/member-admin.ts';
+import { SyncMedian } from '#node/admin/metrics/sync-median.ts';
 import type { Options } from '#node/config/options.ts';
 import { NO_KEYS } from '#node/log/cipher.ts';
 import { KeyFile } from '#node/log/key-file.ts';
@@ -61,7 +61,7 @@ export interface OpenedStorage {
 
 export class Storage {
   readonly syncDurations = new Histogram();
-  readonly usualSync = new UsualSync(this.syncDurations);
+  readonly usualSync = new SyncMedian(this.syncDurations);
   readonly #options: Options;
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -93,7 +93,7 @@ export class Storage {
     return this.#opened?.log ?? null;
   }
 
-  get space(): NodeFacts['disk'] {
+  get space(): AdminNode['disk'] {
     const { log } = this;
     if (log !== null) {
       return { healthy: !log.full, freeBytes: log.diskFreeBytes, totalBytes: log.totalBytes };
@@ -102,16 +102,20 @@ export class Storage {
     return { healthy: true, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
 
-  /** See {@link UsualSync.look}. */
-  lookAtSyncs(lateMs: number): void {
+  /** See {@link SyncMedian.sample}. */
+  checkSyncs(lateMs: number): void {
     const { log } = this;
     const nowMs = this.#clock.monotonicMs();
     // Entries that wait for free space do not indicate a slow disk.
-    this.usualSync.look(nowMs, log === null || log.full ? 0 : log.oldestUnsyncedMs(nowMs), lateMs);
+    this.usualSync.sample(
+      nowMs,
+      log === null || log.full ? 0 : log.oldestUnsyncedMs(nowMs),
+      lateMs,
+    );
   }
 
   /** The folder and write options of the initial snapshot. */
-  get seedOptions(): SnapshotOptions {
+  get initialSnapshotOptions(): SnapshotOptions {
     return {
       directory: join(this.#options.dataDir, 'seed'),
       keys: this.#keyFile?.ring ?? NO_KEYS,
@@ -121,22 +125,24 @@ export class Storage {
 
   /**
    * Opens the existing storage of a disk that belongs to a shard. Rejects with LOG_LOST, or as {@link open} does.
-   * @param seeded true if the log starts after an initial snapshot.
+   * @param hasInitialSnapshot true if the log starts after an initial snapshot.
    */
-  async reopen(seeded: boolean): Promise<OpenedStorage> {
+  async reopen(hasInitialSnapshot: boolean): Promise<OpenedStorage> {
     if (!existsSync(this.#logDirectory)) throw new LogLostError(this.#logDirectory);
-    const { directory } = this.seedOptions;
-    if (seeded && existsSync(directory)) moveSnapshots(directory, this.#snapshotDirectory);
-    this.dropSeed();
+    const { directory } = this.initialSnapshotOptions;
+    if (hasInitialSnapshot && existsSync(directory))
+      moveSnapshots(directory, this.#snapshotDirectory);
+    this.dropInitialSnapshot();
     const opened = await this.open();
     // Without the snapshot, this member would have an empty log and could still start an election.
-    if (seeded && opened.firstIndex === 1) throw new LogLostError('its initial snapshot');
+    if (hasInitialSnapshot && opened.firstIndex === 1)
+      throw new LogLostError('its initial snapshot');
     return opened;
   }
 
   /** Deletes an uploaded initial snapshot that is not needed. */
-  dropSeed(): void {
-    const { directory } = this.seedOptions;
+  dropInitialSnapshot(): void {
+    const { directory } = this.initialSnapshotOptions;
     if (!existsSync(directory)) return;
     const names = readdirSync(directory);
     const own = names.filter((name) => snapshotOf(name) !== null || isTemporarySnapshot(name));
@@ -145,7 +151,7 @@ export class Storage {
   }
 
   /** Installs the initial snapshot of a newly formed shard. The log, empty until now, starts after it. */
-  async beginAfterSeed(): Promise<OpenedStorage> {
+  async installInitialSnapshot(): Promise<OpenedStorage> {
     await this.close();
     this.#opened = null;
     return await this.reopen(true);

@@ -10,9 +10,9 @@ import {
   CROSS_SLOT,
   growsLongKey,
   growsMemory,
-  namesKeptKey,
+  namesReservedKey,
   NO_SLOT,
-  NOWHERE,
+  NO_KEYSPACE,
   slotOf,
   slotOfQueue,
   unknownSubcommand,
@@ -39,7 +39,7 @@ interface Client extends ClientState {
 
 export interface AdmissionHost<S>
   extends RejectionHost,
-    Pick<Router<S>, 'leadOn' | 'route'>,
+    Pick<Router<S>, 'routeToPrimary' | 'route'>,
     Pick<
       ShardState,
       | 'clusterMode'
@@ -101,18 +101,19 @@ export function admitKnown<S extends Client>(
     refuse(session, host, entry, ERRORS.noAuth);
     return;
   }
-  if (!host.clusterMode && !entry.runsAnywhere && isLedOn(session, host, entry, args)) return;
+  if (!host.clusterMode && !entry.runsAnywhere && isDeferredToPrimary(session, host, entry, args))
+    return;
   if (inMulti && !entry.inMulti) {
     refuse(session, host, entry, ERRORS.notAllowedInMulti);
     return;
   }
   if (!session.user.unrestricted && !isAllowed(session, host, entry, args)) return;
   const slot = slotOfAll(session, host, entry, args);
-  if (slot >= SLOT_COUNT || (!host.clusterMode && namesKeptKey(entry, args))) {
-    refuse(session, host, entry, ERRORS.keptName);
+  if (slot >= SLOT_COUNT || (!host.clusterMode && namesReservedKey(entry, args))) {
+    refuse(session, host, entry, ERRORS.reservedKeyPrefix);
     return;
   }
-  if (slot !== NOWHERE && !isRouted(session, host, entry, args, slot)) return;
+  if (slot !== NO_KEYSPACE && !isRouted(session, host, entry, args, slot)) return;
   if (entry.formatLevel > 0 && entry.formatLevel > host.formatLevel) {
     refuse(session, host, entry, ERRORS.olderMembers);
   } else if (growsMemory(entry, transaction) && host.outOfMemory) {
@@ -140,14 +141,14 @@ export function admitKnown<S extends Client>(
  * Returns true if the command needs the primary and this member is not the primary. The command is then parked, or
  * refused if there is no primary.
  */
-function isLedOn<S extends Client>(
+function isDeferredToPrimary<S extends Client>(
   session: S,
   host: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
   if (!entry.hasKeys && isForThisMember(entry, args, host.runner.scripts.paused)) return false;
-  const refusal = host.leadOn(session, entry);
+  const refusal = host.routeToPrimary(session, entry);
   if (refusal === null) return false;
   if (refusal.kind === 'park') session.park(entry, args);
   else answerRefusal(session, host, entry, NO_SLOT, refusal);
@@ -167,7 +168,7 @@ function isAllowed<S extends Client>(
   return false;
 }
 
-/** The slot of the keys of the command, or of all that EXEC would run; {@link NOWHERE} when it needs no slot. */
+/** The slot of the keys of the command, or of all that EXEC would run; {@link NO_KEYSPACE} when it needs no slot. */
 function slotOfAll<S extends Client>(
   { transaction }: S,
   { keyspace, clusterMode, runner }: AdmissionHost<S>,
@@ -175,11 +176,11 @@ function slotOfAll<S extends Client>(
   args: Arguments,
 ): number {
   if (!entry.isExec) {
-    if (!entry.touchesKeyspace && !entry.hasKeys) return NOWHERE;
+    if (!entry.touchesKeyspace && !entry.hasKeys) return NO_KEYSPACE;
     return clusterMode ? slotOf(entry, args, keyspace) : NO_SLOT;
   }
   // Every EXEC is a unit, so it is routed, and waits, while a script has its unit open.
-  const keyless = runner.scripts.paused ? NO_SLOT : NOWHERE;
+  const keyless = runner.scripts.paused ? NO_SLOT : NO_KEYSPACE;
   if (!transaction.open) return keyless;
   const slot = clusterMode ? slotOfQueue(transaction, keyspace) : NO_SLOT;
   return slot === NO_SLOT && !transaction.touchesKeyspace ? keyless : slot;

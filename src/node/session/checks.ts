@@ -14,7 +14,7 @@ export const NO_SLOT = -1;
 /** More than one slot among the keys. */
 export const CROSS_SLOT = -2;
 /** The command does not touch the keyspace, so any member can run it. */
-export const NOWHERE = -3;
+export const NO_KEYSPACE = -3;
 
 const SPACE = 0x20;
 const CR = 0x0d;
@@ -51,7 +51,7 @@ function slotOfCounted(args: Arguments, countAt: number, keyspace: Keyspace): nu
 }
 
 /** Whether the command names a key with the reserved prefix (`#node/keyspace/databases.ts`). */
-export function namesKeptKey(entry: CommandEntry, args: Arguments): boolean {
+export function namesReservedKey(entry: CommandEntry, args: Arguments): boolean {
   const { keyAt } = entry;
   if (keyAt > 0) return hasPrefix(args.bytes, args.start(keyAt), args.end(keyAt));
   if (!entry.hasKeys || !extractKeys(entry.spec, args, keyPositions)) return false;

@@ -24,7 +24,7 @@ function start(): { host: TestHost; client: TestClient } {
   const limits = { bulkBytes: 128 * KIB, replyBytes: 200 * KIB, writeBytes: 160 * KIB };
   host.limits = { ...host.limits, ...limits, overshootBytes: 128 * KIB };
   host.replies.clear();
-  host.replies.mostBytes = limits.replyBytes;
+  host.replies.maxBytes = limits.replyBytes;
   host.node.settings.set('maxmemory', String(host.keyspace.memoryBytes));
   return { host, client };
 }

@@ -4,7 +4,7 @@ import { latin1 } from '#base/bytes.ts';
 import { prefixOf } from '#node/keyspace/databases.ts';
 import { TestHost } from './testing/host.ts';
 
-function plainHost(): TestHost {
+function standaloneHost(): TestHost {
   const host = new TestHost();
   host.clusterMode = false;
   return host;
@@ -40,7 +40,7 @@ test('in cluster mode there is one database', () => {
 });
 
 test('W2: reads in every database wait for the commit of a SWAPDB', () => {
-  const host = plainHost();
+  const host = standaloneHost();
   const [one, other] = [host.connect(), host.connect()];
   one.send('set', 'k', 'v');
   other.send('select', 5);
@@ -57,7 +57,7 @@ test('W2: reads in every database wait for the commit of a SWAPDB', () => {
 });
 
 test('SELECT in a script does not change the database of the connection, even if the script fails', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   client.send('select', 2);
   client.send('eval', "redis.call('select', 3) error('x')", 0);
   client.send('eval', "redis.call('select', 3) return redis.call('set', 'k', 'in 3')", 0);
@@ -68,7 +68,7 @@ test('SELECT in a script does not change the database of the connection, even if
 });
 
 test('values of any size are stored intact in other databases', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   client.send('select', 1);
   for (const length of [0, 1, 100_000, 5_000_000, 7]) {
     client.send('mset', 'a', 'x'.repeat(length), 'b', latin1(prefixOf(1)));

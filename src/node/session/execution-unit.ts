@@ -20,7 +20,7 @@ export interface UnitHost
   readonly pushes: Pushes;
 }
 
-export class Unit {
+export class ExecutionUnit {
   /** The unit reads the whole keyspace, so its reply waits for the newest batch. */
   readsWhole = false;
   readonly #host: UnitHost;

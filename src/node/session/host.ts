@@ -56,7 +56,7 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
   /** The maximum size of an incomplete request before authentication. */
   readonly unauthenticatedQueryBufferBytes: number;
   /** A session stops reading when its pending and unsent replies exceed this many bytes (W9). */
-  readonly withheldReplyBytes: number;
+  readonly pendingReplyBytes: number;
   readonly pushes: PushLimits;
   /** A connection is closed when its unsent replies reach this many bytes; infinite for no limit. */
   readonly mostUnreadBytes: number;
@@ -125,7 +125,7 @@ export interface Router<S> {
    * In standalone mode, routes a command that may need the primary. Returns null if it runs on this member. After
    * `park`, the host either proxies the connection to the primary (`Session.leave`) or retries the command.
    */
-  leadOn(session: S, entry: CommandEntry): Refusal | null;
+  routeToPrimary(session: S, entry: CommandEntry): Refusal | null;
   /** Whether this shard owns a slot that a command reached without naming it in its keys. */
   owns(slot: number): boolean;
   /** Whether writes to this slot, or to all keys (-1), must wait for a slot migration. A script cannot wait. */

@@ -24,10 +24,10 @@ test.each<[string, number, (i: number) => (string | number)[]]>([
   for (let isDone = false; !isDone; out.clear()) {
     isDone = copy.step(KEY.length);
     expect(out.length).toBeLessThan(70 * KEY.length);
-    target.keyspace.aside.apply(out.bytes, 0, out.length);
+    target.keyspace.staged.apply(out.bytes, 0, out.length);
   }
   expect(source.keyspace.size).toBe(1);
-  expect(target.keyspace.aside.digest(0, SLOT_COUNT - 1)).toEqual(
+  expect(target.keyspace.staged.digest(0, SLOT_COUNT - 1)).toEqual(
     source.keyspace.digestOf(0, SLOT_COUNT - 1),
   );
 });

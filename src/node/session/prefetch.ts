@@ -5,17 +5,17 @@ import { Arguments } from '#node/resp/arguments.ts';
 import type { RequestDecoder } from '#node/resp/decoder.ts';
 
 /** The number of commands between two prefetches. A power of two. */
-export const LOOK_AHEAD_EVERY = MOST_KEYS_AHEAD;
+export const PREFETCH_EVERY = MOST_KEYS_AHEAD;
 
 const keys = new Arguments();
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Call this before every {@link LOOK_AHEAD_EVERY} commands. The caller must clear the keyspace's expected keys before
+ * Call this before every {@link PREFETCH_EVERY} commands. The caller must clear the keyspace's expected keys before
  * the decoder's input changes. An argument that is prefetched is not necessarily a key.
  */
-export function lookAhead(decoder: RequestDecoder, keyspace: Keyspace): void {
-  decoder.firstKeysAhead(keys, LOOK_AHEAD_EVERY);
+export function prefetchKeys(decoder: RequestDecoder, keyspace: Keyspace): void {
+  decoder.firstKeysAhead(keys, PREFETCH_EVERY);
   const { bytes, count } = keys;
   // Prefetching for a single command gains nothing.
   if (count > 1) {

@@ -3,7 +3,7 @@
  * rejection. Such a reply does not depend on the keyspace, so it waits for no commit (W1).
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import { checkRights, type DeniedAt, describeDenial } from '#node/commands/permissions.ts';
+import { checkPermissions, type DeniedAt, describeDenial } from '#node/commands/permissions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS, PROTOCOL_ERRORS } from '#node/resp/errors.ts';
 import { errorCode, unknownCommand } from './checks.ts';
@@ -41,7 +41,7 @@ export function whyDenied(
   args: Arguments,
 ): string | null {
   const { user } = session;
-  const denial = checkRights(user, entry, args, deniedAt);
+  const denial = checkPermissions(user, entry, args, deniedAt);
   if (denial === null) return null;
   const { argument } = deniedAt;
   session.logDenied(denial, denial === 'command' ? entry.fullName : args.text(argument), args);

@@ -14,7 +14,7 @@ const take: BlockedCommand = {
     keyspace.delete(args.bytes, args.start(1), args.end(1));
     return true;
   },
-  giveUp: ({ reply }) => reply.null(),
+  onTimeout: ({ reply }) => reply.null(),
 };
 
 const TAKE: CommandSpec = {
@@ -35,50 +35,53 @@ const TAKE: CommandSpec = {
 
 const commands = new CommandIndex([...COMMANDS, TAKE]);
 
-function setUp(): { host: TestHost; taker: TestClient; writer: TestClient } {
+function setUp(): { host: TestHost; blockedClient: TestClient; writer: TestClient } {
   const host = new TestHost(undefined, commands);
   host.durable = true;
-  return { host, taker: host.connect(), writer: host.connect() };
+  return { host, blockedClient: host.connect(), writer: host.connect() };
 }
 
 test('W1: the reply of a woken command waits for the commit of its own write', () => {
-  const { host, taker, writer } = setUp();
-  expect(taker.send('take', 'k')).toBe('');
-  expect(taker.session.lastWrite).toBe(0);
+  const { host, blockedClient, writer } = setUp();
+  expect(blockedClient.send('take', 'k')).toBe('');
+  expect(blockedClient.session.lastWrite).toBe(0);
   writer.send('set', 'k', 'v');
   host.commit();
   expect(writer.connection.take()).toBe('+OK\r\n');
   host.wake(0);
   const batch = host.keyspace.openBatch;
-  expect([taker.session.lastWrite, taker.session.withheldIndex]).toEqual([batch, batch]);
-  taker.session.release(batch - 1);
-  expect(taker.connection.take()).toBe('');
+  expect([blockedClient.session.lastWrite, blockedClient.session.pendingBatch]).toEqual([
+    batch,
+    batch,
+  ]);
+  blockedClient.session.release(batch - 1);
+  expect(blockedClient.connection.take()).toBe('');
   host.commit();
-  expect(taker.connection.take()).toBe('$1\r\nv\r\n');
+  expect(blockedClient.connection.take()).toBe('$1\r\nv\r\n');
   expect(writer.send('get', 'k')).toBe('');
   host.commit();
   expect(writer.connection.take()).toBe('$-1\r\n');
 });
 
 test('W2: the reply of a woken command waits for the uncommitted writes that it read', () => {
-  const { host, taker, writer } = setUp();
-  taker.send('take', 'k');
+  const { host, blockedClient, writer } = setUp();
+  blockedClient.send('take', 'k');
   writer.send('set', 'k', 'v');
   writer.send('del', 'k');
   const batch = host.keyspace.openBatch;
   host.wake(0);
-  expect(taker.session.withholding).toBe(false);
+  expect(blockedClient.session.hasPending).toBe(false);
   host.nowMs += 100;
   host.wake(0);
-  expect(taker.session.withheldIndex).toBe(batch);
-  expect(taker.session.lastWrite).toBe(0);
+  expect(blockedClient.session.pendingBatch).toBe(batch);
+  expect(blockedClient.session.lastWrite).toBe(0);
   host.commit();
-  expect(taker.connection.take()).toBe('$-1\r\n');
+  expect(blockedClient.connection.take()).toBe('$-1\r\n');
 });
 
 test('W4: each retry of a blocked command is its own unit, whether or not it replies', () => {
-  const { host, taker, writer } = setUp();
-  taker.send('take', 'k');
+  const { host, blockedClient, writer } = setUp();
+  blockedClient.send('take', 'k');
   writer.send('get', 'other');
   host.units.length = 0;
   host.wake(0);
@@ -92,14 +95,14 @@ test('W4: each retry of a blocked command is its own unit, whether or not it rep
 });
 
 test('commands sent after a blocked command run after it is woken', () => {
-  const { host, taker, writer } = setUp();
-  taker.send('take', 'k');
-  taker.send('exists', 'k');
+  const { host, blockedClient, writer } = setUp();
+  blockedClient.send('take', 'k');
+  blockedClient.send('exists', 'k');
   writer.send('set', 'k', 'v');
   host.wake(0);
   for (const session of host.later) session.resume();
   host.commit();
-  expect(taker.connection.take()).toBe('$1\r\nv\r\n:0\r\n');
+  expect(blockedClient.connection.take()).toBe('$1\r\nv\r\n:0\r\n');
 });
 
 test('W1: the reply to a write is sent when its batch is committed', () => {
@@ -109,10 +112,10 @@ test('W1: the reply to a write is sent when its batch is committed', () => {
   expect(client.send('set', 'k', 'v')).toBe('');
   client.session.release(0);
   expect(client.connection.take()).toBe('');
-  expect(client.session.withheldIndex).toBe(host.keyspace.openBatch);
+  expect(client.session.pendingBatch).toBe(host.keyspace.openBatch);
   host.commit();
   expect(client.connection.take()).toBe('+OK\r\n');
-  expect(client.session.withholding).toBe(false);
+  expect(client.session.hasPending).toBe(false);
 });
 
 test('W1: an error detected before the keyspace is read is sent immediately', () => {
@@ -132,7 +135,7 @@ test('W2: a read of what another connection wrote waits for that write', () => {
   const reader = host.connect();
   writer.send('set', 'k', 'v');
   expect(reader.send('get', 'k')).toBe('');
-  expect(reader.session.withheldIndex).toBe(host.keyspace.openBatch);
+  expect(reader.session.pendingBatch).toBe(host.keyspace.openBatch);
   expect(reader.send('get', 'other')).toBe('');
   host.commit();
   expect(reader.connection.take()).toBe('$1\r\nv\r\n$-1\r\n');
@@ -144,7 +147,7 @@ test('W2: a read of a key without uncommitted writes waits only for the lease', 
   host.connect().send('set', 'k', 'v');
   const reader = host.connect();
   expect(reader.send('get', 'other')).toBe('');
-  expect(reader.session.withheldIndex).toBe(0);
+  expect(reader.session.pendingBatch).toBe(0);
   reader.session.release(0);
   expect(reader.connection.take()).toBe('$-1\r\n');
 });
@@ -156,7 +159,7 @@ test('W2: replies without effect wait too: absent after DEL, a failed NX, WRONGT
   host.durable = true;
   writer.send('del', 'gone');
   writer.send('set', 'there', 'v');
-  const index = host.keyspace.openBatch;
+  const batch = host.keyspace.openBatch;
   for (const words of [
     ['get', 'gone'],
     ['exists', 'gone'],
@@ -165,7 +168,7 @@ test('W2: replies without effect wait too: absent after DEL, a failed NX, WRONGT
   ]) {
     const reader = host.connect();
     expect(reader.send(...words)).toBe('');
-    expect([words, reader.session.withheldIndex]).toEqual([words, index]);
+    expect([words, reader.session.pendingBatch]).toEqual([words, batch]);
   }
 });
 
@@ -176,7 +179,7 @@ test('W2: a command that reads the whole keyspace waits for the newest batch', (
   writer.send('set', 'k', 'v');
   const reader = host.connect();
   expect(reader.send('dbsize')).toBe('');
-  expect(reader.session.withheldIndex).toBe(host.keyspace.openBatch);
+  expect(reader.session.pendingBatch).toBe(host.keyspace.openBatch);
 });
 
 test('with async durability, a reply waits only for the lease, even with uncommitted writes', () => {
@@ -186,7 +189,7 @@ test('with async durability, a reply waits only for the lease, even with uncommi
   const client = host.connect();
   for (const words of [['set', 'k', 'v'], ['get', 'k'], ['dbsize']]) {
     expect(client.send(...words)).toBe('');
-    expect(client.session.withheldIndex).toBe(0);
+    expect(client.session.pendingBatch).toBe(0);
   }
   client.session.release(0);
   expect(client.connection.take()).toBe('+OK\r\n$1\r\nv\r\n:1\r\n');

@@ -1,6 +1,6 @@
 /**
  * Executes all commands: a client's command, each command of an EXEC, and a blocked command that is retried. The runner
- * is the {@link CommandContext} that commands receive. {@link Unit} tracks what they touch and what their replies wait
+ * is the {@link CommandContext} that commands receive. {@link ExecutionUnit} tracks what they touch and what their replies wait
  * for, and {@link Waker} manages blocked commands.
  *
  * Each host has one runner, so commands run one at a time.
@@ -11,7 +11,7 @@ import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { unitRefusal } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
-import { checkRights, type DeniedAt } from '#node/commands/permissions.ts';
+import { checkPermissions, type DeniedAt } from '#node/commands/permissions.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { KeyNotAdmittedError } from '#node/keyspace/admitted-keys.ts';
@@ -27,7 +27,7 @@ import type { Push } from './push/push-queue.ts';
 import { type ScriptHost, ScriptRunner } from './scripting/script-runner.ts';
 import type { Session } from './session.ts';
 import { withStoredNames } from './stored-names.ts';
-import { Unit, type UnitHost } from './execution-unit.ts';
+import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
 
 export interface RunnerHost
@@ -74,7 +74,7 @@ export class Runner implements CommandContext {
   readonly waker: Waker;
   readonly scripts: ScriptRunner;
   readonly #host: RunnerHost;
-  readonly #unit: Unit;
+  readonly #unit: ExecutionUnit;
   readonly #slowCommands: SlowCommands;
   #session: Session | null = null;
   /** The command that runs. */
@@ -89,7 +89,7 @@ export class Runner implements CommandContext {
     this.node = host.node;
     this.#slowCommands = host.node.slowCommands;
     this.reply = host.replies;
-    this.#unit = new Unit(host);
+    this.#unit = new ExecutionUnit(host);
     this.waker = new Waker(host, this, this.#unit);
     this.scripts = new ScriptRunner(host, this);
   }
@@ -104,7 +104,7 @@ export class Runner implements CommandContext {
     return this.#given ?? this.args;
   }
 
-  get place(): number {
+  get databaseIndex(): number {
     return this.keyspace.places.of(this.session.database);
   }
 
@@ -136,12 +136,12 @@ export class Runner implements CommandContext {
     const awaited = this.#unit.finishReply(session, entry, from);
     if (waker.hasInterrupted) {
       waker.endInterrupted(touches);
-      this.goTo(session, args);
+      this.switchTo(session, args);
     }
     if (!touches) return;
     if (this.keyspace.awaitedHaveChanged && this.#host.servesWaiting) {
       waker.serveWithin();
-      this.goTo(session, args);
+      this.switchTo(session, args);
     }
     this.#host.endUnit(awaited);
   }
@@ -159,7 +159,7 @@ export class Runner implements CommandContext {
   }
 
   #pause(session: Session, entry: CommandEntry, args: Arguments): void {
-    this.#paused = { session, entry, args, pushes: this.#host.pushes.setAside() };
+    this.#paused = { session, entry, args, pushes: this.#host.pushes.detachUndecided() };
     session.inLongScript = true;
     session.input.wait();
     this.#host.scriptPaused();
@@ -171,8 +171,8 @@ export class Runner implements CommandContext {
     if (paused === null) return;
     const { session, entry, args } = paused;
     this.#paused = null;
-    this.#host.pushes.takeBack(paused.pushes);
-    const from = this.goTo(session, args);
+    this.#host.pushes.reattachUndecided(paused.pushes);
+    const from = this.switchTo(session, args);
     this.scripts.resume();
     if (this.scripts.paused) {
       this.#pause(session, entry, args);
@@ -222,7 +222,7 @@ export class Runner implements CommandContext {
   }
 
   /** Switches the runner to this session and these arguments. Returns the offset at which the reply starts. */
-  goTo(session: Session, args: Arguments): number {
+  switchTo(session: Session, args: Arguments): number {
     this.#session = session;
     this.args = args;
     // Other sessions may have written to the shared reply buffer in the meantime.
@@ -231,8 +231,8 @@ export class Runner implements CommandContext {
     return this.reply.length;
   }
 
-  /** Retries a blocked command of the session selected by {@link goTo}. Returns true if it replied. */
-  ask(session: Session, command: BlockedCommand, entry: CommandEntry): boolean {
+  /** Retries a blocked command of the session selected by {@link switchTo}. Returns true if it replied. */
+  retry(session: Session, command: BlockedCommand, entry: CommandEntry): boolean {
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
     // If the command throws, the error is its reply.
@@ -273,11 +273,11 @@ export class Runner implements CommandContext {
   /** Runs one command of a transaction. Permissions may have changed since it was queued. */
   #callQueued(session: Session, entry: CommandEntry): void {
     const { args } = this;
-    const denial = checkRights(session.user, entry, args, deniedAt);
+    const denial = checkPermissions(session.user, entry, args, deniedAt);
     if (denial !== null) {
       const object = denial === 'command' ? entry.fullName : args.text(deniedAt.argument);
       session.logDenied(denial, object, args);
-      this.reply.error(ERRORS.rightsChanged(denial));
+      this.reply.error(ERRORS.permissionsChanged(denial));
       this.#host.statistics.rejected[entry.id]++;
       return;
     }
@@ -311,7 +311,7 @@ export class Runner implements CommandContext {
       monitors.show(session, entry, this.args, this.scripts.running);
     }
     if (session.tracking !== null) {
-      this.#host.caches.ran(session, session.tracking, entry, this.args);
+      this.#host.clientTracking.ran(session, session.tracking, entry, this.args);
     }
     this.countIfError(entry, from);
   }
@@ -329,7 +329,7 @@ export class Runner implements CommandContext {
     this.#runOnKeys(session, entry, run);
     const tookMs = clock.monotonicMs() - startMs;
     statistics.observe(entry.id, tookMs, weight);
-    if (tookMs >= slow.leastMs && session.blockedCommand === null) {
+    if (tookMs >= slow.thresholdMs && session.blockedCommand === null) {
       slow.note(entry, this.args, session, tookMs, clock.wallMs());
     }
   }
@@ -375,9 +375,9 @@ export class Runner implements CommandContext {
 
   swapDatabases(one: number, other: number): void {
     const { places } = this.keyspace;
-    const [onePlace, otherPlace] = [places.of(one), places.of(other)];
+    const [onePhysicalDb, otherPhysicalDb] = [places.of(one), places.of(other)];
     for (const { transaction } of this.#host.sessions.values()) {
-      transaction.databasesSwap(this.keyspace, onePlace, otherPlace);
+      transaction.databasesSwap(this.keyspace, onePhysicalDb, otherPhysicalDb);
     }
     places.swap(one, other);
     this.waker.databasesSwapped();

@@ -88,7 +88,7 @@ test('W6: an aborted session sends nothing more', () => {
   host.durable = true;
   const client = host.connect();
   client.send('set', 'k', 'v');
-  expect(client.session.entangled).toBe(true);
+  expect(client.session.dependsOnRole).toBe(true);
   client.session.abort();
   host.commit();
   expect(client.connection.take()).toBe('');
@@ -100,15 +100,15 @@ test('W6: MULTI and WATCH mark a session as dependent on the primary role, and a
   const host = new TestHost();
   const client = host.connect();
   client.send('get', 'k');
-  expect(client.session.entangled).toBe(false);
+  expect(client.session.dependsOnRole).toBe(false);
   client.send('watch', 'k');
-  expect(client.session.entangled).toBe(true);
+  expect(client.session.dependsOnRole).toBe(true);
   client.send('unwatch');
-  expect(client.session.entangled).toBe(false);
+  expect(client.session.dependsOnRole).toBe(false);
   client.send('multi');
-  expect(client.session.entangled).toBe(true);
+  expect(client.session.dependsOnRole).toBe(true);
   client.send('discard');
-  expect(client.session.entangled).toBe(false);
+  expect(client.session.dependsOnRole).toBe(false);
 });
 
 // W9
@@ -130,7 +130,7 @@ test('W9: an overloaded host stops input, and buffered commands run later', () =
 test('W9: a client that does not read its replies is not read from', () => {
   const host = new TestHost();
   const client = host.connect();
-  client.connection.bufferedBytes = host.limits.withheldReplyBytes + 1;
+  client.connection.bufferedBytes = host.limits.pendingReplyBytes + 1;
   expect(client.send('ping')).toBe('');
   expect(client.connection.paused).toBe(true);
   client.connection.bufferedBytes = 0;
@@ -149,7 +149,7 @@ test('W9: too many pending reply bytes stop input until they are sent', () => {
   client.send('set', 'other', 'v');
   for (let i = 0; i < 20; i++) client.send('get', 'k');
   expect(client.session.stopped).toBe(true);
-  expect(client.session.withheldBytes).toBeLessThan(host.limits.withheldReplyBytes + 200_000);
+  expect(client.session.pendingBytes).toBeLessThan(host.limits.pendingReplyBytes + 200_000);
   host.commit();
   expect([...host.later]).toEqual([client.session]);
   client.session.resume();
@@ -180,7 +180,7 @@ test('a parked command that is released while the output is full runs when the o
   const client = host.connect();
   host.refusals.set(slotOfText('n'), { kind: 'park' });
   client.send('incr', 'n');
-  client.connection.bufferedBytes = host.limits.withheldReplyBytes + 1;
+  client.connection.bufferedBytes = host.limits.pendingReplyBytes + 1;
   client.session.drained();
   host.refusals.clear();
   client.session.resume();

@@ -28,8 +28,8 @@ import { type ClientConnection, unsentMemory } from './connection/connection.ts'
 import { describeSession } from './connection/client-info.ts';
 import { Input } from './connection/input.ts';
 import type { Scheduler, ShardState } from './host.ts';
-import { LOOK_AHEAD_EVERY, lookAhead } from './prefetch.ts';
-import type { Caches } from './push/client-tracking.ts';
+import { PREFETCH_EVERY, prefetchKeys } from './prefetch.ts';
+import type { ClientTracking } from './push/client-tracking.ts';
 import type { Monitors } from './push/monitors.ts';
 import type { Push } from './push/push-queue.ts';
 import type { Pushes } from './push/pushes.ts';
@@ -47,7 +47,7 @@ export type SessionHost = ClientStateHost &
      * Client tracking. The host calls `broadcast` before it releases pushes, and `forgetAll` if invalidations may be
      * missed.
      */
-    readonly caches: Caches;
+    readonly clientTracking: ClientTracking;
     readonly monitors: Monitors;
   };
 
@@ -65,7 +65,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
    * -1.
    */
   awaited = false;
-  withheldAt = -1;
+  pendingAt = -1;
   /** This session's share of the host's total of pending reply bytes. */
   countedBytes = 0;
   readonly input: Input;
@@ -90,7 +90,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.memory = host.clientMemory.open(this, fixedBytes);
     this.input = new Input(connection);
     this.#decoder = this.input.decoder;
-    this.standingChanged();
+    this.authChanged();
   }
 
   // Methods that the shard calls.
@@ -126,17 +126,17 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (this.#parkedIsDue) return;
     this.input.stopped = false;
     this.#consume();
-    if (!this.input.stopped && !this.#ended) this.input.readOn();
+    if (!this.input.stopped && !this.#ended) this.input.resumeReading();
   }
 
   /**
    * Sends the leading replies that wait for at most batch `index`. Call it after the commit and the lease check. -1
    * sends the replies that wait for neither, and 0 also those that wait only for the lease.
    */
-  release(index: number): void {
+  release(batch: number): void {
     if (this.#ended) return;
     const { output } = this;
-    this.host.statistics.countOutput(output.release(index, this.connection));
+    this.host.statistics.countOutput(output.release(batch, this.connection));
     this.memory.measure();
     if (this.closing && output.empty) {
       this.connection.close();
@@ -160,7 +160,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   override track(mode: TrackingMode | null): void {
     this.orderPushes();
-    this.host.caches.track(this, mode);
+    this.host.clientTracking.track(this, mode);
   }
 
   override push(push: Push): void {
@@ -172,17 +172,17 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   }
 
   /** Some reply is pending: it waits for a commit or for the lease. */
-  get withholding(): boolean {
-    return this.output.withholding;
+  get hasPending(): boolean {
+    return this.output.hasPending;
   }
 
   /** The newest batch that a pending reply waits for; -1 if no reply is pending. */
-  get withheldIndex(): number {
-    return this.output.lastIndex;
+  get pendingBatch(): number {
+    return this.output.lastBatch;
   }
 
   /** Bytes of output not handed to the connection yet. */
-  get withheldBytes(): number {
+  get pendingBytes(): number {
     return this.output.bytes;
   }
 
@@ -192,8 +192,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   }
 
   /** The session has state that cannot survive a step-down: pending replies, MULTI or WATCH (W6). */
-  get entangled(): boolean {
-    return this.withholding || this.transaction.open || this.transaction.watchCount > 0;
+  get dependsOnRole(): boolean {
+    return this.hasPending || this.transaction.open || this.transaction.watchCount > 0;
   }
 
   /** The session receives pushes: Pub/Sub messages, MONITOR output or invalidations. */
@@ -268,14 +268,14 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return describeSession(this, this.host, argumentBytes);
   }
 
-  protected override standingChanged(): void {
+  protected override authChanged(): void {
     this.input.setLimits(this.host.limits, !this.authRequired);
-    if (this.tracking !== null) this.host.caches.userChanged(this, this.tracking);
+    if (this.tracking !== null) this.host.clientTracking.userChanged(this, this.tracking);
   }
 
   /** The host's limits have changed. */
   limitsChanged(): void {
-    this.standingChanged();
+    this.authChanged();
   }
 
   // Methods that admission and the runner call.
@@ -321,7 +321,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     const { output } = this;
     const { writer } = output;
     writer.overflowed = false;
-    writer.replaceWithError(from, MEMORY_ERRORS.reply(writer.mostBytes));
+    writer.replaceWithError(from, MEMORY_ERRORS.reply(writer.maxBytes));
     if (hasWritten || writer.overflowed || output.ordersPushes) {
       writer.truncate(from);
       writer.overflowed = false;
@@ -341,15 +341,15 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     output.begin();
     this.#retryParked();
     // `connection.bufferedBytes` does not change during this loop.
-    const room = host.clientMemory.isOver
+    const freeBytes = host.clientMemory.isOver
       ? -1
       : this.#mostUnsentBytes - this.connection.bufferedBytes;
     for (let done = 0; !this.closing && !this.#ended && !this.input.stopped; done++) {
       // Keys of other databases are stored under different names.
-      if ((done & (LOOK_AHEAD_EVERY - 1)) === 0 && this.database === 0) {
-        lookAhead(decoder, host.keyspace);
+      if ((done & (PREFETCH_EVERY - 1)) === 0 && this.database === 0) {
+        prefetchKeys(decoder, host.keyspace);
       }
-      if (host.overloaded || output.bytesSoFar > room) {
+      if (host.overloaded || output.bytesSoFar > freeBytes) {
         this.input.stop();
         break;
       }
@@ -390,16 +390,16 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   #mustStop(): boolean {
     if (this.host.overloaded || this.memory.waitIfOver()) return true;
-    const unsent = this.withheldBytes + this.connection.bufferedBytes;
+    const unsent = this.pendingBytes + this.connection.bufferedBytes;
     return unsent > this.#mostUnsentBytes;
   }
 
   get #mostUnsentBytes(): number {
     const { clientMemory, limits } = this.host;
-    const { withheldReplyBytes } = limits;
+    const { pendingReplyBytes } = limits;
     return clientMemory.isTight
-      ? Math.min(withheldReplyBytes, TIGHT_UNSENT_BYTES)
-      : withheldReplyBytes;
+      ? Math.min(pendingReplyBytes, TIGHT_UNSENT_BYTES)
+      : pendingReplyBytes;
   }
 
   #end(): void {
@@ -409,7 +409,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.output.clear();
     this.pushes?.clear();
     if (!this.subscribed.empty) this.host.publisher.subscriptions.forget(this);
-    this.host.caches.leave(this);
+    this.host.clientTracking.leave(this);
     if (this.monitoring) this.host.monitors.delete(this);
     // The running command may still read its arguments.
     if (!this.#consuming) this.#decoder.close();

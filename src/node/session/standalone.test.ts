@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { slotOfText, TestHost } from './testing/host.ts';
 
-function plainHost(): TestHost {
+function standaloneHost(): TestHost {
   const host = new TestHost();
   host.clusterMode = false;
   // Any slot lookup for these keys would cause a redirect.
@@ -13,7 +13,7 @@ function plainHost(): TestHost {
 }
 
 test('one command can use keys of several slots', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   expect(client.send('mset', 'a', 1, 'b', 2)).toBe('+OK\r\n');
   expect(client.send('mget', 'a', 'b', 'c')).toBe('*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n');
   expect(client.send('rename', 'a', 'c')).toBe('+OK\r\n');
@@ -22,7 +22,7 @@ test('one command can use keys of several slots', () => {
 });
 
 test('one transaction can use and watch keys of several slots', () => {
-  const host = plainHost();
+  const host = standaloneHost();
   const client = host.connect();
   client.send('watch', 'a', 'b');
   client.send('multi');
@@ -38,7 +38,7 @@ test('one transaction can use and watch keys of several slots', () => {
 });
 
 test('a command blocked on keys of several slots is woken by any of them', () => {
-  const host = plainHost();
+  const host = standaloneHost();
   const client = host.connect();
   expect(client.send('blpop', 'a', 'b', 0)).toBe('');
   host.connect().send('rpush', 'b', 'x');
@@ -46,7 +46,7 @@ test('a command blocked on keys of several slots is woken by any of them', () =>
 });
 
 test('a script can use any keys, declared or not, and the no-cluster flag', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   const script = `redis.call('SET', KEYS[1], 1) redis.call('SET', KEYS[2], 2)
     redis.call('SET', 'c', 3) return redis.call('MGET', 'a', 'b', 'c')`;
   const all = '*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n';
@@ -55,7 +55,7 @@ test('a script can use any keys, declared or not, and the no-cluster flag', () =
 });
 
 test('CLUSTER, HELLO and INFO report that cluster mode is disabled', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   const noCluster = '-ERR This instance has cluster support disabled\r\n';
   for (const line of [
     'cluster info',
@@ -72,7 +72,7 @@ test('CLUSTER, HELLO and INFO report that cluster mode is disabled', () => {
 });
 
 test('READONLY and READWRITE are accepted, because clients can read from a replica', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   expect(client.send('readonly')).toBe('+OK\r\n');
   expect(client.session.readOnly).toBe(true);
   expect(client.send('readwrite')).toBe('+OK\r\n');
@@ -80,7 +80,7 @@ test('READONLY and READWRITE are accepted, because clients can read from a repli
 });
 
 test('SORT can look up other keys, including the key that it stores into', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   client.send('rpush', 'l', 'a', 'b', 'c');
   client.send('mset', 'w:a', 2, 'w:b', 1, 'name:a', 'x', 'name:b', 'y');
   const found = client.send('sort', 'l', 'by', 'w:*', 'get', '#', 'get', 'name:*');
@@ -90,7 +90,7 @@ test('SORT can look up other keys, including the key that it stores into', () =>
 });
 
 test('SCAN returns all keys of each database and terminates', () => {
-  const client = plainHost().connect();
+  const client = standaloneHost().connect();
   for (const database of [0, 1, 15]) {
     client.send('select', database);
     for (let i = 0; i < 100; i++) client.send('set', `${database}:${i}`, i);

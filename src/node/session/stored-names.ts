@@ -19,8 +19,12 @@ let buffer = new Uint8Array(KEPT_BYTES);
 const isKey = new Set<number>();
 
 /** Returns the arguments with stored key names. The result is valid until the next call. */
-export function withStoredNames(entry: CommandEntry, args: Arguments, place: number): Arguments {
-  if (place === 0 || !entry.looksUpKeys) return args;
+export function withStoredNames(
+  entry: CommandEntry,
+  args: Arguments,
+  physicalDb: number,
+): Arguments {
+  if (physicalDb === 0 || !entry.looksUpKeys) return args;
   const { keyAt } = entry;
   isKey.clear();
   if (keyAt === 0) {
@@ -38,7 +42,7 @@ export function withStoredNames(entry: CommandEntry, args: Arguments, place: num
   for (let i = 0; i < args.count; i++) {
     const start = at;
     if (keyAt === 0 ? isKey.has(i) : i === keyAt) {
-      buffer.set(PREFIXES[place], at);
+      buffer.set(PREFIXES[physicalDb], at);
       at += PREFIX_LENGTH;
     }
     copyBytes(to, at, from, args.start(i), args.length(i));

@@ -41,7 +41,7 @@ test('W2: a whole-keyspace read inside EXEC makes it wait for the newest batch',
   client.send('multi');
   client.send('dbsize');
   expect(client.send('exec')).toBe('');
-  expect(client.session.withheldIndex).toBe(host.keyspace.openBatch);
+  expect(client.session.pendingBatch).toBe(host.keyspace.openBatch);
 });
 
 test('a command that cannot be queued breaks the transaction', () => {
@@ -141,7 +141,7 @@ test('W2: an EXEC that a watched key aborted waits for the write that changed it
   host.durable = true;
   other.send('set', 'k', 'v');
   expect(client.send('exec')).toBe('');
-  expect(client.session.withheldIndex).toBe(host.keyspace.openBatch);
+  expect(client.session.pendingBatch).toBe(host.keyspace.openBatch);
   host.commit();
   expect(client.connection.take()).toBe('*-1\r\n');
 });

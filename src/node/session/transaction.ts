@@ -144,10 +144,10 @@ export class Transaction {
     const twins: Uint8Array[] = [];
     for (const token of this.#watched.values()) {
       const key = fromLatin1(token.key);
-      const place = placeOf(key, 0, key.length);
-      if (one === other || (place !== one && place !== other)) continue;
+      const physicalDb = placeOf(key, 0, key.length);
+      if (one === other || (physicalDb !== one && physicalDb !== other)) continue;
       const own = key.subarray(ownNameStart(key, 0, key.length));
-      const twin = nameIn(place === one ? other : one, own);
+      const twin = nameIn(physicalDb === one ? other : one, own);
       this.#swapped ||=
         keyspace.modifiedSince(token) ||
         keyspace.peek(key, 0, key.length) !== 'none' ||

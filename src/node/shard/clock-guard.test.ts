@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 
 /** Clocks that the tests advance manually. */
-class HandClock {
+class ManualClock {
   monotonic = 1000;
   wall = 1_700_000_000_000;
 
@@ -14,15 +14,15 @@ class HandClock {
     return this.wall;
   }
 
-  /** Advances time by `durationMs`, during `standsMs` of which the monotonic clock is stopped. */
-  pass(durationMs: number, standsMs = 0): void {
+  /** Advances time by `durationMs`, during `stoppedMs` of which the monotonic clock is stopped. */
+  pass(durationMs: number, stoppedMs = 0): void {
     this.wall += durationMs;
-    this.monotonic += durationMs - standsMs;
+    this.monotonic += durationMs - stoppedMs;
   }
 }
 
 test('a suspended machine is detected once, with the length of the suspension', () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const guard = new ClockGuard(clock, 20);
   clock.pass(100);
   expect(guard.jumped()).toBe(false);
@@ -33,17 +33,17 @@ test('a suspended machine is detected once, with the length of the suspension', 
 });
 
 test('a wall clock that is set back is noticed', () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const guard = new ClockGuard(clock, 20);
   clock.wall -= 60_000;
   expect([guard.jumped(), guard.lastJumpMs]).toEqual([true, -60_000]);
 });
 
 test('small clock steps add up, so that no lease is extended by more than the tolerance', () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const guard = new ClockGuard(clock, 20);
   let unnoticedMs = 0;
-  for (let look = 0; look < 10; look++) {
+  for (let check = 0; check < 10; check++) {
     clock.pass(15, 10);
     if (guard.jumped()) break;
     unnoticedMs += 10;
@@ -52,9 +52,9 @@ test('small clock steps add up, so that no lease is extended by more than the to
 });
 
 test('a slow drift is never a jump', () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const guard = new ClockGuard(clock, 20);
-  for (let look = 0; look < 10_000; look++) {
+  for (let check = 0; check < 10_000; check++) {
     clock.pass(10, 0.3);
     expect(guard.jumped()).toBe(false);
   }

@@ -16,14 +16,14 @@ export class ClockGuard {
   readonly #clock: Clock;
   readonly #toleranceMs: number;
   #offsetMs: number;
-  #lookedMs: number;
+  #checkedMs: number;
 
   /** @param toleranceMs the largest difference, beyond the allowed drift, that is ignored (clock slewing, rounding). */
   constructor(clock: Clock, toleranceMs: number) {
     this.#clock = clock;
     this.#toleranceMs = toleranceMs;
-    this.#lookedMs = clock.monotonicMs();
-    this.#offsetMs = clock.wallMs() - this.#lookedMs;
+    this.#checkedMs = clock.monotonicMs();
+    this.#offsetMs = clock.wallMs() - this.#checkedMs;
   }
 
   /** Returns true once for each jump since the last check. */
@@ -31,8 +31,8 @@ export class ClockGuard {
     const nowMs = this.#clock.monotonicMs();
     const offsetMs = this.#clock.wallMs() - nowMs;
     const byMs = offsetMs - this.#offsetMs;
-    const followedMs = (nowMs - this.#lookedMs) * FOLLOWED_PART;
-    this.#lookedMs = nowMs;
+    const followedMs = (nowMs - this.#checkedMs) * FOLLOWED_PART;
+    this.#checkedMs = nowMs;
     if (Math.abs(byMs) > this.#toleranceMs) {
       this.lastJumpMs = byMs;
       this.#offsetMs = offsetMs;

@@ -5,9 +5,9 @@ import { memberOptionsOf } from './configure.ts';
 const OPTIONS = withDefaults({ member: 'a', shard: '0001', cluster: 'shop', dataDir: '/data' });
 
 test('in standalone mode, commands wait for a primary for longer than an election takes under load', () => {
-  const patienceMs = (clusterMode: 'yes' | 'no', isWhole = true): number =>
+  const parkMs = (clusterMode: 'yes' | 'no', isWhole = true): number =>
     memberOptionsOf({ ...OPTIONS, clusterMode }, 2 ** 20, { isWhole }).limits.leaderlessParkMs;
-  expect(patienceMs('no')).toBe(10_000);
-  expect(patienceMs('yes')).toBe(1200);
-  expect(patienceMs('no', false)).toBe(1200);
+  expect(parkMs('no')).toBe(10_000);
+  expect(parkMs('yes')).toBe(1200);
+  expect(parkMs('no', false)).toBe(1200);
 });

@@ -23,8 +23,8 @@ const MOST_SENT_AHEAD_BYTES = 16 * MIB;
  * The number of election timeouts for which commands wait for a primary. Cluster clients understand CLUSTERDOWN and can
  * try another member. Standalone clients are disconnected instead and may be slow to reconnect, so they wait longer.
  */
-const PATIENCE = 3;
-const PLAIN_PATIENCE = 25;
+const CLUSTER_PARK_TIMEOUTS = 3;
+const STANDALONE_PARK_TIMEOUTS = 25;
 
 /**
  * A shard that does not own all slots always uses cluster mode. Otherwise it would accept the keys of other shards.
@@ -50,12 +50,14 @@ export function memberOptionsOf(
       maxEntryBytes: Math.min(options.maxBatchBytes, Math.floor(maxPayloadBytes / 2)),
       maxBatchBytes: options.maxBatchBytes,
       maxInFlightBytes: options.maxInFlightBytes,
-      maxWithheldBytes: options.maxWithheldReplyBytes,
+      maxPendingBytes: options.maxWithheldReplyBytes,
       diskReserveBytes: options.diskReserveBytes,
       diskStallMs: options.diskStallMs,
       asyncLossBoundMs: options.asyncLossBoundMs,
       clockJumpMs: options.clockJumpMs,
-      leaderlessParkMs: options.electionTimeoutMs * (clusterMode ? PATIENCE : PLAIN_PATIENCE),
+      leaderlessParkMs:
+        options.electionTimeoutMs *
+        (clusterMode ? CLUSTER_PARK_TIMEOUTS : STANDALONE_PARK_TIMEOUTS),
       replicaMaxStalenessMs: options.replicaMaxStalenessMs,
       maxmemoryBytes: options.maxmemory,
       memoryLimitBytes: options.memoryLimit,
@@ -68,7 +70,7 @@ export function memberOptionsOf(
       bulkBytes: budget.valueBytes,
       queryBufferBytes: budget.requestBytes,
       unauthenticatedQueryBufferBytes: MIB,
-      withheldReplyBytes: options.maxUnsentReplyBytes,
+      pendingReplyBytes: options.maxUnsentReplyBytes,
       pushes: PUSH_LIMITS,
       mostUnreadBytes: Number.POSITIVE_INFINITY,
       subscriptionBytes: options.maxSubscriptionBytes,
@@ -81,7 +83,7 @@ export function memberOptionsOf(
 export function memberBudget(limits: MemberLimits, settings: ServerSettings): MemoryBudget {
   return budgetOf(
     { memoryLimit: limits.memoryLimitBytes ?? 0, maxmemory: limits.maxmemoryBytes },
-    settings.longestStringBytes,
+    settings.maxStringBytes,
     settings.number('client-query-buffer-limit'),
   );
 }
@@ -123,12 +125,12 @@ export function settingsOf(options: MemberOptions, encodings: EncodingLimits): S
   settings.set('maxmemory', String(limits.maxmemoryBytes));
   settings.set('cluster-enabled', options.clusterMode ? 'yes' : 'no');
   settings.set('databases', String(options.clusterMode ? 1 : DATABASE_COUNT));
-  settings.give(options.parameters({}));
+  settings.applyParameters(options.parameters({}));
   return settings;
 }
 
 /** Returns the extra election delay of a member that could not serve clients if it won. */
-export function standDelayOf({ identity, raft }: MemberOptions, rebuilding: boolean): number {
+export function electionDelayOf({ identity, raft }: MemberOptions, rebuilding: boolean): number {
   if (identity.kind === 'log') return raft.standDelayMs;
   return rebuilding ? raft.standDelayMs / 2 : 0;
 }

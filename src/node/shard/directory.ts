@@ -29,7 +29,7 @@ export interface MemberAddress {
 }
 
 /** The address of a member's heartbeat thread. */
-export interface PulseAddress {
+export interface HeartbeatAddress {
   readonly memberId: string;
   readonly name: string;
   readonly host: string;
@@ -46,7 +46,7 @@ export interface DirectoryOptions {
 }
 
 /** The interval between checks of which members are online. Changes of term, members or slots are seen immediately. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
 export class Directory {
   /** Increases with each update. */
@@ -62,10 +62,10 @@ export class Directory {
   #version = 0;
   #published = '';
   /** The time and inputs of the last check, so that most ticks can skip it. */
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
-  #lookedTerm = 0;
-  #lookedConfigIndex = 0;
-  #lookedSlots: Ownership['ranges'] = [];
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
+  #checkedTerm = 0;
+  #checkedConfigIndex = 0;
+  #checkedSlots: Ownership['ranges'] = [];
 
   constructor(options: DirectoryOptions) {
     this.#options = options;
@@ -82,13 +82,13 @@ export class Directory {
     if (formatLevel !== undefined) this.formatLevels.set(memberId, formatLevel);
     if (address.kind === 'log') this.logMembers.add(address.memberId);
     this.revision++;
-    this.#lookedAtMs = Number.NEGATIVE_INFINITY;
+    this.#checkedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Sets the hosts for clients, by member name. Other members advertise their peer host. */
   setClientHosts(hosts: ReadonlyMap<string, string>): void {
     this.#clientHosts = hosts;
-    this.#lookedAtMs = Number.NEGATIVE_INFINITY;
+    this.#checkedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Returns '' for an unknown member. */
@@ -97,9 +97,9 @@ export class Directory {
   }
 
   /** Returns the known heartbeat addresses of all other current members. */
-  pulses(raft: Raft): PulseAddress[] {
+  heartbeatAddresses(raft: Raft): HeartbeatAddress[] {
     const { voters, learners } = raft.membership;
-    const found: PulseAddress[] = [];
+    const found: HeartbeatAddress[] = [];
     for (const memberId of [...voters, ...learners]) {
       const known = this.#members.get(memberId);
       if (memberId === raft.id || known === undefined || known.pulsePort === 0) continue;
@@ -117,27 +117,30 @@ export class Directory {
   changed(raft: Raft, nowMs: number): ShardDescriptor | null {
     if (raft.role !== 'leader') {
       this.#published = '';
-      this.#lookedTerm = 0;
+      this.#checkedTerm = 0;
       return null;
     }
     const { term, configIndex } = raft;
     const { ranges } = this.#options.ownership;
-    const isSameConfig = configIndex === this.#lookedConfigIndex && ranges === this.#lookedSlots;
-    const same = term === this.#lookedTerm && isSameConfig;
-    if (same && nowMs - this.#lookedAtMs < LOOK_MS) return null;
-    this.#lookedAtMs = nowMs;
-    this.#lookedTerm = term;
-    this.#lookedConfigIndex = configIndex;
-    this.#lookedSlots = ranges;
+    const isSameConfig = configIndex === this.#checkedConfigIndex && ranges === this.#checkedSlots;
+    const same = term === this.#checkedTerm && isSameConfig;
+    if (same && nowMs - this.#checkedAtMs < CHECK_MS) return null;
+    this.#checkedAtMs = nowMs;
+    this.#checkedTerm = term;
+    this.#checkedConfigIndex = configIndex;
+    this.#checkedSlots = ranges;
     const contact = new Map(raft.progress().map(({ id, lastContactMs }) => [id, lastContactMs]));
     const { voters, learners } = raft.membership;
-    const judge = (id: string, kind: 'data' | 'log'): Pick<MemberDescriptor, 'role' | 'state'> => {
+    const statusOf = (
+      id: string,
+      kind: 'data' | 'log',
+    ): Pick<MemberDescriptor, 'role' | 'state'> => {
       if (id === raft.id) return { role: kind === 'log' ? 'log' : 'primary', state: 'online' };
       const silentMs = nowMs - (contact.get(id) ?? 0);
       const role = learners.includes(id) ? 'learner' : kind === 'log' ? 'log' : 'replica';
       return { role, state: silentMs > this.#options.offlineMs ? 'offline' : 'online' };
     };
-    const next = this.#descriptor(raft.term, raft.id, [...voters, ...learners], judge);
+    const next = this.#descriptor(raft.term, raft.id, [...voters, ...learners], statusOf);
     const content = JSON.stringify(next);
     if (content === this.#published) return null;
     this.#published = content;
@@ -149,7 +152,7 @@ export class Directory {
     term: number,
     primary: string,
     ids: readonly string[],
-    judge: (id: string, kind: 'data' | 'log') => Pick<MemberDescriptor, 'role' | 'state'>,
+    statusOf: (id: string, kind: 'data' | 'log') => Pick<MemberDescriptor, 'role' | 'state'>,
   ): ShardDescriptor {
     const members: MemberDescriptor[] = [];
     for (const id of ids) {
@@ -160,7 +163,7 @@ export class Directory {
         memberId: id,
         name,
         kind,
-        ...judge(id, kind),
+        ...statusOf(id, kind),
         peerHost: host,
         peerPort,
         endpoints: this.#endpointsOf(known),
@@ -180,10 +183,10 @@ export class Directory {
   #endpointsOf({ name, kind, host, clientPort, sentinelPort = 0 }: MemberAddress): Endpoint[] {
     if (kind === 'log' || clientPort === 0) return [];
     const { ownership, clientTls: tls } = this.#options;
-    const place = { host: this.#clientHosts.get(name) ?? host, tls };
-    const endpoints = [{ listener: CLIENT_LISTENER, port: clientPort, ...place }];
+    const location = { host: this.#clientHosts.get(name) ?? host, tls };
+    const endpoints = [{ listener: CLIENT_LISTENER, port: clientPort, ...location }];
     if (sentinelPort !== 0 && ownership.isWhole) {
-      endpoints.push({ listener: SENTINEL_LISTENER, port: sentinelPort, ...place });
+      endpoints.push({ listener: SENTINEL_LISTENER, port: sentinelPort, ...location });
     }
     return endpoints;
   }

@@ -3,7 +3,7 @@ import { utf8 } from '#base/bytes.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Expiry } from './expiry.ts';
 
-const STANDING = { monotonicMs: () => 0, wallMs: () => 0 };
+const STOPPED_CLOCK = { monotonicMs: () => 0, wallMs: () => 0 };
 
 function fill(keyspace: Keyspace, count: number, turn = 0): void {
   for (let i = 0; i < count; i++) {
@@ -14,7 +14,7 @@ function fill(keyspace: Keyspace, count: number, turn = 0): void {
 
 test('each tick deletes more while expired keys remain, then returns to the configured effort', () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
-  const expiry = new Expiry(keyspace, STANDING);
+  const expiry = new Expiry(keyspace, STOPPED_CLOCK);
   const deletedIn = (ticks: number, effort = 1): number[] =>
     Array.from({ length: ticks }, () => {
       const before = keyspace.size;
@@ -33,7 +33,7 @@ test('each tick deletes more while expired keys remain, then returns to the conf
 test('expiry keeps up with new keys when long iterations delay ticks', () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   let nowMs = 0;
-  const expiry = new Expiry(keyspace, { ...STANDING, monotonicMs: () => nowMs });
+  const expiry = new Expiry(keyspace, { ...STOPPED_CLOCK, monotonicMs: () => nowMs });
   keyspace.nowMs = 2;
   for (let turn = 0; turn < 6; turn++) {
     fill(keyspace, 20_000, turn);
@@ -46,7 +46,7 @@ test('expiry keeps up with new keys when long iterations delay ticks', () => {
 test('ticks missed while there was no backlog are not made up for', () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   let nowMs = 0;
-  const expiry = new Expiry(keyspace, { ...STANDING, monotonicMs: () => nowMs });
+  const expiry = new Expiry(keyspace, { ...STOPPED_CLOCK, monotonicMs: () => nowMs });
   expiry.tick(1);
   fill(keyspace, 5000);
   keyspace.nowMs = 2;

@@ -5,7 +5,7 @@
 import type { UserTable } from '#node/acl/users.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Ledger } from '#node/migration/ledger.ts';
-import type { Moves } from '#node/migration/migrations.ts';
+import type { Migrations } from '#node/migration/migrations.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { ServingState } from './options.ts';
 import type { Batches } from './replication/batches.ts';
@@ -28,13 +28,13 @@ export interface MemberState {
     discardKeyspace(): void;
     leaderlessMs(nowMs: number): number;
   };
-  readonly slotMoves: { readonly moves: Moves; readonly ledger: Ledger };
+  readonly slotMigration: { readonly migrations: Migrations; readonly ledger: Ledger };
   readonly state: ServingState;
   readonly serves: boolean;
   readonly ahead: boolean;
   readonly parking: boolean;
   readonly rebuilding: boolean;
-  readonly tidies: boolean;
+  readonly hasCleanupWork: boolean;
   readonly caughtUpOnce: boolean;
   readonly checkpointIsDue: boolean;
   readonly leaderContactMs: number;

@@ -23,13 +23,13 @@ import { EntryApplier, type EntryApplierEvents, durableLog } from './replication
 import { FormatEntries } from './replication/format-level.ts';
 import { Batches } from './replication/batches.ts';
 import { Checkpoints } from './snapshots/checkpoints.ts';
-import { standDelayOf } from './configure.ts';
+import { electionDelayOf } from './configure.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 import { Convergence } from './replication/convergence.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
 import { Generations } from './replication/generations.ts';
-import type { HandOverRequest, HandOverResult } from './replication/switchover.ts';
+import type { SwitchoverRequest, SwitchoverResult } from './replication/switchover.ts';
 import { Lags } from './replication/lags.ts';
 import { encodeSettings, KIND_SETTINGS, type Settings } from './replication/payload.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';
@@ -38,19 +38,19 @@ import type { Ownership } from './slots/ownership.ts';
 import {
   PEER_FRAME_COMPARE,
   PEER_FRAME_MESSAGE,
-  PEER_FRAME_MOVE,
+  PEER_FRAME_MIGRATION,
   PEER_FRAME_OUTDATED,
   PEER_FRAME_READERS,
   PEER_FRAME_SNAPSHOT,
 } from './ports.ts';
 import { Proposals } from './replication/proposals.ts';
-import { PulseWatch } from './replication/heartbeat-watch.ts';
+import { HeartbeatWatch } from './replication/heartbeat-watch.ts';
 import { RaftFrames } from './replication/raft-frames.ts';
 import { READERS_MS } from './replication/readers.ts';
-import { Readership } from './replication/format-negotiation.ts';
+import { FormatNegotiation } from './replication/format-negotiation.ts';
 import { Role } from './role.ts';
 import { ServingHost } from './clients/serving.ts';
-import { SlotMoves } from './slots/migration.ts';
+import { SlotMigration } from './slots/migration.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
 /** The keys and elements that a tick frees, and those that it scans for compaction: half a millisecond each. */
@@ -68,7 +68,7 @@ export class Member implements MemberState {
   readonly host: ServingHost;
   readonly role: Role;
   readonly lags: Lags;
-  readonly slotMoves: SlotMoves;
+  readonly slotMigration: SlotMigration;
   readonly generations: Generations;
   readonly convergence: Convergence;
   users: UserTable;
@@ -83,7 +83,7 @@ export class Member implements MemberState {
   /** Monotonic time of the last message from the leader; 0 when there was none. */
   leaderContactMs = 0;
   /** The last tick left memory to free or to compact. */
-  tidies = false;
+  hasCleanupWork = false;
   /** Active expiry is on. Otherwise keys expire only when they are accessed (DEBUG SET-ACTIVE-EXPIRE). */
   activeExpire = true;
   readonly #options: MemberOptions;
@@ -94,7 +94,7 @@ export class Member implements MemberState {
   readonly #checkpoints: Checkpoints;
   readonly #expiry: Expiry;
   readonly #formatEntries: FormatEntries;
-  readonly #pulse: PulseWatch;
+  readonly #heartbeat: HeartbeatWatch;
   readonly #lastIndexAtStart: number;
   /** The local disk has made no progress for `diskStallMs`, as of the last tick. */
   #diskIsStalled = false;
@@ -107,13 +107,15 @@ export class Member implements MemberState {
     const now = ports.clock.monotonicMs();
     const { identity, limits } = options;
     this.users = usersOf(0, [], options.commands.catalog).table;
-    const votePort = ports.pulse ?? options.raft.votePort;
-    const standDelayMs = standDelayOf(options, recovered.snapshot !== null);
+    const votePort = ports.heartbeat ?? options.raft.votePort;
+    const standDelayMs = electionDelayOf(options, recovered.snapshot !== null);
     this.raft = new Raft({ ...options.raft, votePort, standDelayMs }, recovered, now);
     this.generations = new Generations(this.raft, options, ports);
-    const readership = new Readership(identity.formatLevels, (id) => ports.events.memberTooOld(id));
-    this.#frames = new RaftFrames(identity.memberId, ports.peers, readership);
-    this.#pulse = new PulseWatch(this.raft, ports.pulse ?? null, ports.clock);
+    const formatNegotiation = new FormatNegotiation(identity.formatLevels, (id) =>
+      ports.events.memberTooOld(id),
+    );
+    this.#frames = new RaftFrames(identity.memberId, ports.peers, formatNegotiation);
+    this.#heartbeat = new HeartbeatWatch(this.raft, ports.heartbeat ?? null, ports.clock);
     this.keyspace = new Keyspace({ hashSeed: options.hashSeed });
     this.keyspace.role = 'replica';
     this.keyspace.recording = false;
@@ -124,7 +126,7 @@ export class Member implements MemberState {
     this.batches = new Batches(limits.maxEntryBytes);
     this.lags = new Lags(this.batches, ports.clock);
     const keyspace = identity.kind === 'data' ? this.keyspace : null;
-    this.slotMoves = new SlotMoves(this, options, ports, this.#proposals);
+    this.slotMigration = new SlotMigration(this, options, ports, this.#proposals);
     this.applier = new EntryApplier(
       recovered.membership,
       durableLog(ports.disk, this.raft),
@@ -133,9 +135,18 @@ export class Member implements MemberState {
       this.#applierEvents(),
     );
     const { raft, applier, ownership, convergence } = this;
-    const parts = { raft, applier, keyspace, identity, ports, ownership, readership, convergence };
+    const parts = {
+      raft,
+      applier,
+      keyspace,
+      identity,
+      ports,
+      ownership,
+      formatNegotiation,
+      convergence,
+    };
     this.#checkpoints = new Checkpoints(this, parts);
-    this.#formatEntries = new FormatEntries(this, readership, this.#proposals);
+    this.#formatEntries = new FormatEntries(this, formatNegotiation, this.#proposals);
     this.snapshots = this.#checkpoints.snapshots;
     if (recovered.snapshot !== null) {
       this.applier.begin(recovered.snapshot.index, this.#checkpoints.restore());
@@ -150,10 +161,10 @@ export class Member implements MemberState {
   }
 
   /**
-   * Runs the periodic work. Call it every few milliseconds while the member is busy; {@link Pace} gives the interval.
+   * Runs the periodic work. Call it every few milliseconds while the member is busy; {@link TickInterval} gives the interval.
    */
   tick(): void {
-    this.#pulse.tick(this.leaderContactMs);
+    this.#heartbeat.tick(this.leaderContactMs);
     const now = this.#ports.clock.monotonicMs();
     this.#guardClock();
     // Disk completions that arrived while this thread was busy are processed after this tick, so only a write that was
@@ -162,12 +173,12 @@ export class Member implements MemberState {
     const stalled = unsyncedMs > this.#options.limits.diskStallMs;
     this.#diskIsStalled = stalled;
     this.#tickedMs = now;
-    this.raft.setFreeToStand(!stalled && !this.generations.isOver);
+    this.raft.setMayCampaign(!stalled && !this.generations.isOver);
     this.raft.setStandDelay(
-      standDelayOf(this.#options, this.rebuilding || this.convergence.differs),
+      electionDelayOf(this.#options, this.rebuilding || this.convergence.differs),
     );
     this.raft.tick(now);
-    this.role.considerHandOff(now, stalled);
+    this.role.switchOverIfUnfit(now, stalled);
     if (this.deletesByItself(now)) {
       this.keyspace.nowMs = this.shardTimeMs();
       if (this.activeExpire) {
@@ -181,17 +192,17 @@ export class Member implements MemberState {
     this.host.measure(now);
     this.host.readers.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
-    this.host.lossBound?.look(now, this.applier.committedIndex, this.host.runner.scripts.paused);
+    this.host.lossBound?.check(now, this.applier.committedIndex, this.host.runner.scripts.paused);
     const frees = this.keyspace.freeSlice(SLICE_ELEMENTS);
     const compacts = this.keyspace.compactSlice(SLICE_ELEMENTS);
-    this.tidies = frees || compacts;
+    this.hasCleanupWork = frees || compacts;
     this.turn();
   }
 
   /** Whether this member may expire and evict keys now. */
   deletesByItself(nowMs: number): boolean {
     if (this.state !== 'primary' || this.parking || this.host.runner.scripts.paused) return false;
-    if (this.slotMoves.moves.keepsKeys) return false;
+    if (this.slotMigration.migrations.keepsKeys) return false;
     return !this.host.pause.isOn(nowMs);
   }
 
@@ -214,24 +225,24 @@ export class Member implements MemberState {
       this.#ports.wake();
       return;
     }
-    if (frameType === PEER_FRAME_MOVE) {
-      this.slotMoves.receive(fromMemberId, bytes);
+    if (frameType === PEER_FRAME_MIGRATION) {
+      this.slotMigration.receive(fromMemberId, bytes);
       this.#ports.wakeAtOnce();
       return;
     }
     const message = this.#frames.read(fromMemberId, frameType, bytes);
-    if (frameType === PEER_FRAME_OUTDATED) this.generations.toldOutdated(fromMemberId);
+    if (frameType === PEER_FRAME_OUTDATED) this.generations.onOutdated(fromMemberId);
     if (message === null || !this.generations.admits(message)) return;
     this.raft.step(message, now);
     if (message.from === this.raft.leaderId) this.leaderContactMs = now;
-    if (message.type === 'append-reply') this.host.blocked.news = true;
+    if (message.type === 'append-reply') this.host.blocked.hasProgress = true;
     this.#ports.wakeAtOnce();
   }
 
   /** The disk requests up to `seq` are durable. */
   persisted(seq: number): void {
     this.raft.persisted(seq, this.#ports.clock.monotonicMs());
-    this.host.blocked.news = true;
+    this.host.blocked.hasProgress = true;
     this.#ports.wakeAtOnce();
   }
 
@@ -242,11 +253,11 @@ export class Member implements MemberState {
     this.host.turnStarted();
     this.#closeBatchIfDue();
     this.#advance();
-    this.slotMoves.run();
+    this.slotMigration.run();
     this.#closeBatchIfDue();
     this.#drainRaft();
     this.host.turnEnded();
-    if (this.role.moveHandOver()) this.#drainRaft();
+    if (this.role.advanceSwitchover()) this.#drainRaft();
   }
 
   /**
@@ -255,21 +266,21 @@ export class Member implements MemberState {
    */
   react(): void {
     this.#advance();
-    this.slotMoves.run();
-    const told = this.raft.tellReaders();
+    this.slotMigration.run();
+    const notified = this.raft.sendCommitToReaders();
     this.#drainRaft();
     // Notify replicas before replies are sent, so that a client that gets its reply finds its write on a replica.
-    if (told) this.#ports.peers.flush();
+    if (notified) this.#ports.peers.flush();
     this.host.turnEnded();
-    if (this.role.moveHandOver()) this.#drainRaft();
+    if (this.role.advanceSwitchover()) this.#drainRaft();
     if (this.#batchIsDue || this.host.parkedMayGo) this.#ports.wake();
   }
 
   #advance(): void {
     this.#drainRaft();
     if (this.#applySlices()) this.#ports.wake();
-    this.#pulse.publish(this.leaderContactMs);
-    if (!this.caughtUpOnce) this.#judgeCaughtUp();
+    this.#heartbeat.publish(this.leaderContactMs);
+    if (!this.caughtUpOnce) this.#updateCaughtUp();
     if (this.raft.role !== 'leader') this.#proposals.abandon();
     this.role.update();
   }
@@ -311,8 +322,8 @@ export class Member implements MemberState {
   }
 
   /** Switches over to a caught-up data member. Commands are parked meanwhile. */
-  handOver(request: HandOverRequest): Promise<HandOverResult> {
-    return this.role.handOver(request);
+  switchover(request: SwitchoverRequest): Promise<SwitchoverResult> {
+    return this.role.switchover(request);
   }
 
   /**
@@ -325,7 +336,7 @@ export class Member implements MemberState {
     this.closeBatch();
     const index = this.raft.lastIndex;
     if (!this.leaseHolds()) return null;
-    this.#checkpoints.owe(index);
+    this.#checkpoints.request(index);
     this.#ports.wake();
     return index;
   }
@@ -359,14 +370,14 @@ export class Member implements MemberState {
     this.#guardClock();
     if (this.raft.leaseValid(this.#ports.clock.monotonicMs())) return true;
     // This thread may have been busy for longer than a lease, so use the heartbeat thread's acknowledgments.
-    this.#pulse.take();
+    this.#heartbeat.collect();
     return this.raft.leaseValid(this.#ports.clock.monotonicMs());
   }
 
   /** The monotonic time of the heartbeat thread's last contact with a leader; 0 for never. */
-  get pulseHeardMs(): number {
-    this.#pulse.take();
-    return this.#pulse.heardMs;
+  get heartbeatContactMs(): number {
+    this.#heartbeat.collect();
+    return this.#heartbeat.contactMs;
   }
 
   /** The keyspace is being rebuilt from the log. */
@@ -402,12 +413,12 @@ export class Member implements MemberState {
     return !this.#proposals.empty;
   }
 
-  get moves(): Uint8Array {
-    return this.slotMoves.ledger.encode();
+  get migrationState(): Uint8Array {
+    return this.slotMigration.ledger.encode();
   }
 
   get holdsCheckpoint(): boolean {
-    return this.slotMoves.moves.holdsCheckpoint;
+    return this.slotMigration.migrations.holdsCheckpoint;
   }
 
   /** A checkpoint is to be proposed as soon as that is possible. */
@@ -485,9 +496,9 @@ export class Member implements MemberState {
     if (this.state !== 'primary' || this.host.runner.scripts.paused) return;
     const { effects } = this.keyspace;
     const timeMs = this.shardTimeMs();
-    this.slotMoves.moves.pass();
+    this.slotMigration.migrations.pass();
     if (!this.batches.close(this.raft, effects, timeMs, now)) return;
-    this.slotMoves.moves.batchClosed();
+    this.slotMigration.migrations.batchClosed();
     this.applier.shardTimeMs = timeMs;
     this.keyspace.openBatch = this.batches.openNumber;
   }
@@ -504,7 +515,7 @@ export class Member implements MemberState {
     }
     let more = this.applier.run();
     for (let slices = 3; more && slices > 0; slices--) more = this.applier.run();
-    this.lags.look();
+    this.lags.poll();
     this.raft.applied(this.applier.releasedIndex);
     this.keyspace.committed(this.batches.committedNumber);
     return more || this.raft.commitIndex > this.applier.committedIndex;
@@ -530,21 +541,21 @@ export class Member implements MemberState {
       ownership: (slots) => {
         this.ownership.apply(slots);
         // Null means that the log is being replayed, which will set the slots again.
-        if (slots !== null) this.host.moveWaiters.slotsLeft();
+        if (slots !== null) this.host.migrationWaiters.slotsLeft();
       },
-      moves: (state) => {
-        if (state === null) this.slotMoves.ledger.forget();
-        else this.slotMoves.ledger.load(state);
+      migrationState: (state) => {
+        if (state === null) this.slotMigration.ledger.forget();
+        else this.slotMigration.ledger.load(state);
       },
-      move: (payload) => {
+      migrationEntry: (payload) => {
         const { ranges } = this.ownership;
-        const shardTimeMs = this.slotMoves.ledger.apply(payload);
-        this.slotMoves.moves.active = true;
-        this.host.moveWaiters.letGo();
-        if (ranges !== this.ownership.ranges) this.host.moveWaiters.slotsLeft();
+        const shardTimeMs = this.slotMigration.ledger.apply(payload);
+        this.slotMigration.migrations.active = true;
+        this.host.migrationWaiters.resumeAll();
+        if (ranges !== this.ownership.ranges) this.host.migrationWaiters.slotsLeft();
         return shardTimeMs;
       },
-      movePiece: (payload) => this.slotMoves.ledger.applyPiece(payload),
+      migrationPiece: (payload) => this.slotMigration.ledger.applyPiece(payload),
       formatLevel: (level) => {
         this.formatLevel = level;
       },
@@ -558,13 +569,15 @@ export class Member implements MemberState {
     };
   }
 
-  #judgeCaughtUp(): void {
+  #updateCaughtUp(): void {
     const { raft } = this;
-    const heard = raft.role === 'leader' ? raft.ownTermCommitted : this.leaderContactMs > 0;
+    const hasLeaderContact =
+      raft.role === 'leader' ? raft.ownTermCommitted : this.leaderContactMs > 0;
     // A new member has caught up once it is a voter, which requires the log up to that config entry.
     const votes = raft.membership.voters.includes(raft.id);
     const goal = Math.max(Math.min(this.#lastIndexAtStart, raft.lastIndex), raft.configIndex);
-    this.caughtUpOnce = heard && votes && raft.commitIndex >= goal && this.applier.caughtUp;
+    this.caughtUpOnce =
+      hasLeaderContact && votes && raft.commitIndex >= goal && this.applier.caughtUp;
   }
 
   #guardClock(): void {
@@ -583,7 +596,7 @@ export class Member implements MemberState {
     this.users = table;
     this.refusedUsers = refused;
     this.host.usersChanged();
-    this.host.settings.give(this.#options.parameters(settings.parameters));
+    this.host.settings.applyParameters(this.#options.parameters(settings.parameters));
     this.host.settingsChanged();
     this.#ports.events.settingsApplied(settings.revision);
   }

@@ -9,7 +9,7 @@ import type { LuaParts, SessionLimits } from '#node/session/host.ts';
 import type { MemberEvents } from './info/events.ts';
 import type { MemberIdentity } from './identity.ts';
 import type { Ownership } from './slots/ownership.ts';
-import type { Disk, Forwarder, Peers, Pulse, SnapshotFiles } from './ports.ts';
+import type { Disk, Forwarder, Peers, HeartbeatPort, SnapshotFiles } from './ports.ts';
 
 /** The state that decides whether the member runs commands as the primary. */
 export type ServingState =
@@ -28,7 +28,7 @@ export interface MemberLimits {
   /** Sockets are not read while closed but uncommitted batches exceed this many bytes (W9). */
   readonly maxInFlightBytes: number;
   /** Sockets are not read while the pending replies of all connections exceed this many bytes (W9). */
-  readonly maxWithheldBytes: number;
+  readonly maxPendingBytes: number;
   /** Free disk bytes below which writes are refused (W7). */
   readonly diskReserveBytes: number;
   /** If the oldest unsynced write is older than this, the member starts a switchover and starts no election (W7). */
@@ -85,7 +85,7 @@ export interface MemberOptions {
   readonly ownership: Ownership;
   /** The slots of all shards, from gossip. */
   readonly map: SlotMap;
-  readonly process: () => ProcessFacts;
+  readonly process: () => ProcessInfo;
   /** Returns cryptographically secure random bytes. */
   readonly randomBytes: (count: number) => Uint8Array;
   /** Blocks the thread. Present only with `enable-test-commands`, and enables the test forms of CONFIG and DEBUG. */
@@ -93,7 +93,7 @@ export interface MemberOptions {
 }
 
 /** Information about the member's process, for INFO. */
-export interface ProcessFacts {
+export interface ProcessInfo {
   readonly processId: number;
   /** 40 hexadecimal digits, new with each start. */
   readonly runId: string;
@@ -116,7 +116,7 @@ export interface MemberPorts {
   readonly events: MemberEvents;
   readonly lua: LuaParts;
   /** The heartbeat thread. If absent, only the Raft core sends heartbeats. */
-  readonly pulse?: Pulse;
+  readonly heartbeat?: HeartbeatPort;
   /** If absent, only the primary serves clients in standalone mode. */
   readonly forwarder?: Forwarder;
   /** Reports that this member is from an earlier generation than its shard and must give up its memberId. */

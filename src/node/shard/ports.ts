@@ -84,12 +84,12 @@ export interface ClientHandler {
 export interface Clients {
   open(connection: ClientConnection): ClientHandler;
   /** Accepts clients that other members proxy to this one. If absent, none are accepted. */
-  readonly forwarded?: ForwardedClients;
+  readonly proxying?: ForwardedClients;
 }
 
 export interface ForwardedClients {
   /** Proxied clients are currently accepted. */
-  readonly areTaken: boolean;
+  readonly isAccepting: boolean;
   /** Like {@link Clients.open}. `profile` is the value that the proxying member passed to {@link Forwarder.open}. */
   open(connection: ClientConnection, profile: unknown): ClientHandler;
 }
@@ -104,12 +104,12 @@ export interface Forwarder {
     connection: ClientConnection,
     memberId: string,
     profile: object,
-    events: WayEvents,
-  ): Way | null;
+    events: UpstreamEvents,
+  ): UpstreamConnection | null;
 }
 
 /** A proxied connection from this member to the member that serves the client. */
-export interface Way {
+export interface UpstreamConnection {
   /**
    * Call after `opened`. Sends `first` and then relays all bytes in both directions. The client's handler gets no more
    * events, and reading from the client resumes.
@@ -119,7 +119,7 @@ export interface Way {
   close(): void;
 }
 
-export interface WayEvents {
+export interface UpstreamEvents {
   /** The other member has accepted the client. */
   opened(): void;
   /** The connection has ended or failed to open. Called once, as the last event. */
@@ -138,7 +138,7 @@ export const PEER_FRAME_COMMIT = 5;
 export const PEER_FRAME_MESSAGE = 6;
 
 /** A slot migration frame between the primaries of two shards (`#node/migration/frames.ts`). */
-export const PEER_FRAME_MOVE = 7;
+export const PEER_FRAME_MIGRATION = 7;
 /** To a member of an earlier generation (generations.ts), without payload. */
 export const PEER_FRAME_OUTDATED = 8;
 /** From a replica to its primary, without payload: asks for a checkpoint (convergence.ts). Older versions ignore it. */
@@ -154,7 +154,7 @@ export interface Peers {
    */
   relay(bytes: Uint8Array, ofShard: boolean): void;
   /** {@link relay} has at least one recipient. */
-  readonly relaysToSomebody: boolean;
+  readonly hasRelayTargets: boolean;
   /** There is a connection to this member. */
   isUp(memberId: string): boolean;
   /** Writes queued frames now instead of at the end of the current event, so that they precede later client replies. */
@@ -165,15 +165,15 @@ export interface Peers {
  * A member's role in its term, as published to the heartbeat thread. It `leads`, `follows` a leader that it has had
  * contact with, or is `leaving`: it does neither, or is about to vote in the named term.
  */
-export type PulseStanding = 'leads' | 'follows' | 'leaving';
+export type HeartbeatRole = 'leads' | 'follows' | 'leaving';
 
 /**
  * The heartbeat thread, which sends and answers heartbeats while the command thread is busy
  * (docs/internals/threads.md). No method blocks. Times are this member's monotonic milliseconds.
  */
-export interface Pulse {
+export interface HeartbeatPort {
   /** Publishes this member's term and role. Costs nothing if they are unchanged. */
-  publish(term: number, standing: PulseStanding): void;
+  publish(term: number, role: HeartbeatRole): void;
   /** Reports that the command thread is alive, and the time of its own last contact with the leader (0 for never). */
   tick(nowMs: number, contactMs: number): void;
   /**
@@ -183,7 +183,7 @@ export interface Pulse {
    */
   beforeVote(term: number): number;
   /** The time of the last answered heartbeat from the leader of `term`; 0 if there was none. */
-  heardMs(term: number): number;
+  leaderContactMs(term: number): number;
   /** The send time of the last heartbeat of `term` that a member has answered; 0 if there was none. */
   answeredSentMs(memberId: string, term: number): number;
 }

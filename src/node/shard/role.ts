@@ -8,20 +8,24 @@
  * - After a step-down, the keyspace matches the log or is being rebuilt (W6).
  */
 import { invariant } from '#base/invariant.ts';
-import type { ClientsState } from './clients/clients-state.ts';
+import type { ServingView } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';
 import type { Checkpoints } from './snapshots/checkpoints.ts';
-import { HandOver, type HandOverRequest, type HandOverResult } from './replication/switchover.ts';
+import {
+  Switchover,
+  type SwitchoverRequest,
+  type SwitchoverResult,
+} from './replication/switchover.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 
 interface RoleMember
   extends Pick<
     MemberState,
-    'ahead' | 'applier' | 'batches' | 'keyspace' | 'raft' | 'slotMoves' | 'snapshots'
+    'ahead' | 'applier' | 'batches' | 'keyspace' | 'raft' | 'slotMigration' | 'snapshots'
   > {
   readonly host: Pick<
-    ClientsState,
-    'othersHaveRoom' | 'readers' | 'steppedDown' | 'withheldReplies'
+    ServingView,
+    'othersHaveSpace' | 'readers' | 'steppedDown' | 'pendingReplies'
   >;
 }
 
@@ -37,7 +41,7 @@ export class Role {
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
   readonly #checkpoints: Checkpoints;
-  readonly #handOver: HandOver;
+  readonly #switchover: Switchover;
   #primaryTerm = 0;
   #lastLeader = '';
   /** The monotonic time since which no leader is known. Valid only while `#lastLeader` is ''. */
@@ -54,7 +58,7 @@ export class Role {
     this.#options = options;
     this.#ports = ports;
     this.#checkpoints = checkpoints;
-    this.#handOver = new HandOver(member.raft, options.identity.logMembers, ports.peers);
+    this.#switchover = new Switchover(member.raft, options.identity.logMembers, ports.peers);
     this.#leaderlessSinceMs = ports.clock.monotonicMs();
   }
 
@@ -65,7 +69,7 @@ export class Role {
 
   /** Commands are parked because a switchover or a reload is in progress. */
   get parking(): boolean {
-    return this.#handOver.active || this.reloading;
+    return this.#switchover.active || this.reloading;
   }
 
   /** Updates the serving state from Raft's role and from a requested reload. */
@@ -110,9 +114,9 @@ export class Role {
     this.#ports.events.keyspaceRebuilding(applier.committedIndex);
   }
 
-  /** See `Member.handOver`. */
-  handOver(request: HandOverRequest): Promise<HandOverResult> {
-    const done = this.#handOver.start(request, this.#ports.clock.monotonicMs());
+  /** See `Member.switchover`. */
+  switchover(request: SwitchoverRequest): Promise<SwitchoverResult> {
+    const done = this.#switchover.start(request, this.#ports.clock.monotonicMs());
     this.#ports.wake();
     return done;
   }
@@ -123,22 +127,22 @@ export class Role {
    * Call it at the end of each event-loop iteration, not only at ticks, because clients are waiting. Committed replies
    * must be sent first: the transfer ends the lease, and connections with pending replies are then closed.
    */
-  moveHandOver(): boolean {
-    if (!this.#handOver.active) return false;
+  advanceSwitchover(): boolean {
+    if (!this.#switchover.active) return false;
     const { ahead, host } = this.#member;
-    this.#handOver.tick(this.#ports.clock.monotonicMs(), !ahead && host.withheldReplies === 0);
+    this.#switchover.tick(this.#ports.clock.monotonicMs(), !ahead && host.pendingReplies === 0);
     return true;
   }
 
   /** Transfers leadership away from a log member, or from a member whose disk is stalled or full. */
-  considerHandOff(nowMs: number, diskStalled: boolean): void {
+  switchOverIfUnfit(nowMs: number, diskStalled: boolean): void {
     const { raft, host } = this.#member;
     if (raft.role !== 'leader' || raft.transferring) return;
     const { identity, limits } = this.#options;
     const unfit = diskStalled || (identity.kind === 'log' && raft.ownTermCommitted);
-    const noRoom = this.state === 'primary' && host.othersHaveRoom;
-    if (unfit) this.#handOver.leave(nowMs);
-    else this.#handOver.leaveForRoom(noRoom, limits.diskReserveBytes, nowMs);
+    const diskFull = this.state === 'primary' && host.othersHaveSpace;
+    if (unfit) this.#switchover.transferImmediately(nowMs);
+    else this.#switchover.startIfDiskFull(diskFull, limits.diskReserveBytes, nowMs);
   }
 
   #leaderChanged(): void {
@@ -150,7 +154,7 @@ export class Role {
     this.#lastLeader = raft.leaderId;
     this.#lastTerm = raft.term;
     this.#ports.events.leaderChanged(raft.term, raft.leaderId, raft.role);
-    host.readers.look(this.#ports.clock.monotonicMs());
+    host.readers.check(this.#ports.clock.monotonicMs());
   }
 
   #becomePrimary(): void {
@@ -200,7 +204,7 @@ export class Role {
 
   #setState(state: ServingState): void {
     if (this.state === state) return;
-    this.#member.slotMoves.moves.forget();
+    this.#member.slotMigration.migrations.forget();
     this.state = state;
     this.#ports.events.stateChanged(state, this.#member.raft.term);
   }

@@ -1,10 +1,10 @@
 /** Implements the member operations behind the test-only forms of CONFIG and DEBUG (`enable-test-commands`). */
 import type { TestPort } from '#node/commands/node-port.ts';
-import type { ClientsState } from './clients/clients-state.ts';
+import type { ServingView } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';
 
 export type TestedMember = Pick<MemberState, 'activeExpire' | 'keyspace' | 'reload'>;
-export type TestedHost = Pick<ClientsState, 'figures' | 'settingsChanged' | 'statistics'>;
+export type TestedHost = Pick<ServingView, 'rateSampler' | 'settingsChanged' | 'statistics'>;
 
 export class TestCommands implements TestPort {
   scriptsMayDebug = false;
@@ -37,7 +37,7 @@ export class TestCommands implements TestPort {
 
   resetStatistics(): void {
     this.#host.statistics.reset();
-    this.#host.figures.reset();
+    this.#host.rateSampler.reset();
     Object.assign(this.#member.keyspace.statistics, {
       hits: 0,
       misses: 0,

@@ -2,16 +2,23 @@
  * Computes the delay until a member's next tick. A busy member ticks every few milliseconds. An idle member wakes only
  * for its timers, so it uses almost no CPU.
  */
-import type { ClientsState } from './clients/clients-state.ts';
+import type { ServingView } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';
 import { TICK_MS } from './missed-ticks.ts';
 
 interface TickingMember
   extends Pick<
     MemberState,
-    'applier' | 'expiresInMs' | 'parking' | 'raft' | 'slotMoves' | 'snapshots' | 'state' | 'tidies'
+    | 'applier'
+    | 'expiresInMs'
+    | 'parking'
+    | 'raft'
+    | 'slotMigration'
+    | 'snapshots'
+    | 'state'
+    | 'hasCleanupWork'
   > {
-  readonly host: Pick<ClientsState, 'blocked' | 'pause' | 'runner' | 'withheldReplies'>;
+  readonly host: Pick<ServingView, 'blocked' | 'pause' | 'runner' | 'pendingReplies'>;
 }
 
 /** An idle member still ticks this many times per election timeout, to monitor its disk and clocks. */
@@ -19,7 +26,7 @@ const TICKS_IN_TIMEOUT = 4;
 /** The number of fast ticks after the last input, because ticks finish some of the work that input starts. */
 const CALM_TICKS = 30;
 
-export class Pace {
+export class TickInterval {
   readonly #longestMs: number;
   #calmTicks = 0;
 
@@ -30,7 +37,7 @@ export class Pace {
   /**
    * Records input. Returns true if the member was idle, in which case its next tick must come {@link TICK_MS} from now.
    */
-  stir(): boolean {
+  onInput(): boolean {
     const rested = this.#calmTicks > CALM_TICKS;
     this.#calmTicks = 0;
     return rested;
@@ -47,21 +54,21 @@ export class Pace {
 
 /** Returns how long the member can go without a tick; 0 if it has work that ticks advance. */
 function restOf(member: TickingMember, nowMs: number): number {
-  const { raft, applier, host, snapshots, slotMoves } = member;
+  const { raft, applier, host, snapshots, slotMigration } = member;
   const { scripts } = host.runner;
   const isBusy =
-    member.tidies ||
+    member.hasCleanupWork ||
     member.parking ||
     member.state === 'pending' ||
     raft.leaderId === '' ||
     applier.appliedIndex !== raft.lastIndex ||
-    host.withheldReplies > 0 ||
+    host.pendingReplies > 0 ||
     scripts.paused ||
     host.pause.isOn(nowMs) ||
     snapshots.making ||
     snapshots.fetching ||
-    slotMoves.moves.active ||
-    slotMoves.ledger.coming.size > 0;
+    slotMigration.migrations.active ||
+    slotMigration.ledger.coming.size > 0;
   if (isBusy) return 0;
   const dueMs = Math.min(raft.dueMs, host.blocked.dueMs) - nowMs;
   return Math.max(1, Math.min(dueMs, member.expiresInMs(nowMs)));

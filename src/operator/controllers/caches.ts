@@ -37,8 +37,8 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
       return {};
     default:
       return {
-        [INDEX.courier]: (object) =>
-          within(object, [object.metadata.labels?.[LABELS.courier] ?? '']),
+        [INDEX.backupJob]: (object) =>
+          within(object, [object.metadata.labels?.[LABELS.backupJob] ?? '']),
         [INDEX.cluster]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.cluster] ?? '']),
       };

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Cache } from '#kube/cache.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { clustersOfUser, INDEX, WATCHED } from './context.ts';
-import type { UsersInForce, WatchedKind } from './context.ts';
+import type { AppliedUsers, WatchedKind } from './context.ts';
 
 function object(kind: string, name: string): KubeObject {
   return { apiVersion: 'holdfast.dev/v1alpha1', kind, metadata: { name, namespace: 'app' } };
@@ -18,14 +18,14 @@ test('a User affects the clusters of its ACLs, and clusters that still have it a
   ) as Record<WatchedKind, Cache>;
   caches.ACL.set(object('ACL', 'my-acl'));
   caches.MemoryCluster.set(object('MemoryCluster', 'shop'));
-  const admits = (...userNames: string[]): UsersInForce => {
+  const admits = (...userNames: string[]): AppliedUsers => {
     return { aclName: 'gone', applied: true, userNames, refused: {} };
   };
-  const usersInForce = new Map([
+  const appliedUsers = new Map([
     ['app/shop', admits('ada')],
     ['app/orphan', admits('ada', 'bob')],
     ['app/others', admits('bob')],
     ['elsewhere/shop', admits('ada')],
   ]);
-  expect(clustersOfUser({ caches, usersInForce }, 'app/ada')).toEqual(['app/shop', 'app/orphan']);
+  expect(clustersOfUser({ caches, appliedUsers }, 'app/ada')).toEqual(['app/shop', 'app/orphan']);
 });

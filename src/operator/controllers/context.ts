@@ -31,7 +31,7 @@ export const WATCHED = [
 
 export type WatchedKind = (typeof WATCHED)[number];
 
-export interface World {
+export interface ControllerEnv {
   readonly client: KubeClient;
   readonly applier: Applier;
   readonly recorder: Recorder;
@@ -42,10 +42,10 @@ export interface World {
   /** Queues the object for a reconcile by the controller of `kind`. */
   readonly enqueue: (kind: Kind, key: string) => void;
   /** The applied users by cluster key, as the MemoryCluster controller last observed them. */
-  readonly usersInForce: Map<string, UsersInForce>;
+  readonly appliedUsers: Map<string, AppliedUsers>;
 }
 
-export interface UsersInForce {
+export interface AppliedUsers {
   readonly aclName: string;
   /** True if every member has applied the users. */
   readonly applied: boolean;
@@ -61,7 +61,7 @@ export const INDEX = {
   /** ACLs by user, MemoryClusters by ACL, and Snapshots by cluster. The key is the referenced `namespace/name`. */
   refers: 'refers',
   /** Pods of backup jobs, by the Job's `namespace/name`. */
-  courier: 'courier',
+  backupJob: 'courier',
 } as const;
 
 /**
@@ -69,7 +69,7 @@ export const INDEX = {
  * applied.
  */
 export function clustersOfUser(
-  { caches, usersInForce }: Pick<World, 'caches' | 'usersInForce'>,
+  { caches, appliedUsers }: Pick<ControllerEnv, 'caches' | 'appliedUsers'>,
   key: string,
 ): readonly string[] {
   const slash = key.indexOf('/');
@@ -77,7 +77,7 @@ export function clustersOfUser(
   const naming = caches.ACL.by(INDEX.refers, key).flatMap((acl) =>
     caches.MemoryCluster.by(INDEX.refers, keyOf(acl)).map(keyOf),
   );
-  const admitting = [...usersInForce]
+  const admitting = [...appliedUsers]
     .filter(([cluster, { userNames }]) => {
       return cluster.startsWith(`${namespace}/`) && userNames.includes(name);
     })

@@ -23,7 +23,7 @@ import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import { emptyCaches } from './caches.ts';
 import { SecretReader } from './secrets.ts';
 import { clustersOfUser, INDEX, WATCHED } from './context.ts';
-import type { WatchedKind, World } from './context.ts';
+import type { WatchedKind, ControllerEnv } from './context.ts';
 
 export interface HoldfastOptions extends ProcessOptions {
   readonly operator: OperatorConfig;
@@ -44,7 +44,7 @@ const CONCURRENCY: Readonly<Record<Kind, number>> = {
 /** Retry delay after a write conflict. A conflict is not an error: the object changed after it was read. */
 const CONFLICT_MS = 200;
 
-type Looker = (key: string) => Promise<number | null>;
+type Reconciler = (key: string) => Promise<number | null>;
 
 export class HoldfastOperator extends OperatorProcess {
   readonly #holdfast: HoldfastOptions;
@@ -58,7 +58,7 @@ export class HoldfastOperator extends OperatorProcess {
   protected override build(): Parts {
     const { metrics, operator, instance } = this.#holdfast;
     const caches = emptyCaches();
-    const world: World = {
+    const env: ControllerEnv = {
       client: this.client,
       applier: new Applier(this.client, metrics, this.log),
       recorder: new Recorder(this.client, instance, this.log),
@@ -67,24 +67,24 @@ export class HoldfastOperator extends OperatorProcess {
       caches,
       secrets: new SecretReader(this.client),
       enqueue: (kind, key) => this.#queues.get(kind)?.add(key),
-      usersInForce: new Map(),
+      appliedUsers: new Map(),
     };
-    const clusters = new MemoryClusterController(world, operator);
-    const users = new UserController(world);
-    const acls = new AclController(world);
-    const snapshots = new SnapshotController(world, operator);
+    const clusters = new MemoryClusterController(env, operator);
+    const users = new UserController(env);
+    const acls = new AclController(env);
+    const snapshots = new SnapshotController(env, operator);
     this.#queue('MemoryCluster', (key) => clusters.reconcile(key));
     this.#queue('User', (key) => users.reconcile(key));
     this.#queue('ACL', (key) => acls.reconcile(key));
     this.#queue('Snapshot', (key) => snapshots.reconcile(key));
-    const reflectors = WATCHED.flatMap((kind) => this.#reflect(kind, world));
+    const reflectors = WATCHED.flatMap((kind) => this.#reflect(kind, env));
     return { reflectors, queues: [...this.#queues.values()] };
   }
 
-  #queue(kind: Kind, look: Looker): void {
-    const handler: Looker = async (key) => {
+  #queue(kind: Kind, reconcile: Reconciler): void {
+    const handler: Reconciler = async (key) => {
       try {
-        return await look(key);
+        return await reconcile(key);
       } catch (error) {
         if (isConflict(error)) return CONFLICT_MS;
         throw error;
@@ -99,7 +99,7 @@ export class HoldfastOperator extends OperatorProcess {
     this.#queues.set(kind, new WorkQueue({ name: kind, handler, concurrency, observer, onError }));
   }
 
-  #reflect(kind: WatchedKind, world: World): readonly Reflector[] {
+  #reflect(kind: WatchedKind, env: ControllerEnv): readonly Reflector[] {
     const { metrics, namespaces } = this.#holdfast;
     const scopes = namespaces.length === 0 ? [''] : namespaces;
     const selector = `${LABELS.managedBy}=${OPERATOR_NAME}`;
@@ -109,35 +109,35 @@ export class HoldfastOperator extends OperatorProcess {
         kind,
         namespace,
         ...(OWN_KINDS.has(kind) ? {} : { labelSelector: selector }),
-        cache: world.caches[kind],
+        cache: env.caches[kind],
         log: this.log,
         observer: metrics,
       });
-      reflector.onChange(routes(world, kind));
+      reflector.onChange(routes(env, kind));
       return reflector;
     });
   }
 }
 
 /** Returns a listener that enqueues the objects to reconcile when an object of `kind` changes. */
-function routes(world: World, kind: WatchedKind): ChangeListener {
+function routes(env: ControllerEnv, kind: WatchedKind): ChangeListener {
   return (change, object, before) => {
     const key = keyOf(object);
     if (!OWN_KINDS.has(kind)) {
       const cluster = object.metadata.labels?.[LABELS.cluster];
       const namespace = object.metadata.namespace ?? '';
-      if (cluster !== undefined) world.enqueue('MemoryCluster', `${namespace}/${cluster}`);
+      if (cluster !== undefined) env.enqueue('MemoryCluster', `${namespace}/${cluster}`);
       const [kind, name = ''] = object.metadata.annotations?.[ANNOTATIONS.sentBy]?.split('/') ?? [];
       if (kind === 'Snapshot' || kind === 'MemoryCluster') {
-        world.enqueue(kind, `${namespace}/${name}`);
+        env.enqueue(kind, `${namespace}/${name}`);
       }
       return;
     }
     // The operator's own status updates arrive here too, and need no reconcile.
     if (change === 'set' && before !== undefined && sameIntent(object, before)) return;
-    world.enqueue(kind as Kind, key);
-    for (const [other, otherKey] of neighbours(world, kind, object, before)) {
-      world.enqueue(other, otherKey);
+    env.enqueue(kind as Kind, key);
+    for (const [other, otherKey] of dependents(env, kind, object, before)) {
+      env.enqueue(other, otherKey);
     }
   };
 }
@@ -155,8 +155,8 @@ function sameIntent(object: KubeObject, before: KubeObject): boolean {
 }
 
 /** Returns the objects whose status or reconcile depends on this object. */
-function neighbours(
-  world: World,
+function dependents(
+  env: ControllerEnv,
   kind: WatchedKind,
   object: KubeObject,
   before: KubeObject | undefined,
@@ -164,7 +164,7 @@ function neighbours(
   const { namespace = '' } = object.metadata;
   const key = keyOf(object);
   const clustersOf = (acl: string): [Kind, string][] =>
-    world.caches.MemoryCluster.by(INDEX.refers, acl).map((cluster) => [
+    env.caches.MemoryCluster.by(INDEX.refers, acl).map((cluster) => [
       'MemoryCluster',
       keyOf(cluster),
     ]);
@@ -174,7 +174,7 @@ function neighbours(
       const used = [...new Set(acls)].filter((name) => name !== '');
       return [
         ...used.map((name): [Kind, string] => ['ACL', `${namespace}/${name}`]),
-        ...world.caches.Snapshot.by(INDEX.refers, key).map((snapshot): [Kind, string] => [
+        ...env.caches.Snapshot.by(INDEX.refers, key).map((snapshot): [Kind, string] => [
           'Snapshot',
           keyOf(snapshot),
         ]),
@@ -182,8 +182,8 @@ function neighbours(
     }
     case 'User':
       return [
-        ...world.caches.ACL.by(INDEX.refers, key).map((acl): [Kind, string] => ['ACL', keyOf(acl)]),
-        ...clustersOfUser(world, key).map((cluster): [Kind, string] => ['MemoryCluster', cluster]),
+        ...env.caches.ACL.by(INDEX.refers, key).map((acl): [Kind, string] => ['ACL', keyOf(acl)]),
+        ...clustersOfUser(env, key).map((cluster): [Kind, string] => ['MemoryCluster', cluster]),
       ];
     case 'ACL': {
       const names = [object, before].flatMap((version) => listAt(version, 'spec', 'userNames'));

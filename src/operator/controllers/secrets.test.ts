@@ -20,7 +20,7 @@ function secret(ownerUid: string, text = 'x'): KubeObject {
 }
 
 /** Returns a reader over a fake server with at most one Secret, a fake clock and a request counter. */
-function world(present: KubeObject | null) {
+function setUp(present: KubeObject | null) {
   const state = { present, nowMs: 0, asked: 0 };
   const client = {
     get: async () => {
@@ -33,7 +33,7 @@ function world(present: KubeObject | null) {
 }
 
 test('a Secret is cached until its maximum age', async () => {
-  const { state, reader } = world(secret('u1'));
+  const { state, reader } = setUp(secret('u1'));
   for (let i = 0; i < 3; i++) await reader.read('app', 'shop-tls', 1000);
   expect(state.asked).toBe(1);
   state.nowMs = 1000;
@@ -42,14 +42,14 @@ test('a Secret is cached until its maximum age', async () => {
 });
 
 test('a missing Secret is not cached', async () => {
-  const { state, reader } = world(null);
+  const { state, reader } = setUp(null);
   expect(await reader.read('app', 'shop-tls', 1000)).toBeNull();
   state.present = secret('u1', 'found');
   expect(secretText(await reader.read('app', 'shop-tls', 1000), 'key')).toBe('found');
 });
 
 test('the Secret of an earlier cluster with the same name is ignored, even if it is cached', async () => {
-  const { state, reader } = world(secret('old'));
+  const { state, reader } = setUp(secret('old'));
   expect(await reader.readOwned('app', 'shop-tls', 'old')).not.toBeNull();
   expect(await reader.readOwned('app', 'shop-tls', 'new')).toBeNull();
   state.present = null;

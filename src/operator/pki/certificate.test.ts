@@ -63,11 +63,11 @@ test('the returned key matches the certificate', async () => {
 
 test('inspect returns the requested names', async () => {
   const leaf = await issue({ ca, commonName: 'shop-0001-001', ...NAMES });
-  const facts = inspect(leaf.certificate);
-  expect(facts.dnsNames).toEqual(NAMES.dnsNames);
-  expect(facts.ipAddresses).toEqual(NAMES.ipAddresses);
-  expect(facts.uris).toEqual(NAMES.uris);
-  expect(facts.isCa).toBe(false);
+  const info = inspect(leaf.certificate);
+  expect(info.dnsNames).toEqual(NAMES.dnsNames);
+  expect(info.ipAddresses).toEqual(NAMES.ipAddresses);
+  expect(info.uris).toEqual(NAMES.uris);
+  expect(info.isCa).toBe(false);
   expect(inspect(ca.certificate).isCa).toBe(true);
 });
 

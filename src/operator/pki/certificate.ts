@@ -65,7 +65,7 @@ export function operatorUri(clusterId: string): string {
 }
 
 /** The SAN URI of backup jobs. It authorizes only the backup and restore requests of a cluster's admin API. */
-export function courierUri(clusterId: string): string {
+export function backupJobUri(clusterId: string): string {
   return `holdfast://${clusterId}/courier`;
 }
 

@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000;
 /** A 90-day certificate is renewed after 60 days. The remainder leaves time to notice a failing renewal. */
 export const RENEW_BEFORE_DAYS = 30;
 
-export interface CertificateFacts {
+export interface CertificateInfo {
   readonly subject: string;
   readonly issuer: string;
   readonly notBefore: Date;
@@ -26,7 +26,7 @@ export interface CertificateFacts {
 export type RenewalReason = 'Unreadable' | 'Expiring' | 'NamesChanged' | 'OtherIssuer';
 
 /** Parses the first certificate in `pem`. Throws Node's error if there is none. */
-export function inspect(pem: string): CertificateFacts {
+export function inspect(pem: string): CertificateInfo {
   const certificate = new X509Certificate(pem);
   const names = alternativeNames(certificate.subjectAltName ?? '');
   return {
@@ -65,7 +65,7 @@ export function pairProblem({ certificate, key }: KeyPair, ca: string): string |
 }
 
 /** True if the certificate is valid for this host name, exactly or by a wildcard for its first label. */
-export function isNamed({ dnsNames }: Pick<CertificateFacts, 'dnsNames'>, host: string): boolean {
+export function isNamed({ dnsNames }: Pick<CertificateInfo, 'dnsNames'>, host: string): boolean {
   return dnsNames.includes(host) || dnsNames.includes(host.replace(/^[^.]+/, '*'));
 }
 
@@ -81,19 +81,19 @@ export function renewalReason(
   caPem: string,
   nowMs: number,
 ): RenewalReason | null {
-  let facts: CertificateFacts;
+  let info: CertificateInfo;
   let signed: boolean;
   try {
-    facts = inspect(pem);
+    info = inspect(pem);
     signed = new X509Certificate(pem).verify(new X509Certificate(caPem).publicKey);
   } catch {
     return 'Unreadable';
   }
   if (!signed) return 'OtherIssuer';
   const same =
-    sameSet(facts.dnsNames, names.dnsNames ?? []) &&
-    sameSet(facts.ipAddresses, (names.ipAddresses ?? []).map(canonicalAddress)) &&
-    sameSet(facts.uris, names.uris ?? []);
+    sameSet(info.dnsNames, names.dnsNames ?? []) &&
+    sameSet(info.ipAddresses, (names.ipAddresses ?? []).map(canonicalAddress)) &&
+    sameSet(info.uris, names.uris ?? []);
   if (!same) return 'NamesChanged';
   return needsRenewal(pem, nowMs) ? 'Expiring' : null;
 }
@@ -110,7 +110,7 @@ function sameSet(a: readonly string[], b: readonly string[]): boolean {
  */
 function alternativeNames(
   text: string,
-): Required<Pick<CertificateFacts, 'dnsNames' | 'ipAddresses' | 'uris'>> {
+): Required<Pick<CertificateInfo, 'dnsNames' | 'ipAddresses' | 'uris'>> {
   const names = { dnsNames: [] as string[], ipAddresses: [] as string[], uris: [] as string[] };
   if (text.includes('"')) return names;
   for (const entry of text.split(', ')) {

@@ -25,13 +25,13 @@ test('every step of a rotation trusts the leaves of that step and of the adjacen
     states.map((state) => issue({ ca: state.current, commonName: 'x', dnsNames: ['x'] })),
   );
   for (const [at, state] of states.entries()) {
-    for (const neighbour of [at - 1, at, at + 1]) {
-      if (neighbour < 0 || neighbour >= leaves.length) continue;
-      const leaf = new X509Certificate(leaves[neighbour].certificate);
+    for (const adjacent of [at - 1, at, at + 1]) {
+      if (adjacent < 0 || adjacent >= leaves.length) continue;
+      const leaf = new X509Certificate(leaves[adjacent].certificate);
       const trusted = splitBundle(trustBundle(state)).some((pem) =>
         leaf.verify(new X509Certificate(pem).publicKey),
       );
-      expect(trusted, `state ${at} trusts a leaf of state ${neighbour}`).toBe(true);
+      expect(trusted, `state ${at} trusts a leaf of state ${adjacent}`).toBe(true);
     }
   }
 });

@@ -1,13 +1,13 @@
 /** Tests the pod of a backup job: its mounts, its network access and its restrictions. */
 import { expect, test } from 'vitest';
-import type { BackupPlace } from '#api/backups.ts';
+import type { BackupLocation } from '#api/backups.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { accessTo } from './backup-location.ts';
-import { courierObjects } from './backup-job.ts';
-import type { CourierOrder } from './backup-job.ts';
-import { courierName } from '#api/names.ts';
+import { backupJobObjects } from './backup-job.ts';
+import type { BackupJobRequest } from './backup-job.ts';
+import { backupJobName } from '#api/names.ts';
 
-function place(backups: object): BackupPlace {
+function location(backups: object): BackupLocation {
   const parsed = parseManifest('Snapshot', {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'Snapshot',
@@ -18,7 +18,7 @@ function place(backups: object): BackupPlace {
   return parsed.value.spec.backups;
 }
 
-function order(backups: BackupPlace): CourierOrder {
+function request(backups: BackupLocation): BackupJobRequest {
   return {
     name: 'monday-backup-12345678',
     namespace: 'app',
@@ -44,19 +44,19 @@ interface Pod {
   readonly volumes: readonly object[];
 }
 
-function podOf(made: CourierOrder): Pod {
-  const [, , job] = courierObjects(made);
+function podOf(made: BackupJobRequest): Pod {
+  const [, , job] = backupJobObjects(made);
   return (job['spec'] as { template: { spec: Pod } }).template.spec;
 }
 
-function egressOf(made: CourierOrder): readonly object[] {
-  const [, policy] = courierObjects(made);
+function egressOf(made: BackupJobRequest): readonly object[] {
+  const [, policy] = backupJobObjects(made);
   return (policy['spec'] as { egress: readonly object[] }).egress;
 }
 
 test('with a volume, the job can reach only DNS and the members of its cluster', () => {
-  const made = order(
-    place({ volumeClaim: { name: 'backups' }, encryption: { secretName: 'keys' } }),
+  const made = request(
+    location({ volumeClaim: { name: 'backups' }, encryption: { secretName: 'keys' } }),
   );
   expect(egressOf(made)).toEqual([
     { ports: expect.arrayContaining([{ port: 53, protocol: 'UDP' }]) },
@@ -82,7 +82,7 @@ test('with a volume, the job can reach only DNS and the members of its cluster',
 
 test("with a bucket, the credentials come only from the user's Secret", () => {
   const s3 = { bucket: 'b', secretName: 'keys', caSecretName: 'ca', serviceAccountName: 'aws' };
-  const made = order(place({ s3 }));
+  const made = request(location({ s3 }));
   const { containers, serviceAccountName } = podOf(made);
   expect(serviceAccountName).toBe('aws');
   expect(containers[0].env?.map(({ name }) => name)).toEqual([
@@ -98,12 +98,12 @@ test("with a bucket, the credentials come only from the user's Secret", () => {
 });
 
 test('a copy job has separate credentials for each location and trusts the CAs of both', () => {
-  const bucket = (name: string): BackupPlace =>
-    place({ s3: { bucket: name, secretName: `${name}-keys`, caSecretName: `${name}-ca` } });
+  const bucket = (name: string): BackupLocation =>
+    location({ s3: { bucket: name, secretName: `${name}-keys`, caSecretName: `${name}-ca` } });
   const [target, source] = [bucket('there'), bucket('here')];
   const from = accessTo(source, 'source');
-  const made: CourierOrder = {
-    ...order(target),
+  const made: BackupJobRequest = {
+    ...request(target),
     task: { task: 'copy', ...accessTo(target, 'target'), from, manifest: 'm', backup: 'b' },
     source,
     visits: null,
@@ -127,9 +127,9 @@ test('a copy job has separate credentials for each location and trusts the CAs o
 });
 
 test('a copy between volumes can reach only DNS and mounts its source read-only', () => {
-  const source = place({ volumeClaim: { name: 'here' }, encryption: { secretName: 'key' } });
-  const target = place({ volumeClaim: { name: 'there', path: 'far' } });
-  const made: CourierOrder = { ...order(target), source, visits: null };
+  const source = location({ volumeClaim: { name: 'here' }, encryption: { secretName: 'key' } });
+  const target = location({ volumeClaim: { name: 'there', path: 'far' } });
+  const made: BackupJobRequest = { ...request(target), source, visits: null };
   expect(egressOf(made)).toHaveLength(1);
   const { containers, volumes } = podOf(made);
   expect(containers[0].volumeMounts.slice(2)).toEqual([
@@ -145,7 +145,9 @@ test('a copy between volumes can reach only DNS and mounts its source read-only'
 });
 
 test("selectors for a cluster's members do not match the job", () => {
-  const [secret, policy, job] = courierObjects(order(place({ volumeClaim: { name: 'backups' } })));
+  const [secret, policy, job] = backupJobObjects(
+    request(location({ volumeClaim: { name: 'backups' } })),
+  );
   const { template } = job['spec'] as { template: { metadata: { labels: object } } };
   for (const labels of [secret.metadata.labels, policy.metadata.labels, template.metadata.labels]) {
     expect(labels).not.toHaveProperty('holdfast.dev/cluster');
@@ -155,7 +157,10 @@ test("selectors for a cluster's members do not match the job", () => {
 
 test('the memory limit grows with the largest value that the job must hold, up to a cap', () => {
   const limitFor = (heldBytes: number): unknown => {
-    const { containers } = podOf({ ...order(place({ volumeClaim: { name: 'b' } })), heldBytes });
+    const { containers } = podOf({
+      ...request(location({ volumeClaim: { name: 'b' } })),
+      heldBytes,
+    });
     return containers[0].resources.limits.memory;
   };
   expect(limitFor(0)).toBe('384Mi');
@@ -165,9 +170,9 @@ test('the memory limit grows with the largest value that the job must hold, up t
 
 test("the job's name fits in a label and differs for another object with the same name", () => {
   const long = `${'a.'.repeat(120)}b`;
-  const name = courierName(long, 'restore', '12345678-9abc');
+  const name = backupJobName(long, 'restore', '12345678-9abc');
   expect(name).toMatch(/^[a-z]([-a-z0-9]*[a-z0-9])?$/);
   expect(name.length).toBeLessThanOrEqual(57);
-  expect(courierName('monday', 'backup', '12345678-9abc')).toBe('monday-backup-12345678');
-  expect(courierName('monday', 'backup', '87654321-9abc')).not.toContain('12345678');
+  expect(backupJobName('monday', 'backup', '12345678-9abc')).toBe('monday-backup-12345678');
+  expect(backupJobName('monday', 'backup', '87654321-9abc')).not.toContain('12345678');
 });

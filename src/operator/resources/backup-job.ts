@@ -5,12 +5,12 @@
  * `restricted`.
  */
 import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
-import type { BackupPlace } from '#api/backups.ts';
+import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import { contentHash } from './content-hash.ts';
-import { placeParts } from './backup-location.ts';
+import { locationParts } from './backup-location.ts';
 import { clusterSelector, withoutEmpty } from './manifest.ts';
 import type { Manifest, ManifestMetadata } from './manifest.ts';
 import { ADMIN_PORT, ANNOTATIONS, LABELS, memberHost, OPERATOR_NAME, PATHS } from '#api/names.ts';
@@ -18,11 +18,11 @@ import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-part
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
-const COURIER_APP = 'holdfast-courier';
+const BACKUP_JOB_APP = 'holdfast-courier';
 /** The number of retries. The delay between them starts at 10 s and grows. */
-const MORE_STARTS = 4;
+const MAX_RETRIES = 4;
 /** The job's deadline. Its certificate is valid for longer. */
-const MOST_SECONDS = 86_400;
+const DEADLINE_SECONDS = 86_400;
 /** The job uses up to 240 MiB for the process and a few chunks in flight. */
 const BASE_MIB = 384;
 /** A restore builds the initial snapshots of all shards concurrently, each in chunks of 4 MiB. */
@@ -37,29 +37,29 @@ const TASK_FILE = 'task.json';
 const DNS_PORTS = [53, 5353];
 
 /** The settings that a pod needs to run where the cluster's own pods run. */
-export type Surroundings = Pick<MemoryClusterSpec, 'imagePullSecrets' | 'scheduling'>;
+export type PodPlacement = Pick<MemoryClusterSpec, 'imagePullSecrets' | 'scheduling'>;
 
-export interface CourierOrder {
+export interface BackupJobRequest {
   /** The name of all of the job's objects. */
   readonly name: string;
   readonly namespace: string;
   /** The resource that owns the job and waits for its result. */
   readonly sender: OwnerReference;
   readonly task: Task;
-  readonly backups: BackupPlace;
+  readonly backups: BackupLocation;
   /** The source location of a copy; absent for other tasks. */
-  readonly source?: BackupPlace;
+  readonly source?: BackupLocation;
   /** The size of the largest value that the job may have to hold in memory; absent if it holds none. */
   readonly heldBytes?: number;
   /** The cluster whose members the job calls, and its client identity; null if it calls none. */
   readonly visits: { readonly cluster: string; readonly identity: PemIdentity } | null;
   readonly image: string;
-  readonly surroundings: Surroundings | null;
+  readonly surroundings: PodPlacement | null;
   readonly userId: number | null;
 }
 
 /** Hashes a task without its time, to detect whether an existing job has the same task. */
-export function errandHash(task: Task): string {
+export function taskHash(task: Task): string {
   return contentHash(task.task === 'restore' ? { ...task, nowMs: 0 } : task);
 }
 
@@ -72,11 +72,11 @@ export function senderReference(
 }
 
 /** Returns the objects of a backup job, in creation order. */
-export function courierObjects(order: CourierOrder): readonly Manifest[] {
-  return [taskSecret(order), courierPolicy(order), job(order)];
+export function backupJobObjects(request: BackupJobRequest): readonly Manifest[] {
+  return [taskSecret(request), backupJobPolicy(request), job(request)];
 }
 
-export interface ClusterPlace {
+export interface ClusterAddress {
   readonly name: string;
   readonly namespace: string;
   readonly clusterDomain: string;
@@ -92,8 +92,11 @@ type KnownShard = Omit<ShardAccess, 'members'> & {
 };
 
 /** Returns the member addresses for a backup job's task. */
-export function clusterAccess(place: ClusterPlace, shards: readonly KnownShard[]): ClusterAccess {
-  const { name, namespace, clusterId } = place;
+export function clusterAccess(
+  cluster: ClusterAddress,
+  shards: readonly KnownShard[],
+): ClusterAccess {
+  const { name, namespace, clusterId } = cluster;
   return {
     name,
     namespace,
@@ -105,41 +108,41 @@ export function clusterAccess(place: ClusterPlace, shards: readonly KnownShard[]
         name: member.name,
         memberId: member.memberId,
         kind: member.kind,
-        host: memberHost(place, member.name),
+        host: memberHost(cluster, member.name),
         adminPort: ADMIN_PORT,
       })),
     })),
-    tlsDir: PATHS.errand,
+    tlsDir: PATHS.task,
   };
 }
 
-function metadata({ name, namespace, sender }: CourierOrder): ManifestMetadata {
-  const labels = { [LABELS.name]: COURIER_APP, [LABELS.managedBy]: OPERATOR_NAME };
+function metadata({ name, namespace, sender }: BackupJobRequest): ManifestMetadata {
+  const labels = { [LABELS.name]: BACKUP_JOB_APP, [LABELS.managedBy]: OPERATOR_NAME };
   return {
     name,
     namespace,
-    labels: { ...labels, [LABELS.courier]: name },
+    labels: { ...labels, [LABELS.backupJob]: name },
     ownerReferences: [sender],
   };
 }
 
-function taskSecret(order: CourierOrder): Manifest {
-  const { certificate = '', key = '', ca = '' } = order.visits?.identity ?? {};
+function taskSecret(request: BackupJobRequest): Manifest {
+  const { certificate = '', key = '', ca = '' } = request.visits?.identity ?? {};
   return {
     apiVersion: 'v1',
     kind: 'Secret',
-    metadata: metadata(order),
+    metadata: metadata(request),
     type: 'Opaque',
     data: encoded({
-      [TASK_FILE]: JSON.stringify(order.task),
-      ...(order.visits === null ? {} : { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca }),
+      [TASK_FILE]: JSON.stringify(request.task),
+      ...(request.visits === null ? {} : { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca }),
     }),
   };
 }
 
 /** A bucket and its identity provider may be anywhere, so they need unrestricted egress. A volume needs none. */
-function courierPolicy(order: CourierOrder): Manifest {
-  const { name, visits, backups, source } = order;
+function backupJobPolicy(request: BackupJobRequest): Manifest {
+  const { name, visits, backups, source } = request;
   const dns = DNS_PORTS.flatMap((port) => ['UDP', 'TCP'].map((protocol) => ({ port, protocol })));
   const members =
     visits === null
@@ -153,25 +156,25 @@ function courierPolicy(order: CourierOrder): Manifest {
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
-    metadata: metadata(order),
+    metadata: metadata(request),
     spec: {
-      podSelector: { matchLabels: { [LABELS.courier]: name } },
+      podSelector: { matchLabels: { [LABELS.backupJob]: name } },
       policyTypes: ['Ingress', 'Egress'],
       egress: (backups.s3 ?? source?.s3) === undefined ? [{ ports: dns }, ...members] : [{}],
     },
   };
 }
 
-function job(order: CourierOrder): Manifest {
-  const { name, visits, sender } = order;
-  const { labels, ...rest } = metadata(order);
+function job(request: BackupJobRequest): Manifest {
+  const { name, visits, sender } = request;
+  const { labels, ...rest } = metadata(request);
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { labels, ...rest, annotations: { [ANNOTATIONS.specHash]: errandHash(order.task) } },
+    metadata: { labels, ...rest, annotations: { [ANNOTATIONS.specHash]: taskHash(request.task) } },
     spec: {
-      backoffLimit: MORE_STARTS,
-      activeDeadlineSeconds: MOST_SECONDS,
+      backoffLimit: MAX_RETRIES,
+      activeDeadlineSeconds: DEADLINE_SECONDS,
       // A node drain does not count as a failure.
       podFailurePolicy: {
         rules: [
@@ -182,27 +185,27 @@ function job(order: CourierOrder): Manifest {
         metadata: {
           labels: {
             ...labels,
-            [LABELS.courier]: name,
-            ...(visits === null ? {} : { [LABELS.courierOf]: visits.cluster }),
+            [LABELS.backupJob]: name,
+            ...(visits === null ? {} : { [LABELS.backupJobOf]: visits.cluster }),
           },
           annotations: { [ANNOTATIONS.sentBy]: `${sender.kind}/${sender.name}` },
         },
-        spec: podSpec(order),
+        spec: podSpec(request),
       },
     },
   };
 }
 
-function podSpec(order: CourierOrder): object {
-  const { name, backups, source, image, surroundings, userId } = order;
+function podSpec(request: BackupJobRequest): object {
+  const { name, backups, source, image, surroundings, userId } = request;
   const scheduling = surroundings?.scheduling;
-  const places =
+  const locations =
     source === undefined
-      ? [placeParts(backups, 'only')]
-      : [placeParts(backups, 'target'), placeParts(source, 'source')];
+      ? [locationParts(backups, 'only')]
+      : [locationParts(backups, 'target'), locationParts(source, 'source')];
   return {
     restartPolicy: 'Never',
-    ...withoutEmpty({ serviceAccountName: identitiesOf(order)[0] }),
+    ...withoutEmpty({ serviceAccountName: identitiesOf(request)[0] }),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     terminationGracePeriodSeconds: 10,
@@ -217,23 +220,23 @@ function podSpec(order: CourierOrder): object {
         name: 'courier',
         image,
         imagePullPolicy: 'IfNotPresent',
-        args: [PATHS.courierEntry, `${PATHS.errand}/${TASK_FILE}`],
-        ...withoutEmpty({ env: places.flatMap(({ environment }) => environment) }),
-        resources: resourcesFor(order),
+        args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],
+        ...withoutEmpty({ env: locations.flatMap(({ environment }) => environment) }),
+        resources: resourcesFor(request),
         securityContext: CONTAINER_SECURITY,
         // Captures the output of a job that exits before it writes a report.
         terminationMessagePolicy: 'FallbackToLogsOnError',
         volumeMounts: [
-          mount('errand', PATHS.errand, true),
+          mount('errand', PATHS.task, true),
           mount('temporary', PATHS.temporary, false),
-          ...places.flatMap(({ mounts }) => mounts),
+          ...locations.flatMap(({ mounts }) => mounts),
         ],
       },
     ],
     volumes: [
       secretVolume('errand', name),
       { name: 'temporary', emptyDir: { sizeLimit: '64Mi' } },
-      ...places.flatMap(({ volumes }) => volumes),
+      ...locations.flatMap(({ volumes }) => volumes),
     ],
   };
 }
@@ -245,7 +248,7 @@ function podSpec(order: CourierOrder): object {
 export function identitiesOf({
   backups,
   source,
-}: Pick<CourierOrder, 'backups' | 'source'>): readonly string[] {
+}: Pick<BackupJobRequest, 'backups' | 'source'>): readonly string[] {
   if (source === undefined) return [backups.s3?.serviceAccountName ?? ''];
   const names = [backups, source].flatMap(({ s3 }) =>
     s3 === undefined || s3.secretName !== '' || s3.serviceAccountName === ''
@@ -255,7 +258,7 @@ export function identitiesOf({
   return [...new Set(names)];
 }
 
-function resourcesFor({ task, source, heldBytes = 0 }: CourierOrder): object {
+function resourcesFor({ task, source, heldBytes = 0 }: BackupJobRequest): object {
   const shards = task.task === 'restore' ? task.cluster.shards.length : 0;
   const heldMib = Math.min(MOST_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
   const secondMib = source === undefined ? 0 : SECOND_STORE_MIB;

@@ -2,9 +2,9 @@
  * Translates a backup location into what a backup job needs to reach it: the description in its task, and its pod's
  * mounts and environment. A copy job has two locations.
  */
-import type { Access, StorePlace } from '#backup/catalog/task.ts';
+import type { Access, StoreLocation } from '#backup/catalog/task.ts';
 import { isEncrypted } from '#api/backups.ts';
-import type { BackupPlace } from '#api/backups.ts';
+import type { BackupLocation } from '#api/backups.ts';
 import { ENCRYPTION_KEY } from './encryption-key.ts';
 import { PATHS } from '#api/names.ts';
 import { mount, secretVolume } from './pod-parts.ts';
@@ -12,11 +12,11 @@ import { mount, secretVolume } from './pod-parts.ts';
 const CA_FILE = 'ca.crt';
 
 /** The role of a location in its backup job. */
-export type PlaceRole = 'only' | 'source' | 'target';
+export type LocationRole = 'only' | 'source' | 'target';
 
 /** Prefixes of volume names, paths and environment variables. */
-const BEFORE: Readonly<
-  Record<PlaceRole, { readonly name: string; readonly path: string; readonly variable: string }>
+const PREFIXES: Readonly<
+  Record<LocationRole, { readonly name: string; readonly path: string; readonly variable: string }>
 > = {
   only: { name: '', path: '', variable: '' },
   source: { name: 'source-', path: PATHS.source, variable: 'SOURCE_' },
@@ -24,16 +24,16 @@ const BEFORE: Readonly<
 };
 
 /** Returns the description of the store for the job's task. */
-export function accessTo(backups: BackupPlace, role: PlaceRole = 'only'): Access {
-  const { path } = BEFORE[role];
+export function accessTo(backups: BackupLocation, role: LocationRole = 'only'): Access {
+  const { path } = PREFIXES[role];
   return {
     store: storeOf(backups, role),
     encryptionKeyFile: isEncrypted(backups) ? `${path}${PATHS.encryption}/${ENCRYPTION_KEY}` : '',
   };
 }
 
-function storeOf({ volumeClaim, s3 }: BackupPlace, role: PlaceRole): StorePlace {
-  const before = BEFORE[role];
+function storeOf({ volumeClaim, s3 }: BackupLocation, role: LocationRole): StoreLocation {
+  const before = PREFIXES[role];
   if (s3 === undefined) {
     const root = `${before.path}${PATHS.backups}`;
     const path = volumeClaim?.path ?? '';
@@ -55,22 +55,22 @@ function storeOf({ volumeClaim, s3 }: BackupPlace, role: PlaceRole): StorePlace 
 }
 
 /** Uses the cluster's ServiceAccount to authenticate to the bucket, unless the location names another one. */
-export function withIdentity(backups: BackupPlace, serviceAccountName: string): BackupPlace {
+export function withIdentity(backups: BackupLocation, serviceAccountName: string): BackupLocation {
   const { s3 } = backups;
   if (s3 === undefined || s3.serviceAccountName !== '' || serviceAccountName === '') return backups;
   return { ...backups, s3: { ...s3, serviceAccountName } };
 }
 
-export interface PlaceParts {
+export interface LocationParts {
   readonly volumes: readonly object[];
   readonly mounts: readonly object[];
   readonly environment: readonly object[];
 }
 
 /** Returns the pod's volumes, mounts and environment for a location. */
-export function placeParts(backups: BackupPlace, role: PlaceRole): PlaceParts {
+export function locationParts(backups: BackupLocation, role: LocationRole): LocationParts {
   const { volumeClaim, s3, encryption } = backups;
-  const before = BEFORE[role];
+  const before = PREFIXES[role];
   const volumes: object[] = [];
   const mounts: object[] = [];
   const addSecret = (part: string, secretName: string, path: string): void => {
@@ -90,12 +90,12 @@ export function placeParts(backups: BackupPlace, role: PlaceRole): PlaceParts {
 }
 
 /** Passes credentials from the user's Secret directly to the variables that the AWS SDK or the backup job reads. */
-function environmentOf({ s3 }: BackupPlace, role: PlaceRole): readonly object[] {
+function environmentOf({ s3 }: BackupLocation, role: LocationRole): readonly object[] {
   if (s3 === undefined) return [];
   const environment: object[] = [];
   const fromSecret = (key: string, optional: boolean): void => {
     const secretKeyRef = { name: s3.secretName, key, ...(optional ? { optional } : {}) };
-    environment.push({ name: `${BEFORE[role].variable}${key}`, valueFrom: { secretKeyRef } });
+    environment.push({ name: `${PREFIXES[role].variable}${key}`, valueFrom: { secretKeyRef } });
   };
   if (s3.secretName !== '') {
     fromSecret('AWS_ACCESS_KEY_ID', false);

@@ -7,10 +7,10 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { OwnerReference } from '#api/object.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { APP_NAME, LABELS, OPERATOR_NAME } from '#api/names.ts';
-import type { Place } from '#api/names.ts';
+import type { ClusterDnsScope } from '#api/names.ts';
 
 /** The cluster details from which its objects are built. */
-export interface ClusterContext extends Place {
+export interface ClusterContext extends ClusterDnsScope {
   readonly uid: string;
   /** The accepted spec, which may be older than the one in the API server. */
   readonly spec: MemoryClusterSpec;

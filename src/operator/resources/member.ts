@@ -32,7 +32,7 @@ import {
   PEER_PORT,
   peerTlsSecretName,
   PORT_NAMES,
-  PULSE_PORT,
+  HEARTBEAT_PORT,
   servingSecretName,
 } from '#api/names.ts';
 import { contentHash } from './content-hash.ts';
@@ -233,7 +233,7 @@ function container(inputs: MemberInputs): object {
     ports: [
       port(PORT_NAMES.client, inputs.port),
       port(PORT_NAMES.peer, PEER_PORT),
-      port(PORT_NAMES.pulse, PULSE_PORT),
+      port(PORT_NAMES.heartbeat, HEARTBEAT_PORT),
       port(PORT_NAMES.metrics, METRICS_PORT),
       port(PORT_NAMES.admin, ADMIN_PORT),
     ],

@@ -101,17 +101,17 @@ test("a claim's generation is parsed only from a claim of that member", () => {
 });
 
 test('host names are stable DNS names', () => {
-  const place = context();
-  expect(clientHost(place)).toBe('shop.app.svc.cluster.local');
-  const host = memberHost(place, 'shop-0001-001');
+  const cluster = context();
+  expect(clientHost(cluster)).toBe('shop.app.svc.cluster.local');
+  const host = memberHost(cluster, 'shop-0001-001');
   expect(host).toBe('shop-0001-001-0.shop-nodes.app.svc.cluster.local');
-  expect(peerDnsNames(place, { name: 'shop-0001-001' })).toContain(host);
+  expect(peerDnsNames(cluster, { name: 'shop-0001-001' })).toContain(host);
 });
 
 /** True if a client that connects to `host` accepts the certificate of a cluster with `numShards` shards. */
 function isTrusted(host: string, numShards = 1): boolean {
-  const place = context({ numShards });
-  const names = servingNames(place, clusterMembers('shop', place.spec)).map((name) =>
+  const cluster = context({ numShards });
+  const names = servingNames(cluster, clusterMembers('shop', cluster.spec)).map((name) =>
     /^[0-9.]+$|:/.test(name) ? `IP Address:${name}` : `DNS:${name}`,
   );
   const certificate = { subject: { CN: '' }, subjectaltname: names.join(', ') };
@@ -156,9 +156,9 @@ test('the Services are exactly those of the golden file', async () => {
 });
 
 test("a member's Service selects only its pod, ready or not, and the certificate names it", () => {
-  const place = context();
-  const members = clusterMembers('shop', { ...place.spec, numShards: 2 });
-  const { metadata, spec } = memberService(place, members[1]);
+  const cluster = context();
+  const members = clusterMembers('shop', { ...cluster.spec, numShards: 2 });
+  const { metadata, spec } = memberService(cluster, members[1]);
   expect(metadata.name).toBe('shop-0001-002');
   expect(spec).toEqual({
     type: 'ClusterIP',
@@ -169,14 +169,14 @@ test("a member's Service selects only its pod, ready or not, and the certificate
       { name: 'tcp-sentinel', port: 26379, protocol: 'TCP', targetPort: 26379 },
     ],
   });
-  expect(memberDnsNames(place, members)).toContain(memberServiceHost(place, 'shop-0001-002'));
+  expect(memberDnsNames(cluster, members)).toContain(memberServiceHost(cluster, 'shop-0001-002'));
 });
 
 test('member names are omitted from a certificate that they would make too large for clients', () => {
-  const place = context();
-  const many = clusterMembers('shop', { ...place.spec, numShards: 250 });
-  expect(memberDnsNames(place, many)).toHaveLength(500);
-  expect(memberDnsNames({ ...place, namespace: 'n'.repeat(63) }, many)).toEqual([]);
+  const cluster = context();
+  const many = clusterMembers('shop', { ...cluster.spec, numShards: 250 });
+  expect(memberDnsNames(cluster, many)).toHaveLength(500);
+  expect(memberDnsNames({ ...cluster, namespace: 'n'.repeat(63) }, many)).toEqual([]);
 });
 
 test('only a cluster with one shard has a primary Service', () => {
@@ -409,13 +409,13 @@ test('the policy admits the namespace with open-access, any client with an ACL, 
 });
 
 test('the description of allowed clients explains what happens to others and how to admit them', () => {
-  const said = (spec: object): string => reachableFrom(context(spec));
-  expect(said({})).toBe(
+  const described = (spec: object): string => reachableFrom(context(spec));
+  expect(described({})).toBe(
     'namespace app only: connections from elsewhere time out, unless access.from admits them',
   );
-  expect(said({ aclName: 'mine' })).toBe('anywhere');
-  expect(said({ access: { from: [] } })).toBe('nowhere: access.from is empty');
-  expect(said({ access: { from: [{ namespaceSelector: {} }] } })).toBe(
+  expect(described({ aclName: 'mine' })).toBe('anywhere');
+  expect(described({ access: { from: [] } })).toBe('nowhere: access.from is empty');
+  expect(described({ access: { from: [{ namespaceSelector: {} }] } })).toBe(
     'the peers in access.from only: connections from elsewhere time out',
   );
 });

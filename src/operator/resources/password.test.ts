@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { passwordOddity, passwordProblem } from './password.ts';
+import { passwordWarning, passwordProblem } from './password.ts';
 
 const bytes = (text: string, encoding?: BufferEncoding): Uint8Array => Buffer.from(text, encoding);
 
@@ -17,9 +17,9 @@ test.each([
   ['a byte order mark', bytes('\uFEFFcorrect-horse'), /begins with a UTF-8 byte order mark/],
   ['UTF-16', bytes('\uFEFFcorrect-horse', 'utf16le'), /is UTF-16/],
 ])('%s from the source file is reported', (_what, password, expected) => {
-  expect(passwordOddity(password)).toMatch(expected);
+  expect(passwordWarning(password)).toMatch(expected);
 });
 
 test('no other bytes in a password cause a warning', () => {
-  expect(passwordOddity(bytes(' “p\n\u00a0ä” '))).toBeNull();
+  expect(passwordWarning(bytes(' “p\n\u00a0ä” '))).toBeNull();
 });

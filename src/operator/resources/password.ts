@@ -14,7 +14,7 @@ export function passwordProblem({ length }: Uint8Array): string | null {
 }
 
 /** Returns a warning about bytes that probably came from the Secret's source file by accident, or null. */
-export function passwordOddity(password: Uint8Array): string | null {
+export function passwordWarning(password: Uint8Array): string | null {
   const [first, second, third] = password;
   const last = password.at(-1);
   let what: string;

@@ -10,7 +10,7 @@ import {
   METRICS_PORT,
   OPERATOR_NAME,
   PEER_PORT,
-  PULSE_PORT,
+  HEARTBEAT_PORT,
   SENTINEL_PORT,
 } from '#api/names.ts';
 import { hasSentinel } from './services.ts';
@@ -42,7 +42,7 @@ export function networkPolicy(context: ClusterContext): Manifest {
   const ingress = [
     ...(clients === 'nobody' ? [] : clientPorts.map((port) => allow(port, clients))),
     allow(PEER_PORT, [members]),
-    allow(PULSE_PORT, [members]),
+    allow(HEARTBEAT_PORT, [members]),
     allow(METRICS_PORT, []),
     allow(ADMIN_PORT, adminPeers(context)),
   ];
@@ -91,7 +91,7 @@ export function reachableFrom({ spec, namespace }: ClusterContext): string {
 function adminPeers({ name, operatorNamespace }: ClusterContext): readonly object[] {
   if (operatorNamespace === '') return [];
   return [
-    { podSelector: { matchLabels: { [LABELS.courierOf]: name } } },
+    { podSelector: { matchLabels: { [LABELS.backupJobOf]: name } } },
     {
       namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': operatorNamespace } },
       podSelector: { matchLabels: { [LABELS.name]: OPERATOR_NAME } },

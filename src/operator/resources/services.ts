@@ -16,7 +16,7 @@ import {
   PEER_PORT,
   PORT_NAMES,
   primaryServiceName,
-  PULSE_PORT,
+  HEARTBEAT_PORT,
   SENTINEL_PORT,
   serviceHost,
 } from '#api/names.ts';
@@ -110,7 +110,7 @@ function nodesService(context: ClusterContext): Manifest {
       ports: [
         port(PORT_NAMES.client, context.spec.port),
         port(PORT_NAMES.peer, PEER_PORT),
-        port(PORT_NAMES.pulse, PULSE_PORT),
+        port(PORT_NAMES.heartbeat, HEARTBEAT_PORT),
         port(PORT_NAMES.metrics, METRICS_PORT),
         port(PORT_NAMES.admin, ADMIN_PORT),
       ],

@@ -5,17 +5,17 @@
  */
 import SCRIPT from './startup-probe.json' with { type: 'json' };
 
-const PATIENCE_SECONDS = 60;
+const WAIT_SECONDS = 60;
 
 /**
  * Passes when the process is ready, or at the timeout if it has responded at all, so that a missing quorum kills no
  * member.
  */
-export function startupProbe(port: number, patienceSeconds = PATIENCE_SECONDS) {
+export function startupProbe(port: number, waitSeconds = WAIT_SECONDS) {
   return {
-    exec: { command: ['node', '-e', SCRIPT.join(' '), String(port), String(patienceSeconds)] },
+    exec: { command: ['node', '-e', SCRIPT.join(' '), String(port), String(waitSeconds)] },
     periodSeconds: 1,
-    timeoutSeconds: patienceSeconds + 30,
+    timeoutSeconds: waitSeconds + 30,
     failureThreshold: 3,
   };
 }

@@ -10,14 +10,14 @@ const quiet = { info: () => undefined };
 let server: FakeApiServer;
 let clients: KubeClient[];
 let elections: Election[];
-let told: string[];
+let events: string[];
 
 beforeEach(async () => {
   server = new FakeApiServer();
   await server.start();
   clients = [];
   elections = [];
-  told = [];
+  events = [];
 });
 
 afterEach(async () => {
@@ -39,8 +39,8 @@ function candidate(identity: string, times: Partial<typeof SHORT> = {}): Electio
     identity,
     retryMs: 40,
     ...times,
-    onElected: () => told.push(`${identity} elected`),
-    onLost: () => told.push(`${identity} lost`),
+    onElected: () => events.push(`${identity} elected`),
+    onLost: () => events.push(`${identity} lost`),
     log: quiet,
   });
   elections.push(election);
@@ -50,31 +50,31 @@ function candidate(identity: string, times: Partial<typeof SHORT> = {}): Electio
 
 test('one of two candidates leads, and the other takes over when the first releases the lease', async () => {
   const first = candidate('a');
-  await expect.poll(() => told).toEqual(['a elected']);
+  await expect.poll(() => events).toEqual(['a elected']);
   candidate('b');
   await first.stop();
-  await expect.poll(() => told).toEqual(['a elected', 'b elected']);
+  await expect.poll(() => events).toEqual(['a elected', 'b elected']);
   expect(stringAt(server.object(LEASE), 'spec', 'holderIdentity')).toBe('b');
 });
 
 test('a leader that cannot renew reports the loss before another candidate can lead', async () => {
   candidate('a', SHORT);
-  await expect.poll(() => told).toEqual(['a elected']);
+  await expect.poll(() => events).toEqual(['a elected']);
   server.fault = () => 'handled';
-  await expect.poll(() => told).toEqual(['a elected', 'a lost']);
+  await expect.poll(() => events).toEqual(['a elected', 'a lost']);
   server.fault = () => null;
   candidate('b', SHORT);
-  await expect.poll(() => told).toContain('b elected');
+  await expect.poll(() => events).toContain('b elected');
 });
 
 test('a leader reports the loss immediately if another candidate holds its lease', async () => {
   candidate('a');
-  await expect.poll(() => told).toEqual(['a elected']);
+  await expect.poll(() => events).toEqual(['a elected']);
   const lease = server.object(LEASE);
   if (lease === undefined) throw new Error('no lease');
   const spec = { ...(lease['spec'] as object), holderIdentity: 'thief' };
   server.put('/apis/coordination.k8s.io/v1/namespaces/ops/leases', { ...lease, spec });
-  await expect.poll(() => told).toEqual(['a elected', 'a lost']);
+  await expect.poll(() => events).toEqual(['a elected', 'a lost']);
 });
 
 test('timestamps have six fractional digits', () => {

@@ -37,7 +37,7 @@ interface Written {
 }
 
 /** The maximum number of identical Events in a period. The last Event counts further repetitions. */
-const MOST_ALIKE = 10;
+const MAX_IDENTICAL = 10;
 const PERIOD_MS = 600_000;
 const KEPT = 2000;
 
@@ -69,9 +69,9 @@ export class Recorder {
     const isRecent = written !== undefined && nowMs - written.sinceMs < PERIOD_MS;
     const count = isRecent ? written.count + 1 : 1;
     try {
-      if (isRecent && count > MOST_ALIKE) {
+      if (isRecent && count > MAX_IDENTICAL) {
         this.#remember(key, { ...written, count, occasion });
-        await this.#again(namespace, written.name, count - MOST_ALIKE + 1, nowMs);
+        await this.#again(namespace, written.name, count - MAX_IDENTICAL + 1, nowMs);
         return;
       }
       const suffix = createHash('sha256')

@@ -12,7 +12,7 @@ function queueOf(handler: Handler, concurrency = 1): WorkQueue {
     observer,
     onError: () => undefined,
     firstBackoffMs: 1,
-    mostBackoffMs: 4,
+    maxBackoffMs: 4,
   });
 }
 

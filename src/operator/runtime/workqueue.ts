@@ -24,7 +24,7 @@ export interface WorkQueueOptions {
   readonly observer: WorkQueueObserver;
   readonly onError: (key: string, error: unknown, retryMs: number) => void;
   readonly firstBackoffMs?: number;
-  readonly mostBackoffMs?: number;
+  readonly maxBackoffMs?: number;
   readonly random?: Random;
 }
 
@@ -124,7 +124,7 @@ export class WorkQueue {
         this.#backoffs.get(key) ??
         new Backoff(
           this.#options.firstBackoffMs ?? 1000,
-          this.#options.mostBackoffMs ?? 300_000,
+          this.#options.maxBackoffMs ?? 300_000,
           this.#options.random,
         );
       this.#backoffs.set(key, backoff);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { balance, countSlots, type Owner, slotsToMove } from './balance.ts';
+import { balance, countSlots, type Owner, slotsToMigrate } from './balance.ts';
 import { equalSlotRanges, type SlotRange } from './slots.ts';
 
 function formed(count: number): Owner[] {
@@ -32,7 +32,7 @@ function rangesOf(slots: ReadonlySet<number>): SlotRange[] {
 function settle(shards: readonly Owner[], random: Prng): { end: Owner[]; moved: number } {
   let end = [...shards];
   let moved = 0;
-  for (let looks = 0; looks < 1000; looks++) {
+  for (let reconciles = 0; reconciles < 1000; reconciles++) {
     const gifts = [...balance(end)];
     if (gifts.length === 0) return { end, moved };
     const [source, targets] = gifts[random.below(gifts.length)];
@@ -105,7 +105,7 @@ test('resharding from 3 to 5 to 2 shards migrates the minimum in any order and k
         ...owner,
         leaving: !names.includes(owner.name),
       }));
-      const least = slotsToMove(balance(before));
+      const least = slotsToMigrate(balance(before));
       const { end, moved } = settle(before, random);
       shards = end.filter(({ leaving }) => !leaving);
       const sizes = shards.map(({ slots }) => countSlots(slots));

@@ -17,24 +17,24 @@ export interface Owner {
 }
 
 /** The slots that a shard must migrate to one target shard. */
-export interface Gift {
+export interface SlotTransfer {
   readonly shard: string;
   readonly slots: readonly SlotRange[];
 }
 
-export const NOBODY = -1;
+export const NO_OWNER = -1;
 
 /**
  * Returns each shard's migrations by shard name, omitting shards that have none. Slots without an owner are ignored.
  */
-export function balance(shards: readonly Owner[]): ReadonlyMap<string, readonly Gift[]> {
+export function balance(shards: readonly Owner[]): ReadonlyMap<string, readonly SlotTransfer[]> {
   const owner = ownerTable(shards);
-  return giftsBetween(shards, owner, balanced(shards, owner));
+  return transfersBetween(shards, owner, balanced(shards, owner));
 }
 
 /** Returns, for each slot, the index of its owner in `shards`. */
 export function ownerTable(shards: readonly Pick<Owner, 'slots'>[]): Int16Array {
-  const owner = new Int16Array(SLOT_COUNT).fill(NOBODY);
+  const owner = new Int16Array(SLOT_COUNT).fill(NO_OWNER);
   for (const [at, { slots }] of shards.entries()) {
     for (const [first, last] of slots) owner.fill(at, first, last + 1);
   }
@@ -43,53 +43,53 @@ export function ownerTable(shards: readonly Pick<Owner, 'slots'>[]): Int16Array 
 
 /** Returns the target owner of each slot, so that all shards have the same number. */
 export function balanced(shards: readonly Owner[], owner: Int16Array): Int16Array {
-  const next = new Int16Array(SLOT_COUNT).fill(NOBODY);
-  hand(owner, next, sharesOf(shards, owner), () => 1);
+  const next = new Int16Array(SLOT_COUNT).fill(NO_OWNER);
+  assignFreeSlots(owner, next, sharesOf(shards, owner), () => 1);
   return next;
 }
 
 /**
  * Assigns the slots that have no owner in `next`, so that each shard gets about its remaining capacity.
  *
- * @param room for each shard, the weight that it should still get.
+ * @param capacity for each shard, the weight that it should still get.
  */
-export function hand(
+export function assignFreeSlots(
   owner: Int16Array,
   next: Int16Array,
-  room: number[],
+  capacity: number[],
   weightOf: (slot: number) => number,
 ): void {
-  const isFree = (slot: number): boolean => next[slot] === NOBODY && owner[slot] !== NOBODY;
-  const fits = (slot: number, at: number): boolean => room[at] >= weightOf(slot) / 2;
+  const isFree = (slot: number): boolean => next[slot] === NO_OWNER && owner[slot] !== NO_OWNER;
+  const fits = (slot: number, at: number): boolean => capacity[at] >= weightOf(slot) / 2;
   const give = (slot: number, at: number): void => {
     next[slot] = at;
-    room[at] -= weightOf(slot);
+    capacity[at] -= weightOf(slot);
   };
   // Each shard keeps its lowest slots, so the kept slots are the same however many of the others have migrated.
-  const isFull = room.map(() => false);
+  const isFull = capacity.map(() => false);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const at = owner[slot];
     if (!isFree(slot) || isFull[at]) continue;
     if (fits(slot, at)) give(slot, at);
     else isFull[at] = true;
   }
-  const extend = (slot: number, neighbour: number): void => {
-    const at = next[neighbour] ?? NOBODY;
-    if (isFree(slot) && at !== NOBODY && fits(slot, at)) give(slot, at);
+  const extend = (slot: number, adjacent: number): void => {
+    const at = next[adjacent] ?? NO_OWNER;
+    if (isFree(slot) && at !== NO_OWNER && fits(slot, at)) give(slot, at);
   };
   for (let slot = 1; slot < SLOT_COUNT; slot++) extend(slot, slot - 1);
   for (let slot = SLOT_COUNT - 2; slot >= 0; slot--) extend(slot, slot + 1);
   let at = 0;
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     if (!isFree(slot)) continue;
-    while (at < room.length && !fits(slot, at)) at++;
-    give(slot, at < room.length ? at : room.indexOf(Math.max(...room)));
+    while (at < capacity.length && !fits(slot, at)) at++;
+    give(slot, at < capacity.length ? at : capacity.indexOf(Math.max(...capacity)));
   }
 }
 
 /** Returns the total number of slots to migrate. */
-export function slotsToMove(gifts: ReadonlyMap<string, readonly Gift[]>): number {
-  return [...gifts.values()].flat().reduce((sum, { slots }) => sum + countSlots(slots), 0);
+export function slotsToMigrate(transfers: ReadonlyMap<string, readonly SlotTransfer[]>): number {
+  return [...transfers.values()].flat().reduce((sum, { slots }) => sum + countSlots(slots), 0);
 }
 
 export function countSlots(slots: readonly SlotRange[]): number {
@@ -102,7 +102,7 @@ export function countSlots(slots: readonly SlotRange[]): number {
  */
 function sharesOf(shards: readonly Owner[], owner: Int16Array): number[] {
   const sizes = shards.map(() => 0);
-  for (const at of owner) if (at !== NOBODY) sizes[at]++;
+  for (const at of owner) if (at !== NO_OWNER) sizes[at]++;
   const staying = [...shards.keys()].filter((at) => !shards[at].leaving);
   const all = sizes.reduce((sum, size) => sum + size, 0);
   const least = Math.floor(all / staying.length);
@@ -117,28 +117,28 @@ function sharesOf(shards: readonly Owner[], owner: Int16Array): number[] {
 }
 
 /** Returns the migrations that turn `owner` into `next`. */
-export function giftsBetween(
+export function transfersBetween(
   shards: readonly Owner[],
   owner: Int16Array,
   next: Int16Array,
-): ReadonlyMap<string, readonly Gift[]> {
-  const gifts = new Map<string, Map<string, SlotRange[]>>();
+): ReadonlyMap<string, readonly SlotTransfer[]> {
+  const transfers = new Map<string, Map<string, SlotRange[]>>();
   let first = 0;
   for (let slot = 1; slot <= SLOT_COUNT; slot++) {
     const goesOn = slot < SLOT_COUNT && owner[slot] === owner[first] && next[slot] === next[first];
     if (goesOn) continue;
     if (owner[first] !== next[first]) {
       const [source, target] = [shards[owner[first]].name, shards[next[first]].name];
-      const ofSource = gifts.get(source) ?? new Map<string, SlotRange[]>();
-      gifts.set(source, ofSource);
+      const ofSource = transfers.get(source) ?? new Map<string, SlotRange[]>();
+      transfers.set(source, ofSource);
       ofSource.set(target, [...(ofSource.get(target) ?? []), [first, slot - 1]]);
     }
     first = slot;
   }
   return new Map(
-    [...gifts].map(([source, targets]) => [
+    [...transfers].map(([source, targets]) => [
       source,
-      [...targets].map(([shard, slots]): Gift => ({ shard, slots })),
+      [...targets].map(([shard, slots]): SlotTransfer => ({ shard, slots })),
     ]),
   );
 }

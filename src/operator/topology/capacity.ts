@@ -14,19 +14,19 @@ const HALF_FULL = 0.5;
 /** Returns why the data does not fit into `count` shards, or '' if it fits. */
 export function whyTooFew(primaries: readonly Fill[], count: number): string {
   const { used, least } = sumOf(primaries);
-  const room = Math.floor(least * count * MOST_FILLED);
-  if (least === 0 || used <= room) return '';
+  const capacity = Math.floor(least * count * MOST_FILLED);
+  if (least === 0 || used <= capacity) return '';
   const ofEach = `${MOST_FILLED * 100} % of maxmemory, ${mib(least)} each`;
-  return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(room)} (${ofEach})`;
+  return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
 }
 
 /** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */
 export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): string {
   const used = Math.max(0, ...members.map(({ memoryBytes }) => memoryBytes));
-  const room = Math.floor(maxmemoryBytes * MOST_FILLED);
-  if (used <= room) return '';
+  const capacity = Math.floor(maxmemoryBytes * MOST_FILLED);
+  if (used <= capacity) return '';
   const ofIt = `${MOST_FILLED * 100} % of maxmemory, ${mib(maxmemoryBytes)}`;
-  return `a shard has ${mib(used)} of data, and a member would have room for ${mib(room)} (${ofIt})`;
+  return `a shard has ${mib(used)} of data, and a member would have room for ${mib(capacity)} (${ofIt})`;
 }
 
 /**

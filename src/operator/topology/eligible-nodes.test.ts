@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import { isEligible } from './eligible-nodes.ts';
-import type { NodeFacts, Scheduling } from './eligible-nodes.ts';
+import type { ObservedNode, Scheduling } from './eligible-nodes.ts';
 
-const NODE: NodeFacts = { zone: 'zone-a', labels: {}, taints: [], unschedulable: false };
+const NODE: ObservedNode = { zone: 'zone-a', labels: {}, taints: [], unschedulable: false };
 const ANYWHERE: Scheduling = { nodeSelector: {}, tolerations: [] };
 
-function tainted(key: string, effect = 'NoSchedule', value = ''): NodeFacts {
+function tainted(key: string, effect = 'NoSchedule', value = ''): ObservedNode {
   return { ...NODE, taints: [{ key, value, effect }] };
 }
 
 const CONTROL_PLANE = tainted('node-role.kubernetes.io/control-plane');
 const GPU = tainted('gpu', 'NoExecute', 'yes');
 
-test.each<[string, NodeFacts, Partial<Scheduling>, boolean]>([
+test.each<[string, ObservedNode, Partial<Scheduling>, boolean]>([
   ['a plain node', NODE, {}, true],
   ['a control plane', CONTROL_PLANE, {}, false],
   ['a taint that only advises', tainted('busy', 'PreferNoSchedule'), {}, true],

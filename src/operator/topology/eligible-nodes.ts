@@ -10,7 +10,7 @@ export interface Taint {
 }
 
 /** The properties of a node that affect scheduling. */
-export interface NodeFacts {
+export interface ObservedNode {
   /** '' if the node has no zone. */
   readonly zone: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ export interface Scheduling {
 /**
  * Taints for temporary node problems. They are ignored, because the zone choice is permanent and such a node recovers.
  */
-const PASSING: ReadonlySet<string> = new Set([
+const TEMPORARY_TAINTS: ReadonlySet<string> = new Set([
   'node.kubernetes.io/not-ready',
   'node.kubernetes.io/unreachable',
   'node.kubernetes.io/memory-pressure',
@@ -43,7 +43,7 @@ const PASSING: ReadonlySet<string> = new Set([
 ]);
 const CORDON: Taint = { key: 'node.kubernetes.io/unschedulable', value: '', effect: 'NoSchedule' };
 
-export function isEligible(node: NodeFacts, { nodeSelector, tolerations }: Scheduling): boolean {
+export function isEligible(node: ObservedNode, { nodeSelector, tolerations }: Scheduling): boolean {
   const selected = Object.entries(nodeSelector).every(
     ([label, value]) => node.labels[label] === value,
   );
@@ -53,7 +53,7 @@ export function isEligible(node: NodeFacts, { nodeSelector, tolerations }: Sched
     taints.every(
       (taint) =>
         taint.effect === 'PreferNoSchedule' ||
-        PASSING.has(taint.key) ||
+        TEMPORARY_TAINTS.has(taint.key) ||
         tolerations.some((toleration) => tolerates(toleration, taint)),
     )
   );

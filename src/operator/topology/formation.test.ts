@@ -1,7 +1,13 @@
 /** Tests the formation decisions that the operator and local mode derive from the members' statuses. */
 import { expect, test } from 'vitest';
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
-import { primaryOf, type SeenMember, type ShardFacts, type ShardView, viewShard } from './shard.ts';
+import {
+  primaryOf,
+  type SeenMember,
+  type ShardInputs,
+  type ShardView,
+  viewShard,
+} from './shard.ts';
 
 const NAMES = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
 const NOW = '2026-01-01T00:00:00Z';
@@ -61,9 +67,9 @@ function members(change: (at: number) => Partial<MemberStatus> | null): SeenMemb
   });
 }
 
-function view(seen: readonly SeenMember[], facts: Partial<ShardFacts> = {}): ShardView {
+function view(seen: readonly SeenMember[], observed: Partial<ShardInputs> = {}): ShardView {
   const remedies = { removeDisks: 'remove the disks', beginEmpty: 'forget the shard' };
-  const shard: ShardFacts = {
+  const shard: ShardInputs = {
     shard: '0001',
     members: seen,
     record: undefined,
@@ -72,7 +78,7 @@ function view(seen: readonly SeenMember[], facts: Partial<ShardFacts> = {}): Sha
     adoptClusterId: '',
     remedies,
   };
-  return viewShard({ ...shard, ...facts }, NOW);
+  return viewShard({ ...shard, ...observed }, NOW);
 }
 
 const formed = (at: number): Partial<MemberStatus> => ({

@@ -6,10 +6,10 @@
  * is created, and only the members that it names are bootstrapped, even if every disk of the shard is lost. Creating
  * the record is the commit point; all earlier steps can be repeated.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { leaderAmong } from './membership.ts';
-import type { SeenMember, ShardFacts } from './shard.ts';
+import type { SeenMember, ShardInputs } from './shard.ts';
 
 export type FormationStep =
   | { readonly step: 'wait'; readonly why: string }
@@ -34,8 +34,10 @@ interface Answering extends SeenMember {
 }
 
 /** @param now RFC 3339, for the record */
-export function nextFormationStep(facts: ShardFacts, now: string): FormationStep {
-  return facts.record === undefined ? beforeRecord(facts, now) : withRecord(facts, facts.record);
+export function nextFormationStep(observed: ShardInputs, now: string): FormationStep {
+  return observed.record === undefined
+    ? beforeRecord(observed, now)
+    : withRecord(observed, observed.record);
 }
 
 /**
@@ -59,33 +61,33 @@ export function describeForeign(
   );
 }
 
-function beforeRecord(facts: ShardFacts, now: string): FormationStep {
+function beforeRecord(observed: ShardInputs, now: string): FormationStep {
   const members: Answering[] = [];
-  for (const member of facts.members) {
+  for (const member of observed.members) {
     const { status } = member;
     if (status === null) return { step: 'wait', why: `${member.name} does not answer yet` };
     members.push({ ...member, status });
   }
-  if (facts.adoptClusterId !== '' && facts.adoptClusterId === facts.clusterId) {
-    return adopt(facts, members);
+  if (observed.adoptClusterId !== '' && observed.adoptClusterId === observed.clusterId) {
+    return adopt(observed, members);
   }
-  if (facts.grants === null) {
+  if (observed.grants === null) {
     return { step: 'wait', why: 'the current slot owners are unknown' };
   }
   const formed = members.filter(({ status }) => status.formed || status.disk.everFormed);
   if (formed.length === 0) {
-    const why = whyUnseeded(facts, members);
+    const why = whyNoInitialSnapshot(observed, members);
     return why === null
-      ? { step: 'record', record: recordOf(facts, members, now) }
+      ? { step: 'record', record: recordOf(observed, members, now) }
       : { step: 'wait', why };
   }
-  const names = andMore(formed.map(({ name }) => name));
+  const names = truncatedList(formed.map(({ name }) => name));
   const ids = new Set(formed.map(({ status }) => status.clusterId));
-  return foreign(describeForeign(`volumes of ${names}`, ids, facts.remedies.removeDisks));
+  return foreign(describeForeign(`volumes of ${names}`, ids, observed.remedies.removeDisks));
 }
 
 /** Returns the digest of the initial snapshot if all members hold the same one, otherwise null. */
-export function commonSeed(
+export function commonInitialSnapshot(
   members: readonly { readonly status: Pick<MemberStatus, 'seed'> | null }[],
 ): string | null {
   const [first = null, ...others] = members.map(({ status }) => status?.seed?.digest ?? null);
@@ -93,7 +95,7 @@ export function commonSeed(
 }
 
 /** Returns why the shard must wait for its initial snapshot, or null. All first voters must hold it. */
-function whyUnseeded({ seed }: ShardFacts, members: readonly Answering[]): string | null {
+function whyNoInitialSnapshot({ seed }: ShardInputs, members: readonly Answering[]): string | null {
   if (seed === undefined) return null;
   if (seed === null) return 'the initial snapshot has not been uploaded yet';
   const ids = new Set(members.map(({ status }) => status.memberId));
@@ -117,8 +119,8 @@ function foreign(message: string): FormationStep {
  * than the voters from it. It is restored only once the shard has a leader, because only then are the shard's latest
  * settings known.
  */
-function adopt(facts: ShardFacts, members: readonly Answering[]): FormationStep {
-  const { shard, clusterId, slots } = facts;
+function adopt(observed: ShardInputs, members: readonly Answering[]): FormationStep {
+  const { shard, clusterId, slots } = observed;
   const disks = members.filter(({ status }) => status.formed);
   const [record] = disks.map(({ status }) => status.record ?? null);
   if (record === undefined) {
@@ -131,25 +133,25 @@ function adopt(facts: ShardFacts, members: readonly Answering[]): FormationStep 
   if (record === null || mute !== undefined) {
     return foreign(`the image of ${mute?.name} is too old to adopt volumes`);
   }
-  const other = disks.find(({ status }) => lifeOf(status.record) !== lifeOf(record));
+  const other = disks.find(({ status }) => identityOf(status.record) !== identityOf(record));
   if (other !== undefined) {
     return foreign(`the volumes of ${disks[0].name} and ${other.name} belong to different shards`);
   }
   const isItsOwn = record.clusterId === clusterId && record.shard === shard;
   // If slots can migrate, the slots in the record need not match.
   const areItsOwn =
-    facts.grants !== undefined || JSON.stringify(record.slots) === JSON.stringify([slots]);
+    observed.grants !== undefined || JSON.stringify(record.slots) === JSON.stringify([slots]);
   if (!isItsOwn || !areItsOwn) {
     const has = `shard ${record.shard} of ${record.clusterId} with the slots ${record.slots.join(', ')}`;
     return foreign(
       `the volumes of shard ${shard} belong to ${has}, but the expected slots are ${slots.join('-')}`,
     );
   }
-  return leads(disks) ? { step: 'record', record } : awaitLeader(facts, disks);
+  return leads(disks) ? { step: 'record', record } : awaitLeader(observed, disks);
 }
 
 /** Returns a string that uniquely identifies the shard of a record. */
-function lifeOf(record: BootstrapRecord | null | undefined): string {
+function identityOf(record: BootstrapRecord | null | undefined): string {
   const ids = record?.voters.map(({ memberId }) => memberId);
   return JSON.stringify([record?.clusterId, record?.shard, record?.createdAt, record?.slots, ids]);
 }
@@ -162,7 +164,7 @@ function leads(disks: readonly Answering[]): boolean {
   return status.role === 'primary' || status.appliedIndex === status.lastIndex;
 }
 
-function awaitLeader({ shard }: ShardFacts, disks: readonly Answering[]): FormationStep {
+function awaitLeader({ shard }: ShardInputs, disks: readonly Answering[]): FormationStep {
   const [newest] = disks
     .map(({ status }) => status)
     .toSorted((one, other) => other.configIndex - one.configIndex);
@@ -176,7 +178,7 @@ function awaitLeader({ shard }: ShardFacts, disks: readonly Answering[]): Format
 }
 
 function withRecord(
-  { shard, clusterId, members, remedies }: ShardFacts,
+  { shard, clusterId, members, remedies }: ShardInputs,
   record: BootstrapRecord,
 ): FormationStep {
   if (record.clusterId !== clusterId) {
@@ -211,7 +213,7 @@ function withRecord(
 }
 
 function recordOf(
-  { clusterId, shard, slots, grants, seed }: ShardFacts,
+  { clusterId, shard, slots, grants, seed }: ShardInputs,
   members: readonly Answering[],
   now: string,
 ): BootstrapRecord {

@@ -7,20 +7,20 @@ import type { ShardView } from './shard.ts';
 import type { PlannedShard } from './shards.ts';
 import type { SlotRange } from './slots.ts';
 
-export interface GrantFacts {
+export interface GrantInputs {
   readonly isFormed: (shard: string) => boolean;
   /** True once all slots have been served. From then on, they may have migrated. */
   readonly hasServed: boolean;
   /** The slots that each shard owned in an earlier reconcile. */
   readonly before: readonly { readonly name: string; readonly slots: readonly string[] }[];
-  /** @param grants as in `ShardFacts` */
+  /** @param grants as in `SourceState` */
   readonly view: (shard: PlannedShard, grants?: readonly SlotRange[] | null) => ShardView;
 }
 
 /** Returns a view of each planned shard, in order. */
 export function viewShards(
   planned: readonly PlannedShard[],
-  { isFormed, hasServed, before, view }: GrantFacts,
+  { isFormed, hasServed, before, view }: GrantInputs,
 ): readonly ShardView[] {
   const formed = planned.filter(({ name }) => isFormed(name)).map((one) => view(one));
   if (formed.length === planned.length) return formed;

@@ -57,9 +57,9 @@ export function memberName(
   kind: MemberKind,
   ordinal: number,
 ): string {
-  const place =
+  const position =
     kind === 'data' ? String(ordinal).padStart(3, '0') : `l${String(ordinal).padStart(2, '0')}`;
-  return `${cluster}-${shard}-${place}`;
+  return `${cluster}-${shard}-${position}`;
 }
 
 const MEMBER_NAME = /^(.+)-([0-9]{4})-(?:([0-9]{3})|l([0-9]{2}))$/;
@@ -105,8 +105,12 @@ export function withLeaving(
     .filter(({ name }) => !names.has(name))
     .map(({ name, shard, kind, ordinal }) => ({ name, shard, kind, ordinal, leaving: true }));
   if (leaving.length === 0) return wanted;
-  const place = ({ shard, kind }: Member): string => `${shard} ${kind}`;
+  const position = ({ shard, kind }: Member): string => `${shard} ${kind}`;
   return [...wanted, ...leaving].toSorted((one, other) =>
-    place(one) === place(other) ? one.ordinal - other.ordinal : place(one) < place(other) ? -1 : 1,
+    position(one) === position(other)
+      ? one.ordinal - other.ordinal
+      : position(one) < position(other)
+        ? -1
+        : 1,
   );
 }

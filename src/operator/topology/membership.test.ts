@@ -4,9 +4,9 @@ import { Prng } from '#base/prng.ts';
 import {
   type MembershipStep,
   nextMembershipStep,
-  type Seat,
-  type SeatFollower,
-  type SeatStatus,
+  type ShardMember,
+  type MembershipFollower,
+  type MembershipStatus,
 } from './membership.ts';
 
 const RECORD = {
@@ -20,17 +20,17 @@ const RECORD = {
 interface Config {
   readonly voters: readonly string[];
   readonly learners?: readonly string[];
-  readonly followers?: readonly SeatFollower[];
+  readonly followers?: readonly MembershipFollower[];
   readonly configIndex?: number;
   readonly commitIndex?: number;
 }
 
-function follower(memberId: string, changes: Partial<SeatFollower> = {}): SeatFollower {
+function follower(memberId: string, changes: Partial<MembershipFollower> = {}): MembershipFollower {
   return { memberId, name: '', caughtUp: true, lostLog: false, ...changes };
 }
 
 /** Member s-1 (memberId a1) is the leader in term 4 and reports this configuration. */
-function leads(config: Config): Seat {
+function leads(config: Config): ShardMember {
   const { voters, learners = [], configIndex = 7, commitIndex = 9 } = config;
   const others = [...voters, ...learners].filter((id) => id !== 'a1');
   const followers = config.followers ?? others.map((id) => follower(id));
@@ -51,7 +51,11 @@ function leads(config: Config): Seat {
   };
 }
 
-function follows(name: string, memberId: string, changes: Partial<SeatStatus> = {}): Seat {
+function follows(
+  name: string,
+  memberId: string,
+  changes: Partial<MembershipStatus> = {},
+): ShardMember {
   return {
     name,
     status: {
@@ -70,15 +74,15 @@ function follows(name: string, memberId: string, changes: Partial<SeatStatus> = 
   };
 }
 
-function empty(name: string, memberId: string): Seat {
+function empty(name: string, memberId: string): ShardMember {
   return follows(name, memberId, { formed: false, term: 0, leader: '', voters: [] });
 }
 
-function silent(name: string): Seat {
+function silent(name: string): ShardMember {
   return { name, status: null };
 }
 
-function next(...seats: Seat[]): MembershipStep {
+function next(...seats: ShardMember[]): MembershipStep {
   return nextMembershipStep(RECORD, seats);
 }
 
@@ -147,7 +151,7 @@ test('nothing is planned while a change is uncommitted or there is no leader', (
 
 test('a leader without a lease, or in an older term than another leader, is not used', () => {
   const alone = leads(HEALTHY);
-  const noLease = { name: 's-1', status: { ...(alone.status as SeatStatus), lease: false } };
+  const noLease = { name: 's-1', status: { ...(alone.status as MembershipStatus), lease: false } };
   expect(next(noLease, empty('s-2', 'b2'), follows('s-3', 'c1'))).toEqual({ step: 'leaderless' });
   const newer = follows('s-3', 'c1', { term: 5, leader: 'c1', lease: true, configIndex: 8 });
   expect(next(alone, follows('s-2', 'b2'), newer)).toMatchObject({
@@ -210,16 +214,16 @@ test('a temporarily unreachable learner is not removed', () => {
 
 test('a removed member that returns gives up its memberId, and so does one whose disk was rolled back', () => {
   const replaced = { voters: ['a1', 'c1', 'b2'] };
-  const aside = { step: 'set-aside', member: 's-2', configIndex: 7, term: 4 };
+  const archive = { step: 'set-aside', member: 's-2', configIndex: 7, term: 4 };
   expect(next(leads(replaced), follows('s-2', 'b1'), follows('s-3', 'c1'))).toEqual({
-    ...aside,
+    ...archive,
     memberId: 'b1',
     reason: 'removed',
   });
   const followers = [follower('b1', { caughtUp: false, lostLog: true }), follower('c1')];
   const setBack = { ...HEALTHY, followers };
   expect(next(leads(setBack), follows('s-2', 'b1'), follows('s-3', 'c1'))).toEqual({
-    ...aside,
+    ...archive,
     memberId: 'b1',
     reason: 'lost-log',
   });
@@ -241,7 +245,7 @@ test('the first voters are bootstrapped, not joined', () => {
 
 test("a leader of an earlier version that does not report its followers' progress causes a wait", () => {
   const { status, name } = leads({ ...HEALTHY, learners: ['b2'] });
-  const { followers: _, ...older } = status as SeatStatus;
+  const { followers: _, ...older } = status as MembershipStatus;
   const seats = [{ name, status: older }, follows('s-2', 'b2'), follows('s-3', 'c1')];
   expect(nextMembershipStep(RECORD, seats)).toMatchObject({ step: 'wait' });
 });
@@ -257,16 +261,16 @@ class Model {
   steps = 0;
 
   /** Returns the members' statuses. `leader` is the leader's index, and members in `down` do not respond. */
-  look(leader: number, down: ReadonlySet<number>, caughtUp: boolean): Seat[] {
+  observe(leader: number, down: ReadonlySet<number>, caughtUp: boolean): ShardMember[] {
     const here = (id: string): boolean => {
       const seat = this.disks.indexOf(id);
       return seat >= 0 && !down.has(seat) && this.formed.has(id);
     };
     const { voters, learners, configIndex } = this;
-    return this.disks.map((memberId, at): Seat => {
+    return this.disks.map((memberId, at): ShardMember => {
       if (down.has(at)) return silent(`s-${at + 1}`);
       const members = [...voters, ...learners].filter((id) => id !== memberId);
-      const status: SeatStatus = {
+      const status: MembershipStatus = {
         memberId,
         formed: this.formed.has(memberId),
         term: 4,
@@ -314,7 +318,7 @@ test('after any sequence of disk losses, the voters are exactly the current memb
       const enough = leaders.length > model.voters.length / 2;
       if (enough) {
         const leader = leaders[random.below(leaders.length)];
-        model.do(nextMembershipStep(RECORD, model.look(leader, down, random.chance(0.7))));
+        model.do(nextMembershipStep(RECORD, model.observe(leader, down, random.chance(0.7))));
       }
       // A disk is lost only if the other members keep a majority.
       const settled =
@@ -325,7 +329,7 @@ test('after any sequence of disk losses, the voters are exactly the current memb
     }
     for (let turn = 0; turn < 20; turn++) {
       const leader = [0, 1, 2].find((at) => live(at, new Set())) ?? 0;
-      model.do(nextMembershipStep(RECORD, model.look(leader, new Set(), true)));
+      model.do(nextMembershipStep(RECORD, model.observe(leader, new Set(), true)));
     }
     expect(model.voters.toSorted(), `seed ${seed}`).toEqual(model.disks.toSorted());
     expect(model.learners, `seed ${seed}`).toEqual([]);

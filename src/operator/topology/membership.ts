@@ -19,7 +19,7 @@
  */
 
 /** The fields of a member's status that membership planning needs. */
-export interface SeatStatus {
+export interface MembershipStatus {
   readonly memberId: string;
   readonly formed: boolean;
   /** The member cannot open its data. */
@@ -33,10 +33,10 @@ export interface SeatStatus {
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   /** The leader's view of the other members. Members of an earlier version omit it. */
-  readonly followers?: readonly SeatFollower[];
+  readonly followers?: readonly MembershipFollower[];
 }
 
-export interface SeatFollower {
+export interface MembershipFollower {
   readonly memberId: string;
   readonly name: string;
   readonly caughtUp: boolean;
@@ -44,9 +44,9 @@ export interface SeatFollower {
 }
 
 /** A named member of the shard and its status, which is null if it does not respond. */
-export interface Seat {
+export interface ShardMember {
   readonly name: string;
-  readonly status: SeatStatus | null;
+  readonly status: MembershipStatus | null;
   /** Defaults to `data`. Only a data member can serve clients. */
   readonly kind?: 'data' | 'log';
   /** True if the member is to be removed from the shard. */
@@ -98,7 +98,10 @@ export type MembershipStep =
       readonly term: number;
     };
 
-export function nextMembershipStep(record: FirstVoters, seats: readonly Seat[]): MembershipStep {
+export function nextMembershipStep(
+  record: FirstVoters,
+  seats: readonly ShardMember[],
+): MembershipStep {
   const leader = leaderAmong(seats);
   if (leader === null) return { step: 'leaderless' };
   const { configIndex, commitIndex } = leader.status;
@@ -107,26 +110,29 @@ export function nextMembershipStep(record: FirstVoters, seats: readonly Seat[]):
   }
   const planner = new Planner(record, seats, leader);
   return (
-    planner.setAside() ??
+    planner.archiveData() ??
     planner.removeLearner() ??
     planner.removeVoter() ??
-    planner.sendAway() ??
+    planner.removeLeaving() ??
     planner.promote() ??
     planner.addLearner() ??
     planner.join() ??
-    planner.whoStays() ?? { step: 'settled' }
+    planner.explainLeaving() ?? { step: 'settled' }
   );
 }
 
 /** The members that have left or not yet joined, according to the shard's current configuration. */
-export interface Seating {
+export interface MemberTransitions {
   /** Leaving members that are no longer in the configuration. Their resources can be deleted. */
   readonly departed: readonly string[];
   /** Desired members that have never been voters. */
   readonly newcomers: readonly string[];
 }
 
-export function seating(record: FirstVoters, seats: readonly Seat[]): Seating {
+export function memberTransitions(
+  record: FirstVoters,
+  seats: readonly ShardMember[],
+): MemberTransitions {
   const leader = leaderAmong(seats);
   const knowing = leader ?? seats.find(hasConfig);
   if (knowing === undefined) return { departed: [], newcomers: [] };
@@ -135,13 +141,13 @@ export function seating(record: FirstVoters, seats: readonly Seat[]): Seating {
   return { departed: isSure ? planner.departed() : [], newcomers: planner.newcomers() };
 }
 
-function hasConfig(seat: Seat): seat is AnsweringSeat {
+function hasConfig(seat: ShardMember): seat is RespondingMember {
   return seat.status !== null && seat.status.voters.length > 0;
 }
 
 /** Returns the member of any kind that reports being the leader with a lease. The newest term wins. */
-export function leaderAmong(seats: readonly Seat[]): AnsweringSeat | null {
-  let found: AnsweringSeat | null = null;
+export function leaderAmong(seats: readonly ShardMember[]): RespondingMember | null {
+  let found: RespondingMember | null = null;
   for (const seat of seats) {
     const { status } = seat;
     if (status === null || status.leader !== status.memberId || !status.lease) continue;
@@ -150,21 +156,21 @@ export function leaderAmong(seats: readonly Seat[]): AnsweringSeat | null {
   return found;
 }
 
-export interface AnsweringSeat extends Seat {
-  readonly status: SeatStatus;
+export interface RespondingMember extends ShardMember {
+  readonly status: MembershipStatus;
 }
 
 /** Plans from one observation of a shard that has a leader and a committed configuration. */
 class Planner {
   readonly #record: FirstVoters;
-  readonly #seats: readonly Seat[];
-  readonly #answering: readonly AnsweringSeat[];
-  readonly #leader: AnsweringSeat;
+  readonly #seats: readonly ShardMember[];
+  readonly #answering: readonly RespondingMember[];
+  readonly #leader: RespondingMember;
   readonly #voters: readonly string[];
   readonly #learners: readonly string[];
-  readonly #followers: ReadonlyMap<string, SeatFollower>;
+  readonly #followers: ReadonlyMap<string, MembershipFollower>;
 
-  constructor(record: FirstVoters, seats: readonly Seat[], leader: AnsweringSeat) {
+  constructor(record: FirstVoters, seats: readonly ShardMember[], leader: RespondingMember) {
     this.#record = record;
     this.#seats = seats;
     this.#answering = seats.flatMap((seat) =>
@@ -178,13 +184,13 @@ class Planner {
   }
 
   /** A member that was removed, lost what it acknowledged or has damaged data must not keep its memberId. */
-  setAside(): MembershipStep | null {
+  archiveData(): MembershipStep | null {
     const { configIndex, term } = this.#leader.status;
     for (const { name, status, leaving = false } of this.#answering) {
       const { memberId, formed } = status;
       if (!formed || leaving) continue;
       if (status.damage) {
-        if (this.#canGoOn(this.#voters)) {
+        if (this.#hasLiveMajority(this.#voters)) {
           return {
             step: 'set-aside',
             member: name,
@@ -200,7 +206,7 @@ class Planner {
       const lost = this.#followers.get(memberId)?.lostLog === true;
       const thinksItIsIn = status.voters.includes(memberId) || status.learners.includes(memberId);
       const removed = thinksItIsIn && !this.#isMember(memberId);
-      if (lost && !this.#canGoOn(this.#voters)) {
+      if (lost && !this.#hasLiveMajority(this.#voters)) {
         return {
           step: 'wait',
           why: `${name} lost its log, and too few other voters are reachable`,
@@ -233,34 +239,36 @@ class Planner {
     });
     if (gone === undefined) return null;
     const name = this.#nameOf(gone);
-    if (!this.#canGoOn(this.#voters.filter((voter) => voter !== gone))) {
+    if (!this.#hasLiveMajority(this.#voters.filter((voter) => voter !== gone))) {
       return { step: 'wait', why: `too few voters are reachable to remove ${gone} of ${name}` };
     }
     return this.#change('remove', gone, name);
   }
 
   /** Removes one leaving voter once there are more voters than desired: unreachable ones first, the leader last. */
-  sendAway(): MembershipStep | null {
-    const [gone] = this.#leaving().toSorted((one, other) => this.#turn(one) - this.#turn(other));
+  removeLeaving(): MembershipStep | null {
+    const [gone] = this.#leaving().toSorted(
+      (one, other) => this.#removalOrder(one) - this.#removalOrder(other),
+    );
     if (gone === undefined || this.#voters.length <= this.#wanted.length) return null;
-    const heir = this.#answering.find(
+    const target = this.#answering.find(
       ({ status, kind, leaving = false }) =>
         !leaving && kind !== 'log' && this.#votes(status.memberId) && this.#isLive(status),
     );
     const spare = this.#isLive({ memberId: gone }) ? 1 : 0;
     const others = this.#voters.filter((voter) => voter !== gone);
-    if (heir === undefined || !this.#canGoOn(others, spare)) return null;
+    if (target === undefined || !this.#hasLiveMajority(others, spare)) return null;
     if (gone !== this.#leader.status.memberId) {
       return this.#change('remove', gone, this.#nameOf(gone));
     }
     const { configIndex, term } = this.#leader.status;
-    const { memberId } = heir.status;
+    const { memberId } = target.status;
     const leader = this.#leader.name;
-    return { step: 'hand-over', leader, member: heir.name, memberId, configIndex, term };
+    return { step: 'hand-over', leader, member: target.name, memberId, configIndex, term };
   }
 
   /** Explains why a leaving member still votes, if nothing can be done about it now. */
-  whoStays(): MembershipStep | null {
+  explainLeaving(): MembershipStep | null {
     const [stays] = this.#leaving();
     if (stays === undefined) return null;
     const name = this.#nameOf(stays);
@@ -304,7 +312,7 @@ class Planner {
     );
     if (ready !== undefined) {
       const { memberId } = ready.status;
-      if (this.#canGoOn([...this.#voters, memberId])) {
+      if (this.#hasLiveMajority([...this.#voters, memberId])) {
         return this.#change('promote', memberId, ready.name);
       }
       return { step: 'wait', why: `too few voters are reachable to promote ${ready.name}` };
@@ -355,12 +363,12 @@ class Planner {
   }
 
   /** True if a majority of `voters` is reachable and caught up, even after `spare` more failures. */
-  #canGoOn(voters: readonly string[], spare = 0): boolean {
+  #hasLiveMajority(voters: readonly string[], spare = 0): boolean {
     const live = voters.filter((memberId) => this.#isLive({ memberId }));
     return live.length - spare > voters.length / 2;
   }
 
-  #isLive({ memberId }: Pick<SeatStatus, 'memberId'>): boolean {
+  #isLive({ memberId }: Pick<MembershipStatus, 'memberId'>): boolean {
     const follower = this.#followers.get(memberId);
     const good = follower !== undefined && follower.caughtUp && !follower.lostLog;
     // The leader may not have noticed yet that a member restarted with damaged data.
@@ -374,26 +382,26 @@ class Planner {
   }
 
   /** The desired members of the shard. */
-  get #wanted(): readonly Seat[] {
+  get #wanted(): readonly ShardMember[] {
     return this.#seats.filter(({ leaving = false }) => !leaving);
   }
 
   /** Returns the leaving voters, in reverse member order. */
   #leaving(): readonly string[] {
-    const place = (id: string): number =>
+    const position = (id: string): number =>
       this.#seats.findIndex((seat) => seat === this.#seatOf(id));
     return this.#voters
       .filter((id) => this.#seatOf(id)?.leaving === true)
-      .toSorted((one, other) => place(other) - place(one));
+      .toSorted((one, other) => position(other) - position(one));
   }
 
-  #turn(memberId: string): number {
+  #removalOrder(memberId: string): number {
     if (memberId === this.#leader.status.memberId) return 2;
     return this.#isLive({ memberId }) ? 1 : 0;
   }
 
   /** Returns the member that has or had `memberId`; null if that is unknown or the member no longer exists. */
-  #seatOf(memberId: string): Seat | null {
+  #seatOf(memberId: string): ShardMember | null {
     const sits = this.#seats.find(({ status }) => status?.memberId === memberId);
     if (sits !== undefined) return sits;
     const name = this.#nameOf(memberId);
@@ -401,7 +409,7 @@ class Planner {
   }
 
   /** True if the member now responds with a different memberId. */
-  #isTaken({ status }: Seat, memberId: string): boolean {
+  #isTaken({ status }: ShardMember, memberId: string): boolean {
     return status !== null && status.memberId !== memberId;
   }
 

@@ -7,7 +7,7 @@
  * stale request matches no member.
  */
 import { generationOf } from '#base/generation.ts';
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { MemberStatus, RecoverRequest } from '#admin-client/wire.ts';
 import { leaderAmong } from './membership.ts';
 import { slotsLeftFor } from './resharding.ts';
@@ -55,15 +55,15 @@ function byLog({ status: one }: Survivor, { status: other }: Survivor): number {
 
 /**
  * Describes the survivors and the administrator's options, as text that follows the shard's name.
- * @param order returns the command that requests a recovery with the given argument.
+ * @param commandFor returns the command that requests a recovery with the given argument.
  */
 export function describeRemainder(
   { voters, survivors, damaged }: Remainder,
   shard: string,
-  order: (argument: string) => string,
+  commandFor: (argument: string) => string,
 ): string {
   const [best] = survivors;
-  const damage = `has damaged data on ${andMore(damaged)}, which is left untouched. It `;
+  const damage = `has damaged data on ${truncatedList(damaged)}, which is left untouched. It `;
   const lost = `${damaged.length > 0 ? damage : ''}has lost its majority`;
   if (best === undefined && damaged.length > 0) {
     return `${lost}: no intact member answers. Bring one back, put back a copy of the damaged files and restart their member, or restore a backup into a new cluster`;
@@ -77,7 +77,7 @@ export function describeRemainder(
     damaged.length > 0
       ? 'Bring back the members that are missing, or put back a copy of the damaged files. Otherwise the shard can continue with one intact member, and loses the writes that this member lacks.'
       : 'It recovers automatically when the other voters return. Only if they are permanently lost, force it to continue with one surviving member. It then loses the writes that this member lacks.';
-  return `${lost}: of ${voters} voters there is only ${andMore(logs)}. ${choice} For ${best.name}: ${order(argumentFor(shard, best))}`;
+  return `${lost}: of ${voters} voters there is only ${truncatedList(logs)}. ${choice} For ${best.name}: ${commandFor(argumentFor(shard, best))}`;
 }
 
 function argumentFor(shard: string, { name, status }: Survivor): string {

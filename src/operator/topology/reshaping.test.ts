@@ -6,7 +6,12 @@ import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { type Member, memberCounts, type Shape, shardMembers, withLeaving } from './members.ts';
-import { nextMembershipStep, type Seat, seating, type SeatStatus } from './membership.ts';
+import {
+  nextMembershipStep,
+  type ShardMember,
+  memberTransitions,
+  type MembershipStatus,
+} from './membership.ts';
 
 type Counts = Omit<Shape, 'numShards'>;
 
@@ -51,10 +56,10 @@ class Shard {
   }
 
   /** Runs one reconcile: creates and deletes StatefulSets and performs one step. Returns true if work remains. */
-  look(): boolean {
+  reconcile(): boolean {
     this.#start();
     const seats = this.seats();
-    for (const name of seating(this.record, seats).departed) {
+    for (const name of memberTransitions(this.record, seats).departed) {
       this.processes.delete(name);
       this.steps.push(`${name} is gone`);
     }
@@ -93,15 +98,15 @@ class Shard {
     return [...this.processes.values()].find((process) => process.memberId === memberId);
   }
 
-  seats(): readonly Seat[] {
+  seats(): readonly ShardMember[] {
     const existing = [...this.processes.values()].map(({ member }) => member);
-    return withLeaving(this.wanted, existing).map((member): Seat => {
+    return withLeaving(this.wanted, existing).map((member): ShardMember => {
       const process = this.processes.get(member.name);
       return { ...member, status: process?.up === true ? this.#statusOf(process) : null };
     });
   }
 
-  #statusOf({ memberId, formed }: Process): SeatStatus {
+  #statusOf({ memberId, formed }: Process): MembershipStatus {
     const isMember = [...this.voters, ...this.learners].includes(memberId);
     const leads = memberId === this.leader;
     return {
@@ -159,8 +164,8 @@ function namesOfVoters(shard: Shard): readonly string[] {
 }
 
 function finish(shard: Shard): void {
-  let looks = 0;
-  while (shard.look()) expect(++looks).toBeLessThan(200);
+  let reconciles = 0;
+  while (shard.reconcile()) expect(++reconciles).toBeLessThan(200);
   expect(namesOfVoters(shard)).toEqual(shard.wanted.map(({ name }) => name).toSorted());
   expect([...shard.processes.keys()].toSorted()).toEqual(namesOfVoters(shard));
 }
@@ -228,7 +233,7 @@ test('no member is removed while the remaining data member cannot serve, and the
   const stays = shard.processOf(first);
   if (stays !== undefined) stays.up = false;
   shard.leader = second;
-  for (let looks = 0; looks < 10; looks++) shard.look();
+  for (let reconciles = 0; reconciles < 10; reconciles++) shard.reconcile();
   expect(shard.voters).toContain(second);
   expect(nextMembershipStep(shard.record, shard.seats())).toEqual({
     step: 'wait',
@@ -244,16 +249,16 @@ test('every shape is reachable from every other, even if the desired shape chang
   const any = (): Counts => shape(random.below(6), [3, 5, 7][random.below(3)]);
   for (let round = 0; round < 150; round++) {
     const shard = new Shard(any());
-    for (let wishes = 0; wishes < 3; wishes++) {
+    for (let changes = 0; changes < 3; changes++) {
       shard.wanted = membersOf(any());
-      for (let looks = random.below(25); looks > 0; looks--) {
+      for (let reconciles = random.below(25); reconciles > 0; reconciles--) {
         const before = shard.voters.length;
         const all = [...shard.processes.values()];
         for (const one of all) one.up = true;
         // At most one member fails, so a majority remains.
         if (random.below(3) === 0) all[random.below(all.length)].up = false;
         shard.elect();
-        shard.look();
+        shard.reconcile();
         const live = shard.voters.filter((id) => shard.processOf(id)?.up === true);
         const serving = live.some((id) => shard.processOf(id)?.member.kind === 'data');
         const couldServe = all.some(({ up, member }) => up && member.kind === 'data');

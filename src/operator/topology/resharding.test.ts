@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import type { MemberStatus, MovesStatus } from '#admin-client/wire.ts';
-import { type MovingShard, ownersOf, planResharding, unownedSlots } from './resharding.ts';
+import type { MemberStatus, MigrationStatus } from '#admin-client/wire.ts';
+import { type MigratingShard, ownersOf, planResharding, unownedSlots } from './resharding.ts';
 
-const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
+const STILL: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 
 /** Returns a shard whose primary reports these slots and migrations. */
 function shard(
   name: string,
   slots: readonly string[],
-  moves: Partial<MovesStatus> = {},
-  more: Partial<MovingShard> = {},
-): MovingShard {
+  moves: Partial<MigrationStatus> = {},
+  more: Partial<MigratingShard> = {},
+): MigratingShard {
   const status = { slots, settingsRevision: 1, moves: { ...STILL, ...moves } } as MemberStatus;
   const primary = { name: `${name}-001`, status };
   return { name, members: [], primary, serves: true, leaving: false, ...more };
 }
 
-const MOVING: MovesStatus['moving'] = {
+const MOVING: MigrationStatus['moving'] = {
   slots: [8192, 9000],
   to: '2',
   keys: 1,
@@ -37,7 +37,7 @@ test("a slice that its source has released but its target does not own yet count
 
 test('no goals are sent while the slot owners are unknown', () => {
   const silent = shard('2', [], {}, { primary: undefined, serves: false });
-  const nothing = { goals: new Map(), slotsToGo: null, empty: [], trouble: '' };
+  const nothing = { goals: new Map(), slotsToGo: null, empty: [], blocker: '' };
   expect(planResharding([shard('1', ['0-16383']), silent], 1)).toEqual(nothing);
   // A slice migrated between the status requests to the two shards.
   expect(planResharding([shard('1', ['0-8191']), shard('2', ['8193-16383'])], 1)).toEqual(nothing);
@@ -71,7 +71,7 @@ test('a leaving shard is empty only if it is not importing slots either', () => 
 
 test('the reason for a failed migration is reported', () => {
   const failed = shard('1', ['0-16383'], { lastFailure: { reason: 'shard 2 is full', agoMs: 1 } });
-  expect(planResharding([failed, shard('2', [])], 1).trouble).toBe(
+  expect(planResharding([failed, shard('2', [])], 1).blocker).toBe(
     'shard 1 is retrying its slot migration: shard 2 is full',
   );
 });
@@ -98,6 +98,6 @@ test('during a pause, migration goals are cleared and no shard is removed', () =
     goals: new Map([['1', []]]),
     slotsToGo: 8192,
     empty: [],
-    trouble: 'a backup is made',
+    blocker: 'a backup is made',
   });
 });

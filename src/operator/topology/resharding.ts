@@ -4,23 +4,23 @@
  * functions are pure.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { MovesStatus } from '#admin-client/wire.ts';
-import { balance, countSlots, type Gift, type Owner, slotsToMove } from './balance.ts';
-import { type Division, giftsTowards, isFor } from './slot-assignment.ts';
+import type { MigrationStatus } from '#admin-client/wire.ts';
+import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
+import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import { parseSlotRange, type SlotRange } from './slots.ts';
 
-export type MovingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;
+export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;
 
 export interface Resharding {
   /** The complete migration goal to send to each shard's primary, by shard name. */
-  readonly goals: ReadonlyMap<string, readonly Gift[]>;
+  readonly goals: ReadonlyMap<string, readonly SlotTransfer[]>;
   /** The number of slots that still have to migrate; null if it is currently unknown. */
   readonly slotsToGo: number | null;
   /** Leaving shards that are empty. */
   readonly empty: readonly string[];
   /** A message about what resharding waits for or what failed; '' if nothing blocks it. */
-  readonly trouble: string;
+  readonly blocker: string;
   /**
    * Set if a new slot assignment must be computed by `divide`, from the slot sizes. The caller must store the result
    * and pass it in before any slot migrates.
@@ -28,13 +28,13 @@ export interface Resharding {
   readonly toDivide?: readonly Owner[];
 }
 
-const SETTLED: Resharding = { goals: new Map(), slotsToGo: 0, empty: [], trouble: '' };
+const SETTLED: Resharding = { goals: new Map(), slotsToGo: 0, empty: [], blocker: '' };
 
 /**
  * Returns the slot owners according to the shards' logs, or null while any shard has no primary. A slice that its
  * source has released but its target does not own yet counts as the target's.
  */
-export function ownersOf(shards: readonly MovingShard[]): readonly Owner[] | null {
+export function ownersOf(shards: readonly MigratingShard[]): readonly Owner[] | null {
   const owners = new Map<string, { readonly leaving: boolean; readonly slots: SlotRange[] }>();
   const owned = new Uint8Array(SLOT_COUNT);
   for (const { name, primary, leaving } of shards) {
@@ -59,14 +59,14 @@ export function ownersOf(shards: readonly MovingShard[]): readonly Owner[] | nul
  * `before`. A slice in transit may appear unowned once, but not both times. Returns null if this is currently unknown.
  */
 export function unownedSlots(
-  shards: readonly MovingShard[],
+  shards: readonly MigratingShard[],
   before: readonly { readonly name: string; readonly slots: readonly string[] }[],
 ): readonly SlotRange[] | null {
   const owners = ownersOf(shards);
   if (owners === null) return null;
   if (freeSlots(owners).length === 0) return [];
   // After its source releases a slice, only the target reports it, as an import.
-  if (shards.some(({ primary }) => isMoving(primary?.status.moves))) return null;
+  if (shards.some(({ primary }) => isMigrating(primary?.status.moves))) return null;
   const known = new Set(shards.map(({ name }) => name));
   const past = before
     .filter(({ name }) => known.has(name))
@@ -131,58 +131,64 @@ function rangesOf(marks: Uint8Array, mark: 0 | 1): readonly SlotRange[] {
  * @param division the stored slot assignment; null if there is none yet.
  */
 export function planResharding(
-  shards: readonly MovingShard[],
+  shards: readonly MigratingShard[],
   revision: number,
   pause = '',
-  division: Division | null = null,
+  division: SlotAssignment | null = null,
 ): Resharding {
   const owners = ownersOf(shards) ?? [];
   const isKnown = countSlots(owners.flatMap(({ slots }) => slots)) === SLOT_COUNT;
   const isDecided = division !== null && isFor(division, owners);
-  const towards = isDecided ? giftsTowards(owners, division) : balance(owners);
-  const gifts = isKnown ? towards : new Map<string, readonly Gift[]>();
-  const slotsToGo = isKnown ? slotsToMove(gifts) : null;
-  const isTold = ({ primary }: MovingShard): boolean => (primary?.status.moves?.slotsToGo ?? 0) > 0;
-  const told = shards.filter(isTold).map(({ name }) => [name, []] as const);
+  const towards = isDecided ? transfersTowards(owners, division) : balance(owners);
+  const transfers = isKnown ? towards : new Map<string, readonly SlotTransfer[]>();
+  const slotsToGo = isKnown ? slotsToMigrate(transfers) : null;
+  const hasGoal = ({ primary }: MigratingShard): boolean =>
+    (primary?.status.moves?.slotsToGo ?? 0) > 0;
+  const clearedGoals = shards.filter(hasGoal).map(({ name }) => [name, []] as const);
   if (pause !== '') {
-    return { ...SETTLED, goals: new Map(told), slotsToGo, trouble: slotsToGo === 0 ? '' : pause };
+    return {
+      ...SETTLED,
+      goals: new Map(clearedGoals),
+      slotsToGo,
+      blocker: slotsToGo === 0 ? '' : pause,
+    };
   }
   if (slotsToGo === null) return { ...SETTLED, slotsToGo };
   const isLeaving = shards.some(({ leaving }) => leaving);
-  const fixed = slotsToGo === 0 && !isLeaving ? '' : whyFixed(shards);
+  const fixed = slotsToGo === 0 && !isLeaving ? '' : whyCannotMigrate(shards);
   if (fixed !== '' || !shards.every((shard) => isReady(shard, revision))) {
-    return { ...SETTLED, slotsToGo, trouble: fixed };
+    return { ...SETTLED, slotsToGo, blocker: fixed };
   }
   if (!isDecided && slotsToGo > 0 && (division !== null || hasMuch(shards))) {
-    return { ...SETTLED, goals: new Map(told), slotsToGo, toDivide: owners };
+    return { ...SETTLED, goals: new Map(clearedGoals), slotsToGo, toDivide: owners };
   }
   // An empty goal cancels an earlier one that is now obsolete.
-  const goals = new Map<string, readonly Gift[]>([...told, ...gifts]);
+  const goals = new Map<string, readonly SlotTransfer[]>([...clearedGoals, ...transfers]);
   const empty = shards.filter((shard) => shard.leaving && isEmpty(shard)).map(({ name }) => name);
   const [failure] = shards.flatMap(({ name, primary }) => {
     const last = primary?.status.moves?.lastFailure ?? null;
-    const isOver = last === null || last.agoMs > TOLD_MS || !gifts.has(name);
+    const isOver = last === null || last.agoMs > REPORT_FAILURE_MS || !transfers.has(name);
     return isOver ? [] : [`shard ${name} is retrying its slot migration: ${last.reason}`];
   });
-  return { goals, slotsToGo, empty, trouble: failure ?? '' };
+  return { goals, slotsToGo, empty, blocker: failure ?? '' };
 }
 
 /** Up to this much data, equal slot counts are as good as any other assignment. */
 const LITTLE_BYTES = 16 * 2 ** 20;
 
-function hasMuch(shards: readonly MovingShard[]): boolean {
+function hasMuch(shards: readonly MigratingShard[]): boolean {
   return shards.reduce((sum, { primary }) => sum + bytesOf(primary), 0) > LITTLE_BYTES;
 }
 
-function bytesOf(primary: MovingShard['primary']): number {
+function bytesOf(primary: MigratingShard['primary']): number {
   return primary?.status.memoryBytes ?? 0;
 }
 
 /** A failed migration is reported for this long. */
-const TOLD_MS = 60_000;
+const REPORT_FAILURE_MS = 60_000;
 
 /** Returns why the members cannot migrate slots, or '' if they can. */
-export function whyFixed(
+export function whyCannotMigrate(
   shards: readonly { readonly members: readonly Pick<SeenMember, 'name' | 'status'>[] }[],
 ): string {
   for (const { name, status } of shards.flatMap(({ members }) => members)) {
@@ -193,15 +199,15 @@ export function whyFixed(
 }
 
 /** No slots migrate while a shard is unavailable, because its share would go to the other shards. */
-function isReady({ serves, primary }: MovingShard, revision: number): boolean {
+function isReady({ serves, primary }: MigratingShard, revision: number): boolean {
   return serves && (primary?.status.settingsRevision ?? 0) >= revision;
 }
 
-function isEmpty({ primary }: MovingShard): boolean {
+function isEmpty({ primary }: MigratingShard): boolean {
   const { slots = null, moves = null } = primary?.status ?? {};
-  return slots?.length === 0 && moves !== null && !isMoving(moves);
+  return slots?.length === 0 && moves !== null && !isMigrating(moves);
 }
 
-function isMoving(moves: MovesStatus | null = null): boolean {
+function isMigrating(moves: MigrationStatus | null = null): boolean {
   return moves !== null && (moves.moving !== null || moves.importing > 0);
 }

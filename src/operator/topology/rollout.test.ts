@@ -25,7 +25,7 @@ test('log members restart first, then replicas, and the primary last, after a sw
   for (;;) {
     const step = nextRolloutStep(members);
     if (step.step !== 'restart') break;
-    turns.push(`${step.member}${step.handOver ? ' after a switchover' : ''}`);
+    turns.push(`${step.member}${step.switchover ? ' after a switchover' : ''}`);
     members = set(members, step.member, { current: true });
   }
   expect(turns).toEqual(['0001-l01', '0001-002', '0001-001 after a switchover']);
@@ -49,7 +49,7 @@ test('a primary without replicas is restarted without a switchover', () => {
   expect(nextRolloutStep(outdated)).toEqual({
     step: 'restart',
     member: '0001-001',
-    handOver: false,
+    switchover: false,
   });
 });
 

@@ -14,42 +14,43 @@ export interface RolloutMember {
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
   /** True if the member is ready, reachable and caught up. */
   readonly healthy: boolean;
-  /** Set if the member reports a full disk. `inTouch` is true if it knows a leader and its pod is not being deleted. */
-  readonly fullDisk?: { readonly inTouch: boolean };
+  /** Set if the member reports a full disk. `reachable` is true if it knows a leader and its pod is not being deleted. */
+  readonly fullDisk?: { readonly reachable: boolean };
   /** True if its pod runs the desired template. */
   readonly current: boolean;
 }
 
 export type RolloutStep =
   | { readonly step: 'done' }
-  /** Restart `member`. `handOver` requests a switchover first, if another data member can take over. */
-  | { readonly step: 'restart'; readonly member: string; readonly handOver: boolean }
+  /** Restart `member`. `switchover` requests a switchover first, if another data member can take over. */
+  | { readonly step: 'restart'; readonly member: string; readonly switchover: boolean }
   /** Wait until these members are healthy. */
   | { readonly step: 'wait'; readonly unhealthy: readonly string[] };
 
-const TURN = { unformed: 0, log: 1, replica: 2, primary: 3 } as const;
+const RESTART_ORDER = { unformed: 0, log: 1, replica: 2, primary: 3 } as const;
 
 export function nextRolloutStep(members: readonly RolloutMember[]): RolloutStep {
   const outdated = members.filter((member) => !member.current);
   if (outdated.length === 0) return { step: 'done' };
-  const broken = outdated.find((member) => !member.healthy && isSpared(member, members));
-  if (broken !== undefined) return { step: 'restart', member: broken.name, handOver: false };
+  const broken = outdated.find((member) => !member.healthy && isSafeToRestart(member, members));
+  if (broken !== undefined) return { step: 'restart', member: broken.name, switchover: false };
   const unhealthy = members.filter((member) => !member.healthy).map((member) => member.name);
   if (unhealthy.length > 0) return { step: 'wait', unhealthy };
   const [next] = outdated.toSorted(
-    (one, other) => TURN[one.role] - TURN[other.role] || (one.name < other.name ? -1 : 1),
+    (one, other) =>
+      RESTART_ORDER[one.role] - RESTART_ORDER[other.role] || (one.name < other.name ? -1 : 1),
   );
-  const handOver =
+  const switchover =
     next.role === 'primary' &&
     members.some((other) => other.shard === next.shard && other.role === 'replica');
-  return { step: 'restart', member: next.name, handOver };
+  return { step: 'restart', member: next.name, switchover };
 }
 
 /** True if restarting this unhealthy member does not reduce its shard's service. */
-function isSpared(member: RolloutMember, members: readonly RolloutMember[]): boolean {
+function isSafeToRestart(member: RolloutMember, members: readonly RolloutMember[]): boolean {
   if (member.fullDisk === undefined) return true;
   if (member.role === 'primary') return false;
   return members
     .filter(({ shard, name }) => shard === member.shard && name !== member.name)
-    .every(({ healthy, fullDisk }) => healthy || fullDisk?.inTouch === true);
+    .every(({ healthy, fullDisk }) => healthy || fullDisk?.reachable === true);
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Settings, UserSetting } from '#admin-client/wire.ts';
-import { type AclFacts, type AdmittedUser, decideSettings, keptUserNames } from './settings.ts';
+import { type ObservedAcl, type AdmittedUser, decideSettings, keptUserNames } from './settings.ts';
 
 function setting(name: string, password = 'aa'): UserSetting {
   const accessString = 'on ~* +@all';
@@ -11,7 +11,7 @@ function user(name: string, uid = `uid-${name}`): AdmittedUser {
   return { name, uid, setting: setting(name) };
 }
 
-function acl(state: 'found' | 'missing', ...users: readonly AdmittedUser[]): AclFacts {
+function acl(state: 'found' | 'missing', ...users: readonly AdmittedUser[]): ObservedAcl {
   return { state, name: 'my-acl', users };
 }
 

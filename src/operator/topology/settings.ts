@@ -14,7 +14,7 @@ export interface AdmittedUser {
   readonly setting: Settings['users'][number] | null;
 }
 
-export type AclFacts =
+export type ObservedAcl =
   | { readonly state: 'open' }
   | {
       readonly state: 'found' | 'missing';
@@ -27,7 +27,7 @@ export type AclFacts =
 const DEFAULT_USER = 'default';
 
 /** The only user of the built-in open-access ACL. It has all permissions and no password. */
-const EVERYONE: UserSetting = {
+const OPEN_DEFAULT_USER: UserSetting = {
   name: DEFAULT_USER,
   on: true,
   passwordSha256: [],
@@ -36,7 +36,7 @@ const EVERYONE: UserSetting = {
 };
 
 /** The disabled `default` user of an ACL that has no User with that name. */
-const NOBODY: UserSetting = {
+const DISABLED_DEFAULT_USER: UserSetting = {
   name: DEFAULT_USER,
   on: false,
   passwordSha256: [],
@@ -58,7 +58,7 @@ export interface SettingsDecision {
  * earlier settings, so the result must have a higher revision than those.
  */
 export function settingsFor(
-  acl: AclFacts,
+  acl: ObservedAcl,
   parameters: Parameters,
   kept: Settings | null,
   shards: readonly Pick<ShardView, 'formation' | 'members'>[],
@@ -88,7 +88,7 @@ export function lacksSettings(
  * @param newestRevision the highest revision that any member reports
  */
 export function decideSettings(
-  acl: AclFacts,
+  acl: ObservedAcl,
   kept: Settings | null,
   newestRevision: number,
   parameters: Parameters = {},
@@ -116,8 +116,8 @@ function uidIn(kept: Settings, name: string): string | undefined {
   return kept.users.find((user) => user.name === name)?.uid;
 }
 
-function desiredUsers(acl: AclFacts, kept: Settings | null): readonly UserSetting[] {
-  if (acl.state === 'open') return [EVERYONE];
+function desiredUsers(acl: ObservedAcl, kept: Settings | null): readonly UserSetting[] {
+  if (acl.state === 'open') return [OPEN_DEFAULT_USER];
   const users: UserSetting[] = [];
   for (const { name, uid, setting } of acl.users) {
     const last = kept?.users.find((user) => user.name === name && !isBuiltIn(user));
@@ -128,14 +128,17 @@ function desiredUsers(acl: AclFacts, kept: Settings | null): readonly UserSettin
   }
   if (!users.some((user) => user.name === DEFAULT_USER)) {
     const builtIn = acl.state === 'missing' ? kept?.users.find(isBuiltIn) : undefined;
-    users.push(builtIn ?? NOBODY);
+    users.push(builtIn ?? DISABLED_DEFAULT_USER);
   }
   return users.toSorted((one, other) => (one.name < other.name ? -1 : 1));
 }
 
 /** True for a user that the operator generated. It must not outlive the ACL that it was generated for. */
 function isBuiltIn(user: UserSetting): boolean {
-  return user.uid === undefined && (sameUsers([user], [EVERYONE]) || sameUsers([user], [NOBODY]));
+  return (
+    user.uid === undefined &&
+    (sameUsers([user], [OPEN_DEFAULT_USER]) || sameUsers([user], [DISABLED_DEFAULT_USER]))
+  );
 }
 
 function sameUsers(one: readonly UserSetting[], other: readonly UserSetting[]): boolean {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { clusterMembers, type Shape, shardNames } from './members.ts';
-import { decideClusterMode, decideShards, type ShapeFacts } from './shard-count.ts';
+import { decideClusterMode, decideShards, type ObservedShape } from './shard-count.ts';
 import { equalSlotRanges } from './slots.ts';
 
 const MIB = 2 ** 20;
@@ -11,7 +11,7 @@ function shape(numShards: number): Shape {
 }
 
 /** Returns a cluster of `numShards` formed shards whose primaries report `status`. */
-function formed(numShards: number, status: Partial<MemberStatus> = {}): ShapeFacts {
+function formed(numShards: number, status: Partial<MemberStatus> = {}): ObservedShape {
   const ranges = equalSlotRanges(numShards);
   const records = shardNames(numShards).map(
     (shard, at): BootstrapRecord => ({
@@ -32,12 +32,12 @@ function formed(numShards: number, status: Partial<MemberStatus> = {}): ShapeFac
     records: { formed: records, retiring: new Set(), retired: [], held: [], isAdopted: false },
     members,
     going: [],
-    hindrance: '',
+    blocker: '',
   };
 }
 
-function decided(numShards: number, facts: ShapeFacts): readonly string[] {
-  const { shards, refusal } = decideShards(numShards, facts);
+function decided(numShards: number, observed: ObservedShape): readonly string[] {
+  const { shards, refusal } = decideShards(numShards, observed);
   const names = shards.map(({ name, leaving }) => (leaving ? `${name} leaves` : name));
   return refusal === null ? names : [...names, refusal.message];
 }
@@ -72,9 +72,9 @@ test('shards are not removed if the data would not fit', () => {
 });
 
 test('a blocker keeps the shard count and is reported', () => {
-  const facts = { ...formed(1), hindrance: 'it is in standalone mode' };
-  expect(decided(2, facts)).toEqual(['0001', 'numShards stays 1: it is in standalone mode']);
-  expect(decided(1, facts)).toEqual(['0001']);
+  const observed = { ...formed(1), blocker: 'it is in standalone mode' };
+  expect(decided(2, observed)).toEqual(['0001', 'numShards stays 1: it is in standalone mode']);
+  expect(decided(1, observed)).toEqual(['0001']);
 });
 
 test('only a cluster with one shard can run in standalone mode', () => {

@@ -4,7 +4,7 @@
  */
 import { whyTooFew } from './capacity.ts';
 import type { Member, Shape } from './members.ts';
-import { whyFixed } from './resharding.ts';
+import { whyCannotMigrate } from './resharding.ts';
 import { primaryOf, type SeenMember } from './shard.ts';
 import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
 
@@ -18,18 +18,18 @@ export interface ShardsDecision {
 }
 
 /** The observed shards and members of a cluster. */
-export interface ShapeFacts {
+export interface ObservedShape {
   readonly records: ShardRecords;
   /** The existing members, desired or not, with their statuses. */
   readonly members: readonly (Member & Pick<SeenMember, 'status'>)[];
   /** Names of the shards that were being removed in the previous reconcile. */
   readonly going: readonly string[];
   /** An external reason why the shard count must not change; '' for none. */
-  readonly hindrance: string;
+  readonly blocker: string;
 }
 
-export function decideShards(numShards: number, facts: ShapeFacts): ShardsDecision {
-  const { records } = facts;
+export function decideShards(numShards: number, observed: ObservedShape): ShardsDecision {
+  const { records } = observed;
   const asked = planShards(numShards, records);
   const formed = records.formed.length - records.retiring.size;
   if (asked.every(({ slots }) => slots !== null)) {
@@ -38,7 +38,7 @@ export function decideShards(numShards: number, facts: ShapeFacts): ShardsDecisi
       asked.length === numShards ? null : ({ reason: 'ShardsWait', message } as const);
     return { shards: asked, refusal };
   }
-  const refusal = hasBegun(facts, asked) ? null : judge(facts, numShards);
+  const refusal = hasBegun(observed, asked) ? null : evaluate(observed, numShards);
   if (refusal === null) return { shards: asked, refusal };
   const message = `numShards stays ${formed}: ${refusal.message}`;
   return { shards: planShards(formed, records), refusal: { ...refusal, message } };
@@ -46,7 +46,7 @@ export function decideShards(numShards: number, facts: ShapeFacts): ShardsDecisi
 
 /** True if nothing changes or the change has started. A temporary problem never cancels a shard that is being added. */
 function hasBegun(
-  { records, members, going }: ShapeFacts,
+  { records, members, going }: ObservedShape,
   asked: readonly PlannedShard[],
 ): boolean {
   const formed = new Set(records.formed.map(({ shard }) => shard));
@@ -58,18 +58,18 @@ function hasBegun(
   return asked.filter((shard) => shard.leaving).every(({ name }) => going.includes(name));
 }
 
-function judge(
-  { records, members, hindrance }: ShapeFacts,
+function evaluate(
+  { records, members, blocker }: ObservedShape,
   numShards: number,
 ): ShardsDecision['refusal'] {
   const waits = (message: string) => ({ reason: 'ShardsWait', message }) as const;
-  if (hindrance !== '') return waits(hindrance);
+  if (blocker !== '') return waits(blocker);
   const ofShard = Map.groupBy(members, ({ shard }) => shard);
   const shards = records.formed.map(({ shard: name }) => {
     const seen = ofShard.get(name) ?? [];
     return { name, members: seen, primary: primaryOf(seen) };
   });
-  const fixed = whyFixed(shards);
+  const fixed = whyCannotMigrate(shards);
   if (fixed !== '') return waits(fixed);
   const silent = shards.find(({ primary }) => primary === undefined);
   if (silent !== undefined) return waits(`shard ${silent.name} has no primary now`);

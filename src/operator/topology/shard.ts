@@ -5,7 +5,12 @@
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { type FormationStep, nextFormationStep } from './formation.ts';
 import type { Member } from './members.ts';
-import { leaderAmong, type MembershipStep, nextMembershipStep, seating } from './membership.ts';
+import {
+  leaderAmong,
+  type MembershipStep,
+  nextMembershipStep,
+  memberTransitions,
+} from './membership.ts';
 import type { SlotRange } from './slots.ts';
 
 /** A member of the shard with its status. */
@@ -17,7 +22,7 @@ export interface SeenMember extends Member {
   readonly peerPort: number;
 }
 
-export interface ShardFacts {
+export interface ShardInputs {
   readonly shard: string;
   readonly members: readonly SeenMember[];
   /** Undefined before the shard is formed. */
@@ -73,12 +78,12 @@ export interface ShardView {
 }
 
 /** @param now RFC 3339, for the record */
-export function viewShard(facts: ShardFacts, now: string): ShardView {
-  const { shard, members, record } = facts;
+export function viewShard(observed: ShardInputs, now: string): ShardView {
+  const { shard, members, record } = observed;
   const staying = members.filter(({ leaving = false }) => !leaving);
   // Before a record exists, the shard has never depended on a leaving member.
   const formation = nextFormationStep(
-    record === undefined ? { ...facts, members: staying } : facts,
+    record === undefined ? { ...observed, members: staying } : observed,
     now,
   );
   const { departed, newcomers } =
@@ -87,13 +92,13 @@ export function viewShard(facts: ShardFacts, now: string): ShardView {
           departed: members.filter((one) => !staying.includes(one)).map(({ name }) => name),
           newcomers: [],
         }
-      : seating(record, members);
+      : memberTransitions(record, members);
   const isFormed = formation.step === 'formed' && record !== undefined;
   const primary = primaryOf(members);
   const anyone = members.find(({ status }) => status !== null && status.voters.length > 0);
   return {
     name: shard,
-    leaving: facts.leaving ?? false,
+    leaving: observed.leaving ?? false,
     members,
     present: members.filter(({ name }) => !departed.includes(name) && !newcomers.includes(name)),
     departed,
@@ -119,13 +124,13 @@ export function isReshaping({ record, members, newcomers }: ShardView): boolean 
  * @param isFormed true for a formed shard, even while it is being removed, and false afterward.
  */
 export function departedMembers(
-  roster: readonly Member[],
+  memberList: readonly Member[],
   shards: readonly ShardView[],
   isFormed: (shard: string) => boolean,
 ): readonly Member[] {
   const names = new Set(shards.map((shard) => shard.name));
   const departed = new Set(shards.flatMap((shard) => shard.departed));
-  return roster.filter(
+  return memberList.filter(
     ({ name, shard }) => departed.has(name) || (!names.has(shard) && !isFormed(shard)),
   );
 }

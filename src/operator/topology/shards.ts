@@ -44,8 +44,8 @@ export function planShards(wanted: number, records: ShardRecords): readonly Plan
     .filter((name) => !retiring.has(name))
     .toSorted();
   const taken = new Set([...records.formed, ...records.retired].map(({ shard }) => shard));
-  const room = Math.max(0, wanted - names.length);
-  const more = records.held.filter((name) => !taken.has(name)).slice(0, room);
+  const missing = Math.max(0, wanted - names.length);
+  const more = records.held.filter((name) => !taken.has(name)).slice(0, missing);
   const held = new Set(more);
   for (const name of held) taken.add(name);
   for (let number = 1; names.length + more.length < wanted; number++) {
@@ -86,11 +86,11 @@ export function firstNumber(wanted: number, records: readonly BootstrapRecord[])
   };
   if (fits(wanted)) return wanted;
   const least = Math.max(...records.map(({ shard }) => shardNumber(shard)));
-  for (let numShards = least; numShards <= MOST_SHARDS; numShards++) {
+  for (let numShards = least; numShards <= MAX_SHARDS; numShards++) {
     if (fits(numShards)) return numShards;
   }
   return null;
 }
 
 /** The maximum of numShards in the schema. */
-const MOST_SHARDS = 500;
+const MAX_SHARDS = 500;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { countSlots, type Owner, slotsToMove } from './balance.ts';
-import { type Division, divide, giftsTowards, isFor } from './slot-assignment.ts';
+import { countSlots, type Owner, slotsToMigrate } from './balance.ts';
+import { type SlotAssignment, divide, transfersTowards, isFor } from './slot-assignment.ts';
 import { equalSlotRanges } from './slots.ts';
 
 const MIB = 2 ** 20;
@@ -27,7 +27,7 @@ function sizes(others: Readonly<Record<number, number>> = {}): Float64Array {
 }
 
 /** Returns each shard's bytes relative to an equal share. */
-function partsOf(division: Division, bytes: Float64Array): number[] {
+function partsOf(division: SlotAssignment, bytes: Float64Array): number[] {
   const all = bytes.reduce((sum, size) => sum + size, 0);
   const loads = Object.values(division.slots).map((slots) =>
     slots.reduce(
@@ -39,7 +39,7 @@ function partsOf(division: Division, bytes: Float64Array): number[] {
   return loads.map((load) => (load * loads.length) / all);
 }
 
-function after(division: Division): Owner[] {
+function after(division: SlotAssignment): Owner[] {
   return Object.entries(division.slots).map(([name, slots]) => ({ name, slots, leaving: false }));
 }
 
@@ -87,7 +87,7 @@ test('a shard that is only slightly above its share keeps its slots', () => {
   const shards = formed(4).map((owner) => ({ ...owner, leaving: owner.name === 's4' }));
   const bytes = sizes({ 5: 3000 * MIB, 16_000: 1800 * MIB });
   const division = divide(shards, bytes);
-  const gifts = giftsTowards(shards, division);
+  const gifts = transfersTowards(shards, division);
   expect([...gifts.keys()]).toEqual(['s4']);
 });
 
@@ -108,7 +108,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
         ...more.map(empty),
       ];
       const division = divide(before, bytes);
-      const gifts = giftsTowards(before, division);
+      const gifts = transfersTowards(before, division);
       shards = after(division);
       const largest = (Math.max(...bytes) * count) / bytes.reduce((sum, size) => sum + size, 0);
       const parts = partsOf(division, bytes);
@@ -118,7 +118,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
         slots: countSlots(shards.flatMap(({ slots }) => slots)),
         hasEmpty: shards.some(({ slots }) => slots.length === 0),
         isKept: isFor(division, before) && isFor(division, shards),
-        slotsToGo: slotsToMove(giftsTowards(shards, division)),
+        slotsToGo: slotsToMigrate(transfersTowards(shards, division)),
         isGivenBack: [...gifts].some(([source, to]) => to.some(({ shard }) => shard === source)),
       };
       expect(result).toEqual({

@@ -9,16 +9,16 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import {
   balanced,
-  type Gift,
-  giftsBetween,
-  hand,
-  NOBODY,
+  type SlotTransfer,
+  transfersBetween,
+  assignFreeSlots,
+  NO_OWNER,
   type Owner,
   ownerTable,
 } from './balance.ts';
 import type { SlotRange } from './slots.ts';
 
-export interface Division {
+export interface SlotAssignment {
   /** The slots of each remaining shard, by shard name. */
   readonly slots: Readonly<Record<string, readonly SlotRange[]>>;
   /** All shards that existed when the assignment was computed, including leaving ones. */
@@ -33,7 +33,7 @@ const EMPTY_SHARE = 0.1;
 const LARGE_SHARE = 0.02;
 
 /** @param bytes the memory usage of each slot; null if it is unknown. */
-export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null): Division {
+export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null): SlotAssignment {
   const owner = ownerTable(shards);
   const byCount = balanced(shards, owner);
   const next = bytes === null ? byCount : byBytes(shards, owner, byCount, bytes);
@@ -42,14 +42,14 @@ export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null
   for (let first = 0; first < SLOT_COUNT; ) {
     let end = first + 1;
     while (end < SLOT_COUNT && next[end] === next[first]) end++;
-    if (next[first] !== NOBODY) slots.get(shards[next[first]].name)?.push([first, end - 1]);
+    if (next[first] !== NO_OWNER) slots.get(shards[next[first]].name)?.push([first, end - 1]);
     first = end;
   }
   return { slots: Object.fromEntries(slots), known: shards.map(({ name }) => name) };
 }
 
 /** True if the assignment was computed for these shards. Leaving shards without slots are ignored. */
-export function isFor({ slots, known }: Division, shards: readonly Owner[]): boolean {
+export function isFor({ slots, known }: SlotAssignment, shards: readonly Owner[]): boolean {
   const staying = shards.filter(({ leaving }) => !leaving).map(({ name }) => name);
   return (
     staying.length === Object.keys(slots).length &&
@@ -59,16 +59,16 @@ export function isFor({ slots, known }: Division, shards: readonly Owner[]): boo
 }
 
 /** Returns the migrations that each shard still has to perform. */
-export function giftsTowards(
+export function transfersTowards(
   shards: readonly Owner[],
-  { slots }: Division,
-): ReadonlyMap<string, readonly Gift[]> {
+  { slots }: SlotAssignment,
+): ReadonlyMap<string, readonly SlotTransfer[]> {
   const owner = ownerTable(shards);
   const wanted = ownerTable(shards.map(({ name }) => ({ slots: slots[name] ?? [] })));
   const next = owner.map((at, slot) =>
-    at === NOBODY || wanted[slot] === NOBODY ? at : wanted[slot],
+    at === NO_OWNER || wanted[slot] === NO_OWNER ? at : wanted[slot],
   );
-  return giftsBetween(shards, owner, next);
+  return transfersBetween(shards, owner, next);
 }
 
 function byBytes(
@@ -80,12 +80,12 @@ function byBytes(
   const staying = [...shards.keys()].filter((at) => !shards[at].leaving);
   const all = Array.from(bytes).reduce((sum, size) => sum + size, 0);
   const weightOf = (slot: number): number => bytes[slot] + (all / SLOT_COUNT) * EMPTY_SHARE;
-  const weights = Array.from(owner, (at, slot) => (at === NOBODY ? 0 : weightOf(slot)));
+  const weights = Array.from(owner, (at, slot) => (at === NO_OWNER ? 0 : weightOf(slot)));
   const share = weights.reduce((sum, weight) => sum + weight, 0) / staying.length;
   // The fullest shard holds at least the largest slot.
   const most = Math.max(share, ...weights) * TOLERANCE;
   if (loadsOf(shards, byCount, weightOf).every((load) => load <= most)) return byCount;
-  const next = new Int16Array(SLOT_COUNT).fill(NOBODY);
+  const next = new Int16Array(SLOT_COUNT).fill(NO_OWNER);
   const loads = shards.map(() => 0);
   const least = Math.max(share * LARGE_SHARE, (2 * share * staying.length) / SLOT_COUNT);
   const large = [...weights.keys()]
@@ -103,8 +103,8 @@ function byBytes(
     held[home] -= weight;
     held[at] += weight;
   }
-  const own = loadsOf(shards, owner, (slot) => (next[slot] === NOBODY ? weightOf(slot) : 0));
-  hand(owner, next, roomOf(shards, loads, own), weightOf);
+  const own = loadsOf(shards, owner, (slot) => (next[slot] === NO_OWNER ? weightOf(slot) : 0));
+  assignFreeSlots(owner, next, capacitiesOf(shards, loads, own), weightOf);
   return next;
 }
 
@@ -119,7 +119,7 @@ function loadsOf(
   weightOf: (slot: number) => number,
 ): number[] {
   const loads = shards.map(() => 0);
-  for (const [slot, at] of owner.entries()) if (at !== NOBODY) loads[at] += weightOf(slot);
+  for (const [slot, at] of owner.entries()) if (at !== NO_OWNER) loads[at] += weightOf(slot);
   return loads;
 }
 
@@ -130,12 +130,12 @@ function loadsOf(
  * @param loads each shard's weight of large slots.
  * @param own each shard's current weight of small slots.
  */
-function roomOf(
+function capacitiesOf(
   shards: readonly Owner[],
   loads: readonly number[],
   own: readonly number[],
 ): number[] {
-  const room = shards.map(() => 0);
+  const capacity = shards.map(() => 0);
   let open = [...shards.keys()].filter((at) => !shards[at].leaving);
   let left = own.reduce((sum, weight) => sum + weight, 0);
   const first = levelOf(open, loads, left);
@@ -147,11 +147,11 @@ function roomOf(
     };
     const settled = open.filter(isSettled);
     if (settled.length === 0 || settled.length === open.length) {
-      for (const at of open) room[at] = Math.max(0, level - loads[at]);
-      return room;
+      for (const at of open) capacity[at] = Math.max(0, level - loads[at]);
+      return capacity;
     }
     for (const at of settled) {
-      room[at] = own[at];
+      capacity[at] = own[at];
       left -= own[at];
     }
     open = open.filter((at) => !settled.includes(at));

@@ -2,7 +2,7 @@ import { array, assert, constantFrom, integer, property, record } from 'fast-che
 import { expect, test } from 'vitest';
 import { clusterMembers, memberCounts } from './members.ts';
 import type { Member, Shape } from './members.ts';
-import { assignZones, decideZoneSpread, judgeSpread, usableZones } from './zones.ts';
+import { assignZones, decideZoneSpread, evaluateSpread, usableZones } from './zones.ts';
 import type { PlacedVoter } from './zones.ts';
 
 const THREE = ['zone-a', 'zone-b', 'zone-c'];
@@ -50,7 +50,7 @@ test('with three zones or more no zone holds a majority of a shard', () => {
       const zoneNames = Array.from({ length: numZones }, (_, at) => `zone-${at}`);
       const whole = shape(of.numShards, of.numReplicasPerShard, of.copies);
       const { members, zones } = assign(whole, zoneNames);
-      const { reason, availabilityMode } = judgeSpread(placed(members, zones));
+      const { reason, availabilityMode } = evaluateSpread(placed(members, zones));
       expect(reason).toBe('Spread');
       expect(availabilityMode).toBe(of.numReplicasPerShard > 0 ? 'MultiAZ' : 'SingleAZ');
     }),
@@ -131,14 +131,14 @@ test('a shard with its majority in one zone is not spread', () => {
     kind: 'data',
     zone,
   });
-  const judge = (...zones: (string | undefined)[]) =>
-    judgeSpread(zones.map((zone, at) => voter(`m${at}`, zone)));
-  expect(judge('a', 'a', 'b')).toMatchObject({
+  const evaluate = (...zones: (string | undefined)[]) =>
+    evaluateSpread(zones.map((zone, at) => voter(`m${at}`, zone)));
+  expect(evaluate('a', 'a', 'b')).toMatchObject({
     reason: 'TooFewZones',
     availabilityMode: 'SingleAZ',
   });
-  expect(judge('a', 'a', 'b', 'c', 'a').reason).toBe('Concentrated');
-  expect(judge('a', 'b', 'c')).toMatchObject({ reason: 'Spread', availabilityMode: 'MultiAZ' });
-  expect(judge('a', 'b', undefined).reason).toBe('ZonesUnknown');
-  expect(judge().reason).toBe('ZonesUnknown');
+  expect(evaluate('a', 'a', 'b', 'c', 'a').reason).toBe('Concentrated');
+  expect(evaluate('a', 'b', 'c')).toMatchObject({ reason: 'Spread', availabilityMode: 'MultiAZ' });
+  expect(evaluate('a', 'b', undefined).reason).toBe('ZonesUnknown');
+  expect(evaluate().reason).toBe('ZonesUnknown');
 });

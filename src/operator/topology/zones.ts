@@ -5,7 +5,7 @@
  * zones allow, so with three or more zones no zone holds a majority; data members are spread before log members, and
  * the first primaries of different shards are spread too. The result is deterministic.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { Member } from './members.ts';
 import { shardNumber } from './members.ts';
 
@@ -44,7 +44,7 @@ export function assignZones(
   const assigned = new Map<string, string>();
   /** The number of members of each group in each zone. */
   const counts = new Map<string, number>();
-  const place = (member: Member, zone: string): void => {
+  const assign = (member: Member, zone: string): void => {
     assigned.set(member.name, zone);
     for (const group of groupsOf(member)) {
       const key = `${zone} ${group}`;
@@ -53,7 +53,7 @@ export function assignZones(
   };
   for (const member of members) {
     const zone = fixed.get(member.name);
-    if (zone !== undefined) place(member, zone);
+    if (zone !== undefined) assign(member, zone);
   }
   if (zones.length === 0) return assigned;
   for (const member of members) {
@@ -67,7 +67,7 @@ export function assignZones(
       };
     });
     scored.sort((one, other) => compare(one.score, other.score));
-    place(member, scored[0].zone);
+    assign(member, scored[0].zone);
   }
   return assigned;
 }
@@ -94,7 +94,7 @@ export interface PlacedVoter {
   readonly zone: string | undefined;
 }
 
-export interface SpreadJudgement {
+export interface SpreadResult {
   /** MultiAZ: after the loss of any one zone each shard still has a majority and a data member. */
   readonly availabilityMode: 'MultiAZ' | 'SingleAZ';
   /** Reason of the condition ZoneSpread; True only for `Spread`. */
@@ -103,10 +103,10 @@ export interface SpreadJudgement {
 }
 
 /** Evaluates how the voters of all shards are actually spread. */
-export function judgeSpread(voters: readonly PlacedVoter[]): SpreadJudgement {
+export function evaluateSpread(voters: readonly PlacedVoter[]): SpreadResult {
   const unknown = voters.filter((voter) => voter.zone === undefined);
   if (voters.length === 0 || unknown.length > 0) {
-    const names = andMore(unknown.map((voter) => voter.name));
+    const names = truncatedList(unknown.map((voter) => voter.name));
     const message = voters.length === 0 ? 'no voters yet' : `the zone of ${names} is unknown`;
     return { availabilityMode: 'SingleAZ', reason: 'ZonesUnknown', message };
   }

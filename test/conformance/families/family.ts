@@ -27,7 +27,7 @@ export interface Family {
   /** Commands whose replies depend on the current time, and a function that reduces a reply to its comparable part. */
   readonly reduced?: Readonly<Record<string, (reply: ReplyValue) => ReplyValue>>;
   /** Cursor-based scan commands, and the number of consecutive elements that form one item. */
-  readonly walks?: Readonly<Record<string, number>>;
+  readonly scans?: Readonly<Record<string, number>>;
   /**
    * Commands that change keys nondeterministically. Given the command and Holdfast's reply, the function returns the
    * equivalent command for the reference server, or null to send the same one.

@@ -73,7 +73,7 @@ export const generic: Family = {
   timed: { TTL: 2, PTTL: 2000, EXPIRETIME: 2, PEXPIRETIME: 2000 },
   unordered: { KEYS: 1 },
   random: ['DUMP'],
-  walks: { SCAN: 1 },
+  scans: { SCAN: 1 },
   dump: (key) => [
     ['TYPE', key],
     ['PEXPIRETIME', key],

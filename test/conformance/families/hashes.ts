@@ -40,6 +40,6 @@ export const hashes: Family = {
   },
   unordered: { HGETALL: 2, HKEYS: 1, HVALS: 1 },
   random: ['HRANDFIELD'],
-  walks: { HSCAN: 2 },
+  scans: { HSCAN: 2 },
   dump: (key) => [['HGETALL', key]],
 };

@@ -58,7 +58,7 @@ export const sets: Family = {
   },
   unordered: { SMEMBERS: 1, SINTER: 1, SUNION: 1, SDIFF: 1 },
   random: ['SRANDMEMBER'],
-  walks: { SSCAN: 1 },
+  scans: { SSCAN: 1 },
   replays: {
     // Remove from the reference server the members that Holdfast popped.
     SPOP: (line, ours) => {

@@ -184,7 +184,7 @@ export const sortedSets: Family = {
     SADD: (d) => [d.key(), ...members(d)],
   },
   random: ['ZRANDMEMBER'],
-  walks: { ZSCAN: 2 },
+  scans: { ZSCAN: 2 },
   doubles: [
     ...'ZADD ZINCRBY ZSCORE ZMSCORE ZRANK ZREVRANK ZRANGE ZREVRANGE ZRANGEBYSCORE'.split(' '),
     ...'ZREVRANGEBYSCORE ZPOPMIN ZPOPMAX ZMPOP ZSCAN ZUNION ZINTER ZDIFF'.split(' '),

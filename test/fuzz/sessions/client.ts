@@ -24,7 +24,7 @@ export interface Tools {
 export class FuzzClient {
   readonly #shard: SimShard;
   readonly #tools: Tools;
-  #place: SimMember | null = null;
+  #node: SimMember | null = null;
   #connection: SimConnection | null = null;
 
   constructor(shard: SimShard, tools: Tools) {
@@ -35,7 +35,7 @@ export class FuzzClient {
   step(): void {
     const { dice, scene } = this.#tools;
     const connection = this.#connection;
-    const member = this.#place?.member;
+    const member = this.#node?.member;
     const session =
       connection && !connection.closedByMember && member?.host.sessions.get(connection.id);
     if (!session || !member) {
@@ -70,14 +70,14 @@ export class FuzzClient {
     const { dice, scene } = this.#tools;
     const shard = this.#shard;
     const running = shard.members.filter(({ kind, member }) => kind === 'data' && member !== null);
-    const place = dice.chance(0.85) ? shard.primary : dice.pick(running);
-    if (place === undefined) return;
-    this.#place = place;
-    this.#connection = shard.connect(place);
+    const node = dice.chance(0.85) ? shard.primary : dice.pick(running);
+    if (node === undefined) return;
+    this.#node = node;
+    this.#connection = shard.connect(node);
     this.#connection.send = () => {};
     scene.lastClientId = this.#connection.id;
     const hello = [['HELLO', dice.pick(['2', '3']), 'AUTH', dice.pick(USER_NAMES), 'any']];
-    if (place !== shard.primary) hello.push(['READONLY']);
+    if (node !== shard.primary) hello.push(['READONLY']);
     if (dice.chance(0.4)) hello.push(['SELECT', '1']);
     if (dice.chance(0.2)) hello.push(['CLIENT', 'TRACKING', 'ON', ...dice.pick([[], ['BCAST']])]);
     if (dice.chance(0.2)) hello.push(['FUNCTION', 'LOAD', library(dice.pick(LIBRARY_NAMES))]);

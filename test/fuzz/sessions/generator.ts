@@ -56,7 +56,7 @@ export class Generator {
     const { group, arguments: docs = [] } = entry.spec;
     const parts = this.#parts(docs, group);
     if (docs.length > 0 && dice.chance(0.25)) {
-      for (let left = dice.between(1, 3); left > 0; left--) this.#bend(parts, docs, group);
+      for (let left = dice.between(1, 3); left > 0; left--) this.#mutate(parts, docs, group);
     }
     return [...entry.fullName.split('|'), ...parts.flat()];
   }
@@ -89,7 +89,7 @@ export class Generator {
     return words;
   }
 
-  #bend(parts: string[][], docs: readonly ArgumentDoc[], group: CommandGroup): void {
+  #mutate(parts: string[][], docs: readonly ArgumentDoc[], group: CommandGroup): void {
     const dice = this.#dice;
     const at = dice.below(parts.length + 1);
     const part = parts[at] ?? [];

@@ -67,7 +67,7 @@ function violation(rule: string, context: CommandContext): void {
 function watched<T>(context: CommandContext, spec: CommandSpec, run: () => T): T {
   const outer = running;
   const { awaitedBatch } = context.keyspace;
-  running = { context, spec, place: context.place, key: null };
+  running = { context, spec, place: context.databaseIndex, key: null };
   context.keyspace.awaitedBatch = awaitedBatch;
   try {
     return run();
@@ -165,7 +165,7 @@ const [locate, note, removeFor] = [
   original(Store.prototype, 'note'),
   original(Store.prototype, 'removeFor'),
 ];
-const ask = original(Runner.prototype, 'ask');
+const retry = original(Runner.prototype, 'retry');
 
 // Scripts turn any exception into an error reply, so invariant errors are detected when they are constructed.
 Object.setPrototypeOf(
@@ -202,8 +202,13 @@ Store.prototype.removeFor = function (effect, event) {
   running = outer;
 };
 
-Runner.prototype.ask = function (session, command, entry) {
+Runner.prototype.retry = function (session, command, entry) {
   const tryAnswer = (context: CommandContext): boolean =>
     watched(context, entry.spec, () => command.tryAnswer(context));
-  return ask.call(this, session, { awaits: command.awaits, giveUp: () => {}, tryAnswer }, entry);
+  return retry.call(
+    this,
+    session,
+    { awaits: command.awaits, onTimeout: () => {}, tryAnswer },
+    entry,
+  );
 };

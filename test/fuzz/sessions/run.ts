@@ -31,7 +31,7 @@ export const STATES: Readonly<Record<string, (member: Member) => boolean>> = {
   expiry: ({ keyspace }) => keyspace.statistics.expired > 0,
   'swapped databases': ({ keyspace }) => keyspace.places.known,
   rollback: ({ keyspace }) => keyspace.rewinds > 0,
-  snapshot: ({ snapshots }) => snapshots.walking,
+  snapshot: ({ snapshots }) => snapshots.scanning,
   'writes held for a migration': ({ host }) => TAG_SLOTS.some((slot) => host.holdsWrites(slot)),
   'migrated slot': ({ ownership }) => ownership.ranges.some(({ epoch }) => epoch > 1),
   failover: ({ role }) => role.leaderChanges > 1,
@@ -135,7 +135,7 @@ class Run implements Watcher {
     const slot = this.#dice.pick(TAG_SLOTS);
     const member = source.primary?.member;
     if (target === undefined || !member?.host.owns(slot)) return;
-    member.slotMoves.moves.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
+    member.slotMigration.migrations.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
   }
 
   #disturb(shard: SimShard): void {
@@ -158,9 +158,9 @@ class Run implements Watcher {
       );
       world.after(2500, () => network.heal());
     } else {
-      const place = dice.pick(members);
-      shard.crash(place);
-      shard.start(place);
+      const node = dice.pick(members);
+      shard.crash(node);
+      shard.start(node);
     }
   }
 
@@ -188,7 +188,7 @@ class Run implements Watcher {
         const isAtEnd = (one: Member | null): boolean => one?.applier.appliedIndex === index;
         return index !== undefined && all.every(isAtEnd) && !digests().includes(null);
       };
-      invariant(shard.world.runWhile(areLevel, SETTLE_MS), 'the members catch up');
+      invariant(shard.world.runUntilDone(areLevel, SETTLE_MS), 'the members catch up');
       const different = new Set(digests().map((one) => one?.digest));
       invariant(different.size === 1, `${what} has the digest of the primary`);
     };
@@ -197,9 +197,9 @@ class Run implements Watcher {
     const reply = ask(shard, shard.connect(shard.ready(SETTLE_MS)), 'DBSIZE');
     invariant(typeof reply === 'number', `the shard serves afterwards: ${JSON.stringify(reply)}`);
     compare('a replica');
-    for (const place of dataMembers.filter((one) => one !== shard.primary)) {
-      shard.crash(place, false);
-      shard.start(place);
+    for (const node of dataMembers.filter((one) => one !== shard.primary)) {
+      shard.crash(node, false);
+      shard.start(node);
     }
     compare('a replay of the log');
   }

@@ -17,6 +17,6 @@ export function ask(
   const before = client.replies.length;
   client.command(...words);
   const answered = (): boolean => client.replies.length > before || client.closedByMember;
-  if (!world.runWhile(answered, PATIENCE_MS)) throw new Error(`no reply to ${words.join(' ')}`);
+  if (!world.runUntilDone(answered, PATIENCE_MS)) throw new Error(`no reply to ${words.join(' ')}`);
   return client.replies.length > before ? client.replies.at(-1) : undefined;
 }

@@ -18,7 +18,7 @@ type Cache = Map<string, Reply>;
 
 export class Cachers extends SideClients {
   /** The number of invalidation messages received. */
-  told = 0;
+  invalidations = 0;
   readonly #caches = new Set<Cache>();
   #writes = 0;
   #hint = '';
@@ -31,11 +31,11 @@ export class Cachers extends SideClients {
   }
 
   /** Stops the clients, waits for pending invalidations, and checks that every cached value matches the shard. */
-  finish(mostMs: number): void {
+  finish(maxMs: number): void {
     const { world } = this.shard;
     this.running = false;
     world.runUntil(world.nowMs + SETTLE_MS);
-    const values = this.askPrimary(mostMs, ['MGET', ...CACHED_KEYS]);
+    const values = this.askPrimary(maxMs, ['MGET', ...CACHED_KEYS]);
     const outdated = this.#outdated(values);
     rule(outdated.length === 0, 'W6 no cache keeps what it was not told about', () => outdated);
   }
@@ -84,7 +84,7 @@ export class Cachers extends SideClients {
     };
     connection.onReply = (reply) => {
       if (Array.isArray(reply) && reply[0] === 'invalidate') {
-        this.told++;
+        this.invalidations++;
         const [, keys] = reply;
         if (Array.isArray(keys)) for (const key of keys) cache.delete(key as string);
         else cache.clear();

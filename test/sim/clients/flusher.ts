@@ -5,16 +5,16 @@
 import { utf8 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { ReplyError } from './client.ts';
-import type { Crew } from './migration-clients.ts';
+import type { MigrationClients } from './migration-clients.ts';
 import type { SimMember } from '../parts/member.ts';
-import type { MovingMoments } from '../migration/moments.ts';
+import type { MigrationTriggers } from '../migration/moments.ts';
 import type { SimShard } from '../parts/shard.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `flushed${i}`);
 const SLOTS = KEYS.map((key) => slotOfKey(utf8(key), 0, key.length));
 
 /** @param moments if given, most flushes run just as a shard receives the decision that it owns the migrated slots. */
-export function flusher(crew: Crew, moments: MovingMoments | null): void {
+export function flusher(crew: MigrationClients, moments: MigrationTriggers | null): void {
   const { shards, world } = crew.cluster;
   let round = 0;
   let isUnclear = false;
@@ -46,19 +46,19 @@ export function flusher(crew: Crew, moments: MovingMoments | null): void {
       world.after(500, () => begin(anywhere));
     };
     const flush = (shard: SimShard): void => {
-      const place = shard.primary;
-      if (place === undefined) {
+      const node = shard.primary;
+      if (node === undefined) {
         next();
         return;
       }
-      const before = epochsAt(place);
+      const before = epochsAt(node);
       const startMs = world.nowMs;
       crew.flushes++;
       crew.flushing = true;
-      const connection = shard.connect(place);
+      const connection = shard.connect(node);
       connection.onReply = (reply) => {
         connection.onClosed = () => {};
-        const after = epochsAt(place);
+        const after = epochsAt(node);
         crew.flushes++;
         crew.flushing = isUnclear;
         const isQuick = !isUnclear && world.nowMs - startMs < 50;
@@ -92,9 +92,10 @@ export function flusher(crew: Crew, moments: MovingMoments | null): void {
           return;
         }
         const isSame = before[at] === after[at];
-        if (isSame && before[at] > 0 && reply !== null) crew.wrong(`${KEYS[at]} survived FLUSHALL`);
+        if (isSame && before[at] > 0 && reply !== null)
+          crew.reportViolation(`${KEYS[at]} survived FLUSHALL`);
         if (isSame && before[at] === 0 && isQuick && reply !== value) {
-          crew.wrong(`${KEYS[at]} was deleted by a FLUSHALL on another shard`);
+          crew.reportViolation(`${KEYS[at]} was deleted by a FLUSHALL on another shard`);
         }
         check(at + 1, before, after, isQuick);
       });

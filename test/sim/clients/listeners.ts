@@ -18,7 +18,7 @@ const SUBSCRIBERS = 3;
 export class Listeners extends SideClients {
   /** The number of messages received. */
   messages = 0;
-  readonly #heard = new Set<string>();
+  readonly #received = new Set<string>();
   /** Keys whose write was or may have been refused, although the message was published. */
   readonly #unsure = new Set<string>();
   #keys = 0;
@@ -33,10 +33,10 @@ export class Listeners extends SideClients {
   }
 
   /** Stops the clients and checks that every key that a subscriber received exists. */
-  finish(mostMs: number): void {
+  finish(maxMs: number): void {
     this.running = false;
-    const keys = [...this.#heard].filter((key) => !this.#unsure.has(key));
-    const [, ...found] = this.askPrimary(mostMs, ['MGET', '{told}0', ...keys]);
+    const keys = [...this.#received].filter((key) => !this.#unsure.has(key));
+    const [, ...found] = this.askPrimary(maxMs, ['MGET', '{told}0', ...keys]);
     const lost = keys.filter((_, at) => found[at] !== 'x');
     rule(lost.length === 0, 'W10 nobody hears of a write that is lost', () => lost);
   }
@@ -87,7 +87,7 @@ export class Listeners extends SideClients {
       const [, channel, key] = reply;
       rule(channel === CHANNEL && typeof key === 'string', 'messages are whole', () => reply);
       this.messages++;
-      this.#heard.add(key);
+      this.#received.add(key);
     };
     connection.command('SUBSCRIBE', CHANNEL);
   }

@@ -7,7 +7,7 @@ import type { Reply } from './client.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import { ClusterClient } from '../migration/movers.ts';
 
-export class Crew {
+export class MigrationClients {
   readonly cluster: SimCluster;
   /** Descriptions of the violations. */
   readonly faults: string[] = [];
@@ -22,13 +22,13 @@ export class Crew {
   /** True if no faults are injected, apart from clock skew. */
   isCalm = false;
   /** True if acknowledged writes must never be lost. */
-  readonly #isSure: boolean;
+  readonly #isDurable: boolean;
   readonly #clients: ClusterClient[] = [];
-  #underWay = 0;
+  #activeClients = 0;
 
   constructor(cluster: SimCluster) {
     this.cluster = cluster;
-    this.#isSure = cluster.shards[0].options.durability !== 'async';
+    this.#isDurable = cluster.shards[0].options.durability !== 'async';
   }
 
   /** See {@link ClusterClient.redirects}. */
@@ -41,22 +41,22 @@ export class Crew {
     const { world } = this.cluster;
     const client = new ClusterClient(this.cluster);
     this.#clients.push(client);
-    this.#underWay++;
+    this.#activeClients++;
     const next = (): void => {
       if (this.running) world.after(world.between(0, thinkMs), () => round(client, next));
-      else this.#underWay--;
+      else this.#activeClients--;
     };
     next();
   }
 
-  wrong(what: string): void {
-    if (this.#isSure) this.faults.push(`${what} at ${this.cluster.world.nowMs.toFixed(1)}`);
+  reportViolation(what: string): void {
+    if (this.#isDurable) this.faults.push(`${what} at ${this.cluster.world.nowMs.toFixed(1)}`);
   }
 
   /** Stops new commands, waits for those in flight, and throws if there were violations. */
   end(limitMs = 30_000): void {
     this.running = false;
-    const done = this.cluster.world.runWhile(() => this.#underWay === 0, limitMs);
+    const done = this.cluster.world.runUntilDone(() => this.#activeClients === 0, limitMs);
     invariant(done, 'all commands are answered in the end');
     invariant(this.faults.length === 0, this.faults.slice(0, 5).join('; '));
   }
@@ -66,18 +66,18 @@ export class Crew {
  * Tracks the possible values of a counter. `low` was acknowledged, and increments up to `high` have an unknown outcome.
  */
 class Count {
-  readonly #crew: Crew;
+  readonly #crew: MigrationClients;
   readonly #key: string;
   #low = 0;
   #high = 0;
   /**
-   * The value of {@link Crew.flushes} at the start of the last answered command, and at the start of the command in
+   * The value of {@link MigrationClients.flushes} at the start of the last answered command, and at the start of the command in
    * flight.
    */
   #flushesBefore = 0;
   #flushes = 0;
 
-  constructor(crew: Crew, key: string) {
+  constructor(crew: MigrationClients, key: string) {
     this.#crew = crew;
     this.#key = key;
   }
@@ -93,7 +93,7 @@ class Count {
     this.#flushesBefore = this.#flushes;
     const least = mayBeLess ? 1 : this.#low + 1;
     if (!(count >= least && count <= this.#high)) {
-      crew.wrong(`${this.#key} is ${count}, not in ${least}..${this.#high}`);
+      crew.reportViolation(`${this.#key} is ${count}, not in ${least}..${this.#high}`);
     }
     this.#low = count;
     this.#high = count;
@@ -102,7 +102,7 @@ class Count {
 }
 
 /** Adds a client that increments a counter. */
-export function counter(crew: Crew, key: string, thinkMs = 4): void {
+export function counter(crew: MigrationClients, key: string, thinkMs = 4): void {
   const count = new Count(crew, key);
   crew.join(thinkMs, (client, next) => {
     count.begins();
@@ -120,7 +120,7 @@ const LONG = 'x'.repeat(100_000);
  * Adds a client that stores enough data in another client's slot to make copying slow. It increments a counter in a
  * large hash there.
  */
-export function hoarder(crew: Crew, tag: string): void {
+export function largeValueClient(crew: MigrationClients, tag: string): void {
   const key = `{${tag}}large`;
   const count = new Count(crew, key);
   let round = 0;
@@ -140,7 +140,7 @@ export function hoarder(crew: Crew, tag: string): void {
 }
 
 /** Adds a client whose transactions increment a counter, append to a list and add to a set. The three must agree. */
-export function bookkeeper(crew: Crew, tag: string): void {
+export function transactionClient(crew: MigrationClients, tag: string): void {
   const count = new Count(crew, tag);
   let at = 0;
   crew.join(12, (client, next) => {
@@ -157,7 +157,8 @@ export function bookkeeper(crew: Crew, tag: string): void {
       const results = replies?.at(-1) as Reply[] | undefined;
       if (results !== undefined) {
         const [number, length, added] = results;
-        if (number !== length || added !== 1) crew.wrong(`${tag} has ${JSON.stringify(results)}`);
+        if (number !== length || added !== 1)
+          crew.reportViolation(`${tag} has ${JSON.stringify(results)}`);
         count.is(Number(number));
       }
       next();
@@ -166,7 +167,7 @@ export function bookkeeper(crew: Crew, tag: string): void {
 }
 
 /** Adds two clients that increment the same number with WATCH. No number may be written twice. */
-export function rivals(crew: Crew, key: string): void {
+export function watchClients(crew: MigrationClients, key: string): void {
   const written = new Set<number>();
   let highest = 0;
   const { world } = crew.cluster;
@@ -184,7 +185,8 @@ export function rivals(crew: Crew, key: string): void {
         }
         const { connection } = client;
         const number = Number(seen[1] ?? 0) + 1;
-        if (number <= least) crew.wrong(`${key} went back to ${number - 1} after ${least}`);
+        if (number <= least)
+          crew.reportViolation(`${key} went back to ${number - 1} after ${least}`);
         const write = (): void => {
           if (client.connection !== connection) {
             next();
@@ -193,7 +195,8 @@ export function rivals(crew: Crew, key: string): void {
           const unit = [['MULTI'], ['SET', key, String(number)], ['EXEC']];
           client.sendHere(unit, (replies) => {
             if (Array.isArray(replies?.at(-1))) {
-              if (written.has(number)) crew.wrong(`two clients wrote ${number} to ${key}`);
+              if (written.has(number))
+                crew.reportViolation(`two clients wrote ${number} to ${key}`);
               written.add(number);
               highest = Math.max(highest, number);
               crew.acknowledged++;
@@ -208,7 +211,7 @@ export function rivals(crew: Crew, key: string): void {
 }
 
 /** Adds a producer that pushes jobs and a consumer that blocks for them. Each job must be delivered once. */
-export function workshop(crew: Crew, key: string): void {
+export function queueClients(crew: MigrationClients, key: string): void {
   const waiting = new Set<string>();
   const done = new Set<string>();
   let cutOff = 0;
@@ -228,14 +231,16 @@ export function workshop(crew: Crew, key: string): void {
         if (reply === undefined) cutOff++;
         if (Array.isArray(reply)) {
           const job = reply[1] as string;
-          if (done.has(job)) crew.wrong(`job ${job} of ${key} was delivered twice`);
+          if (done.has(job)) crew.reportViolation(`job ${job} of ${key} was delivered twice`);
           done.add(job);
           waiting.delete(job);
         }
         // At the end, drain the queue.
         if (!crew.running && (isHandingOut || reply !== null)) take();
         else if (!crew.running && waiting.size > cutOff) {
-          crew.wrong(`${waiting.size} jobs of ${key} were lost, but only ${cutOff} replies were`);
+          crew.reportViolation(
+            `${waiting.size} jobs of ${key} were lost, but only ${cutOff} replies were`,
+          );
           next();
         } else next();
       });
@@ -248,7 +253,7 @@ export function workshop(crew: Crew, key: string): void {
  * Adds a client that sets a key with a TTL and polls until it expires. The key must not expire early or late, and must
  * not reappear. Without faults, its TTL must never increase.
  */
-export function timekeeper(crew: Crew, key: string, slackMs: number): void {
+export function expiryClient(crew: MigrationClients, key: string, slackMs: number): void {
   const { world } = crew.cluster;
   let at = 0;
   crew.join(10, (client, next) => {
@@ -256,7 +261,7 @@ export function timekeeper(crew: Crew, key: string, slackMs: number): void {
     const value = String(at++);
     const begunMs = world.nowMs;
     const { flushes } = crew;
-    let looks = 6;
+    let pollsLeft = 6;
     client.send(['SET', key, value, 'PX', String(forMs)], (reply) => {
       if (reply === undefined) {
         next();
@@ -273,17 +278,20 @@ export function timekeeper(crew: Crew, key: string, slackMs: number): void {
         client.sendAll(question, (answers) => {
           const [found, leftMs] = answers ?? [];
           const isGone = found === null;
-          if (crew.isCalm && Number(leftMs) > leastMs) crew.wrong(`the TTL of ${key} increased`);
+          if (crew.isCalm && Number(leftMs) > leastMs)
+            crew.reportViolation(`the TTL of ${key} increased`);
           if (Number(leftMs) >= 0) leastMs = Number(leftMs);
           if (isGone && world.nowMs < begunMs + forMs - slackMs) {
-            if (!crew.flushing && crew.flushes === flushes) crew.wrong(`${key} expired too early`);
+            if (!crew.flushing && crew.flushes === flushes)
+              crew.reportViolation(`${key} expired too early`);
           }
           if (!isGone && found !== undefined) {
-            if (looks < 6) crew.wrong(`${key} reappeared after it expired`);
-            if (askedMs > setMs + forMs + slackMs) crew.wrong(`${key} did not expire in time`);
+            if (pollsLeft < 6) crew.reportViolation(`${key} reappeared after it expired`);
+            if (askedMs > setMs + forMs + slackMs)
+              crew.reportViolation(`${key} did not expire in time`);
           }
-          if (isGone) looks--;
-          if (looks === 0 || found === undefined) next();
+          if (isGone) pollsLeft--;
+          if (pollsLeft === 0 || found === undefined) next();
           else world.after(world.between(0, 15), look);
         });
       };

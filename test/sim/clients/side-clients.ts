@@ -7,7 +7,7 @@ import { Prng } from '#base/prng.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import { type Reply, ReplyError, type SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
-import { PATIENCE_MS, type Workload } from './workload.ts';
+import { REPLY_TIMEOUT_MS, type Workload } from './workload.ts';
 
 /** A request in flight. It ends when its reply arrives or the client stops waiting. */
 export interface Request {
@@ -28,30 +28,30 @@ export abstract class SideClients {
     this.random = new Prng(seed);
   }
 
-  /** Runs `step` after a random delay of up to `mostMs`, or later if the workload is paused. */
-  protected later(mostMs: number, step: () => void): void {
+  /** Runs `step` after a random delay of up to `maxMs`, or later if the workload is paused. */
+  protected later(maxMs: number, step: () => void): void {
     const { world } = this.shard;
-    world.after((this.random.below(1000) / 1000) * mostMs, () => {
+    world.after((this.random.below(1000) / 1000) * maxMs, () => {
       if (!this.running) return;
       if (world.nowMs < this.#workload.quietUntilMs) this.later(20, step);
       else step();
     });
   }
 
-  /** Starts a request. When it ends, including by disconnection or timeout, `next` runs within `mostMs`. */
+  /** Starts a request. When it ends, including by disconnection or timeout, `next` runs within `maxMs`. */
   protected request(
     connection: SimConnection,
-    mostMs: number,
+    maxMs: number,
     next: (kept: SimConnection | null) => void,
   ): Request {
     let over = false;
     const end = (kept: SimConnection | null): void => {
       if (over) return;
       over = true;
-      this.later(mostMs, () => next(kept));
+      this.later(maxMs, () => next(kept));
     };
     connection.onClosed = () => end(null);
-    this.shard.world.after(PATIENCE_MS, () => {
+    this.shard.world.after(REPLY_TIMEOUT_MS, () => {
       if (over) return;
       end(null);
       connection.leave();
@@ -61,18 +61,18 @@ export abstract class SideClients {
 
   /** Sends `commands` to the primary after all faults are healed, and returns the array reply of the last command. */
   protected askPrimary(
-    mostMs: number,
+    maxMs: number,
     ...commands: readonly (readonly string[])[]
   ): readonly Reply[] {
     const { world } = this.shard;
     let answer: readonly Reply[] | null = null;
     const ask = (): void => {
-      const place = this.shard.primary;
-      if (place === undefined) {
+      const node = this.shard.primary;
+      if (node === undefined) {
         world.after(20, ask);
         return;
       }
-      const connection = this.shard.connect(place);
+      const connection = this.shard.connect(node);
       connection.onReply = (reply) => {
         if (Array.isArray(reply)) answer = reply;
         else if (reply instanceof ReplyError) world.after(20, ask);
@@ -80,7 +80,7 @@ export abstract class SideClients {
       connection.commands(commands);
     };
     ask();
-    const done = world.runWhile(() => answer !== null, mostMs);
+    const done = world.runUntilDone(() => answer !== null, maxMs);
     rule(done, 'a mended shard answers', () => commands);
     return answer ?? [];
   }

@@ -96,15 +96,15 @@ export class Workers extends SideClients {
   }
 
   /** Checks that every worker is served and every job is in the right list. Call it after all faults are healed. */
-  finish(mostMs: number): void {
+  finish(maxMs: number): void {
     const { world } = this.shard;
     this.#served.clear();
-    const served = world.runWhile(() => this.#served.size === WORKERS, mostMs);
+    const served = world.runUntilDone(() => this.#served.size === WORKERS, maxMs);
     rule(served, 'who waits for a key is served or sent away', () => [...this.#served]);
     this.running = false;
     world.runUntil(world.nowMs + 600);
     const lists = this.askPrimary(
-      mostMs,
+      maxMs,
       ['MULTI'],
       ['LRANGE', JOBS, '0', '-1'],
       ['LRANGE', DONE, '0', '-1'],

@@ -14,11 +14,11 @@ import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts
 import type { SimShard } from '../parts/shard.ts';
 
 /** How long a client waits for an answer. */
-export const PATIENCE_MS = 500;
+export const REPLY_TIMEOUT_MS = 500;
 /** The interval at which a new tag comes into use, and the number of tags in use at a time. */
 const TAG_MS = 300;
 const TAGS = 2;
-const MOST_STEPS = 300_000;
+const MAX_STEPS = 300_000;
 /** The probability that a client runs a compare-and-set with WATCH. */
 const WATCH_CHANCE = 0.08;
 
@@ -52,7 +52,7 @@ const REFUSED =
   /^(?:MOVED|CLUSTERDOWN|LOADING|READONLY|OOM|TRYAGAIN|EXECABORT|ERR Protocol error: unauthenticated)\b/;
 
 /** The result of a single command that was refused inside a script. EXEC refuses all of its commands instead. */
-const NO_ROOM = '!OOM';
+const OUT_OF_MEMORY = '!OOM';
 
 /** One operation as its client sees it. */
 interface Pending {
@@ -109,10 +109,10 @@ export class History {
     let steps = 0;
     for (const all of this.#operations.values()) {
       for (const operations of parts(all)) {
-        const verdict = checkLinearizable(model, operations, MOST_STEPS);
-        steps += verdict.steps;
-        rule(verdict.kind === 'linearizable', `linearizable (${verdict.kind})`, () =>
-          explain(operations, verdict.kind === 'violated' ? verdict.longest : []),
+        const result = checkLinearizable(model, operations, MAX_STEPS);
+        steps += result.steps;
+        rule(result.kind === 'linearizable', `linearizable (${result.kind})`, () =>
+          explain(operations, result.kind === 'violated' ? result.longest : []),
         );
       }
     }
@@ -307,7 +307,7 @@ class Client {
   readonly #workload: Workload;
   #connection: SimConnection | null = null;
   /** True if the last burst failed. The next one is then small, because its outcome may be unknown too. */
-  #troubled = false;
+  #lastFailed = false;
   /** The member of the last redirect, or '' for any member. */
   #hint = '';
 
@@ -337,36 +337,36 @@ class Client {
       return;
     }
     if (world.random.chance(WATCH_CHANCE)) this.#compareAndSet(connection);
-    else this.#converse(connection, this.#workload.burst(this.#troubled ? 1 : Infinity));
+    else this.#sendBurst(connection, this.#workload.burst(this.#lastFailed ? 1 : Infinity));
   }
 
   #compareAndSet(connection: SimConnection): void {
     const reading = this.#workload.watching();
-    this.#converse(connection, [reading], ([answer]) => {
+    this.#sendBurst(connection, [reading], ([answer]) => {
       const text = answer ?? '';
       if (typeof text !== 'string' || text.startsWith('!')) return false;
       // Defer this, to avoid reentering the member that is sending the reply.
       this.#shard.world.after(0, () => {
         const changing = this.#workload.changing(reading.commands[0][1], text);
-        this.#converse(connection, [changing]);
+        this.#sendBurst(connection, [changing]);
       });
       return true;
     });
   }
 
   /** @param then receives the replies after a success. If it returns false, the client continues with its next step. */
-  #converse(
+  #sendBurst(
     connection: SimConnection,
     burst: readonly Pending[],
     then: (answers: readonly Answer[]) => boolean = () => false,
   ): void {
     const { world } = this.#shard;
-    converse(this.#shard, connection, burst, this.#workload.history, (outcome) => {
+    sendBurst(this.#shard, connection, burst, this.#workload.history, (outcome) => {
       if (outcome.moved !== '') this.#hint = outcome.moved;
-      this.#troubled = outcome.trouble;
-      if (outcome.trouble) this.#connection = null;
+      this.#lastFailed = outcome.failed;
+      if (outcome.failed) this.#connection = null;
       else if (then(outcome.answers)) return;
-      this.#after(world.between(0, outcome.trouble ? 15 : this.#workload.thinkMs));
+      this.#after(world.between(0, outcome.failed ? 15 : this.#workload.thinkMs));
     });
   }
 
@@ -383,14 +383,14 @@ class Client {
  * none.
  */
 export function connectTo(shard: SimShard, hint: string, random: Prng): SimConnection | null {
-  const places = shard.members.filter(({ member, kind }) => member && kind === 'data');
-  if (places.length === 0) return null;
-  return shard.connect(places.find(({ id }) => id === hint) ?? places[random.below(places.length)]);
+  const nodes = shard.members.filter(({ member, kind }) => member && kind === 'data');
+  if (nodes.length === 0) return null;
+  return shard.connect(nodes.find(({ id }) => id === hint) ?? nodes[random.below(nodes.length)]);
 }
 
-export interface Conversation {
+export interface BurstOutcome {
   /** True if the connection must not be reused. */
-  readonly trouble: boolean;
+  readonly failed: boolean;
   /** The memberId of a redirect, or '' if there was none. */
   readonly moved: string;
   /** The replies to the last answered operation. */
@@ -398,17 +398,17 @@ export interface Conversation {
 }
 
 /** Sends all of `burst` in one write, records the replies, and calls `done` once. */
-export function converse(
+export function sendBurst(
   shard: SimShard,
   connection: SimConnection,
   burst: readonly Pending[],
   history: History,
-  done: (outcome: Conversation) => void,
+  done: (outcome: BurstOutcome) => void,
 ): void {
   const { world } = shard;
   let at = 0;
   let replies: Reply[] = [];
-  let trouble = false;
+  let failed = false;
   let moved = '';
   let over = false;
   let last: readonly Answer[] = [];
@@ -416,7 +416,7 @@ export function converse(
     if (over) return;
     over = true;
     for (; at < burst.length; at++) history.record(burst[at], undefined, Infinity, Infinity);
-    done({ trouble, moved, answers: last });
+    done({ failed, moved, answers: last });
   };
   connection.onReply = (reply) => {
     if (over) return;
@@ -427,11 +427,11 @@ export function converse(
     replies = [];
     at++;
     if (typeof answers === 'string') {
-      trouble = true;
+      failed = true;
       moved = movedTo(answers) || moved;
     } else if (answers.length > 0) {
       last = answers;
-      const ran = answers.map((answer) => answer !== NO_ROOM);
+      const ran = answers.map((answer) => answer !== OUT_OF_MEMORY);
       const commands = pending.commands.filter((_, i) => ran[i]);
       if (commands.length > 0) {
         const given = answers.filter((_, i) => ran[i]);
@@ -441,7 +441,7 @@ export function converse(
     if (at === burst.length) end();
   };
   connection.onClosed = () => {
-    trouble = true;
+    failed = true;
     // The member closed the connection because MULTI or WATCH arrived while it was loading. No later command can have
     // run, so no outcome is unknown.
     const [first] = replies;
@@ -449,9 +449,9 @@ export function converse(
     if (isTooEarly && replies.length === 1) at = burst.length;
     end();
   };
-  world.after(PATIENCE_MS, () => {
+  world.after(REPLY_TIMEOUT_MS, () => {
     if (over) return;
-    trouble = true;
+    failed = true;
     end();
     connection.leave();
   });

@@ -2,8 +2,8 @@
  * Triggers a fault exactly when one shard sends a given migration frame to another. The final phase of a migration
  * takes only a few milliseconds, so random faults rarely hit it.
  */
-import { decodeFrame, type MoveFrame } from '#node/migration/frames.ts';
-import { PEER_FRAME_MOVE } from '#node/shard/ports.ts';
+import { decodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
+import { PEER_FRAME_MIGRATION } from '#node/shard/ports.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimMember } from '../parts/member.ts';
 import type { SimShard } from '../parts/shard.ts';
@@ -11,47 +11,47 @@ import type { SimShard } from '../parts/shard.ts';
 /** The target's acknowledgment of data, and all frames of a migration's final phase. */
 export const MOMENTS = ['taken', 'prepare', 'prepared', 'verdict', 'ended'] as const;
 
-const PATIENCE_MS = 1500;
+const ARMED_MS = 1500;
 
 /** A member, and its shard. */
-export interface Place {
+export interface ShardMember {
   readonly shard: SimShard;
-  readonly place: SimMember;
+  readonly node: SimMember;
 }
 
-type Deed = (from: Place, to: Place) => void;
+type Action = (from: ShardMember, to: ShardMember) => void;
 
 interface Armed {
-  readonly moment: MoveFrame['type'];
+  readonly moment: MigrationFrame['type'];
   readonly untilMs: number;
-  readonly deed: Deed;
+  readonly action: Action;
 }
 
-export class MovingMoments {
+export class MigrationTriggers {
   /** Called for every migration frame. */
-  onFrame: (frame: MoveFrame) => void = () => {};
+  onFrame: (frame: MigrationFrame) => void = () => {};
   readonly #cluster: SimCluster;
   #armed: Armed[] = [];
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     cluster.network.onSent = (from, to, type, bytes) => {
-      const frame = type === PEER_FRAME_MOVE ? decodeFrame(bytes) : null;
+      const frame = type === PEER_FRAME_MIGRATION ? decodeFrame(bytes) : null;
       if (frame === null) return;
       this.onFrame(frame);
-      this.#came(frame.type, from, to);
+      this.#fire(frame.type, from, to);
     };
   }
 
-  /** Calls `deed` the next time that this frame type is sent, if that happens soon. */
-  arm(moment: MoveFrame['type'], deed: Deed): void {
-    this.#armed.push({ moment, untilMs: this.#cluster.world.nowMs + PATIENCE_MS, deed });
+  /** Calls `action` the next time that this frame type is sent, if that happens soon. */
+  arm(moment: MigrationFrame['type'], action: Action): void {
+    this.#armed.push({ moment, untilMs: this.#cluster.world.nowMs + ARMED_MS, action });
   }
 
   /** Drops all frames of this type until {@link disarm} is called. */
-  lose(moment: MoveFrame['type']): void {
+  lose(moment: MigrationFrame['type']): void {
     this.#cluster.network.loses = (type, bytes) =>
-      type === PEER_FRAME_MOVE && decodeFrame(bytes)?.type === moment;
+      type === PEER_FRAME_MIGRATION && decodeFrame(bytes)?.type === moment;
   }
 
   disarm(): void {
@@ -59,23 +59,23 @@ export class MovingMoments {
     this.#armed = [];
   }
 
-  #came(moment: MoveFrame['type'], from: string, to: string): void {
+  #fire(moment: MigrationFrame['type'], from: string, to: string): void {
     const { world } = this.#cluster;
     const at = this.#armed.findIndex(
       (armed) => armed.moment === moment && armed.untilMs >= world.nowMs,
     );
     if (at < 0) return;
-    const [{ deed }] = this.#armed.splice(at, 1);
+    const [{ action }] = this.#armed.splice(at, 1);
     const [sender, receiver] = [this.#find(from), this.#find(to)];
     if (sender === null || receiver === null) return;
     // Defer the action, because the member is still running.
-    world.after(0, () => deed(sender, receiver));
+    world.after(0, () => action(sender, receiver));
   }
 
-  #find(id: string): Place | null {
+  #find(id: string): ShardMember | null {
     for (const shard of this.#cluster.shards) {
-      const place = shard.members.find((member) => member.id === id);
-      if (place !== undefined) return { shard, place };
+      const node = shard.members.find((member) => member.id === id);
+      if (node !== undefined) return { shard, node };
     }
     return null;
   }

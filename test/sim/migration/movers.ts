@@ -6,7 +6,7 @@ import type { SimMember } from '../parts/member.ts';
 import type { SimShard } from '../parts/shard.ts';
 
 const AGAIN_MS = 20;
-const PATIENCE_MS = 3000;
+const REPLY_TIMEOUT_MS = 3000;
 
 /** Keeps at most one connection, to one member. */
 export class ClusterClient {
@@ -23,7 +23,7 @@ export class ClusterClient {
   ask(...words: string[]): Reply {
     const answers: (Reply | undefined)[] = [];
     this.send(words, (reply) => answers.push(reply));
-    const done = this.#cluster.world.runWhile(() => answers.length > 0, 10_000);
+    const done = this.#cluster.world.runUntilDone(() => answers.length > 0, 10_000);
     const [answer] = answers;
     invariant(done && answer !== undefined, `${words.join(' ')} is answered`);
     return answer;
@@ -96,7 +96,7 @@ export class ClusterClient {
       replies.push(reply);
       if (replies.length === commands.length) end(replies);
     };
-    this.#cluster.world.after(PATIENCE_MS, () => {
+    this.#cluster.world.after(REPLY_TIMEOUT_MS, () => {
       if (over) return;
       this.#leave();
       end(undefined);
@@ -119,15 +119,15 @@ export class ClusterClient {
 
   /** @param id the memberId, or '' for any primary. */
   #connect(id: string): SimConnection | null {
-    const places: { readonly shard: SimShard; readonly place: SimMember }[] = [];
+    const nodes: { readonly shard: SimShard; readonly node: SimMember }[] = [];
     for (const shard of this.#cluster.shards) {
-      for (const place of shard.members) {
-        const isMeant = id === '' ? place.member?.state === 'primary' : place.id === id;
-        if (isMeant && place.member !== null) places.push({ shard, place });
+      for (const node of shard.members) {
+        const isMeant = id === '' ? node.member?.state === 'primary' : node.id === id;
+        if (isMeant && node.member !== null) nodes.push({ shard, node });
       }
     }
-    if (places.length === 0) return null;
-    const { shard, place } = places[this.#cluster.world.random.below(places.length)];
-    return shard.connect(place);
+    if (nodes.length === 0) return null;
+    const { shard, node } = nodes[this.#cluster.world.random.below(nodes.length)];
+    return shard.connect(node);
   }
 }

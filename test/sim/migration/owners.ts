@@ -23,12 +23,12 @@ export class Owners {
   }
 
   /** Checks the slots of all primaries that hold a lease now. */
-  look(): void {
+  check(): void {
     const served: { readonly shard: string; readonly spans: readonly (readonly number[])[] }[] = [];
     for (const [at, shard] of this.#cluster.shards.entries()) {
-      for (const place of shard.members) {
-        if (place.member?.state !== 'primary' || !place.leased) continue;
-        const { ranges, spans } = place.member.ownership;
+      for (const node of shard.members) {
+        if (node.member?.state !== 'primary' || !node.leased) continue;
+        const { ranges, spans } = node.member.ownership;
         served.push({ shard: shard.name, spans });
         if (this.#seen.get(shard) === ranges) continue;
         if (this.#seen.has(shard)) this.changes++;
@@ -68,16 +68,16 @@ export class Owners {
       for (const [first, last] of primary?.member?.ownership.spans ?? []) {
         for (let slot = first; slot <= last; slot++) owners[slot]++;
       }
-      for (const place of members) {
-        const { member } = place;
-        if (member === null || place.kind === 'log' || !member.applier.caughtUp) continue;
+      for (const node of members) {
+        const { member } = node;
+        if (member === null || node.kind === 'log' || !member.applier.caughtUp) continue;
         const { keyspace, ownership } = member;
         for (let slot = 0; slot < SLOTS; slot++) {
           if (ownership.owns(slot) || keyspace.countKeysInSlot(slot) === 0) continue;
-          wrong.push(`${name}/${place.name} has keys of slot ${slot}, which it does not own`);
+          wrong.push(`${name}/${node.name} has keys of slot ${slot}, which it does not own`);
           break;
         }
-        if (keyspace.aside.size > 0) wrong.push(`${name}/${place.name} still has staged keys`);
+        if (keyspace.staged.size > 0) wrong.push(`${name}/${node.name} still has staged keys`);
       }
     }
     const odd = [...owners.entries()].filter(([, count]) => count !== 1);

@@ -7,24 +7,24 @@ import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { SimCluster } from '../parts/cluster.ts';
 import {
-  bookkeeper,
+  transactionClient,
   counter,
-  Crew,
-  hoarder,
-  rivals,
-  timekeeper,
-  workshop,
+  MigrationClients,
+  largeValueClient,
+  watchClients,
+  expiryClient,
+  queueClients,
 } from '../clients/migration-clients.ts';
 import { flusher } from '../clients/flusher.ts';
 import type { Kind, SimMember } from '../parts/member.ts';
-import { MOMENTS, MovingMoments } from './moments.ts';
+import { MOMENTS, MigrationTriggers } from './moments.ts';
 import {
   answerLate,
   decideSlowly,
   giveTwice,
   offerAgain,
   shrinkAndGrow,
-  tellTheWrongOne,
+  notifyDeposedPrimary,
 } from './scenarios.ts';
 import { NO_OBSERVER } from '../observer.ts';
 import { Owners } from './owners.ts';
@@ -33,7 +33,7 @@ import type { ShardOptions, SimShard } from '../parts/shard.ts';
 
 const STEPS = 14;
 /** The interval between slot ownership checks. */
-const LOOK_MS = 2;
+const CHECK_INTERVAL_MS = 2;
 
 const KINDS: readonly (readonly Kind[])[] = [
   ['data', 'data', 'log'],
@@ -95,11 +95,11 @@ function drawProfile(seed: number): Profile {
   };
 }
 
-class MovingRun {
+class MigrationRun {
   readonly cluster: SimCluster;
-  readonly crew: Crew;
+  readonly crew: MigrationClients;
   readonly owners: Owners;
-  readonly moments: MovingMoments;
+  readonly moments: MigrationTriggers;
   readonly faults: Record<string, number> = {};
   readonly #profile: Profile;
   /** The slots that have keys. */
@@ -126,9 +126,9 @@ class MovingRun {
     );
     const slots = bounds.slice(1).map((end, i) => [[bounds[i], end - 1]] as const);
     this.cluster = new SimCluster(slots, profile.options);
-    this.crew = new Crew(this.cluster);
+    this.crew = new MigrationClients(this.cluster);
     this.owners = new Owners(this.cluster);
-    this.moments = new MovingMoments(this.cluster);
+    this.moments = new MigrationTriggers(this.cluster);
     this.moments.onFrame = (frame) => {
       // Report this now. Otherwise a successful retry of the migration would hide it.
       if (
@@ -158,18 +158,18 @@ class MovingRun {
     cluster.network.lossChance = random.chance(0.3) && !isCalm ? 0.05 : 0;
     cluster.network.duplicateChance = random.chance(0.3) ? 0.1 : 0;
     cluster.lateChance = random.chance(0.3) ? 0.2 : 0;
-    this.#employ();
-    this.#look();
+    this.#startClients();
+    this.#checkOwners();
     if (this.#profile.isAimed) this.#aim();
     if (this.#profile.isCrossed) this.#cross();
     for (let step = 0; step < STEPS; step++) {
-      this.#order();
+      this.#requestMigration();
       cluster.pass(random.below(200));
       if (random.chance(0.5) && !isCalm) this.#disturb();
       if (owners.faults.length + crew.faults.length > 0) return [...owners.faults, ...crew.faults];
     }
     this.#mend();
-    const settled = cluster.world.runWhile(() => isSettled(cluster), 30_000);
+    const settled = cluster.world.runUntilDone(() => isSettled(cluster), 30_000);
     if (!settled) return [`not settled: ${describeState(cluster)}`];
     crew.end();
     cluster.pass(500);
@@ -183,7 +183,7 @@ class MovingRun {
     const { isCalm } = this.#profile;
     const { random } = cluster.world;
     if (!isCalm && random.chance(0.4)) {
-      if (random.chance(0.7)) tellTheWrongOne(cluster, moments);
+      if (random.chance(0.7)) notifyDeposedPrimary(cluster, moments);
       else answerLate(cluster, moments, this.#counted);
     } else {
       crew.isCalm = true;
@@ -202,7 +202,7 @@ class MovingRun {
     else offerAgain(cluster, moments, slot);
   }
 
-  #employ(): void {
+  #startClients(): void {
     const { crew } = this;
     const { flushes, wallErrorMs, isLarge, isAimed } = this.#profile;
     const join = (count: number, name: string, begin: (key: string) => void): number[] => {
@@ -213,25 +213,25 @@ class MovingRun {
       return slots;
     };
     this.#counted = join(6, 'counter', (key) => counter(crew, key, 10));
-    this.#listed = join(3, 'book', (key) => bookkeeper(crew, key));
-    const timed = join(3, 'time', (key) => timekeeper(crew, key, 2 * wallErrorMs + 150));
+    this.#listed = join(3, 'book', (key) => transactionClient(crew, key));
+    const timed = join(3, 'time', (key) => expiryClient(crew, key, 2 * wallErrorMs + 150));
     this.#delicate = timed;
-    if (isLarge) join(2, 'counter', (key) => hoarder(crew, key));
+    if (isLarge) join(2, 'counter', (key) => largeValueClient(crew, key));
     if (flushes) {
       flusher(crew, isAimed ? this.moments : null);
       return;
     }
-    this.#delicate = [...timed, ...join(2, 'rivals', (key) => rivals(crew, key))];
-    join(2, 'jobs', (key) => workshop(crew, key));
+    this.#delicate = [...timed, ...join(2, 'rivals', (key) => watchClients(crew, key))];
+    join(2, 'jobs', (key) => queueClients(crew, key));
   }
 
-  #look(): void {
-    this.owners.look();
-    this.cluster.world.after(LOOK_MS, () => this.#look());
+  #checkOwners(): void {
+    this.owners.check();
+    this.cluster.world.after(CHECK_INTERVAL_MS, () => this.#checkOwners());
   }
 
   /** Requests the migration of a random range, or of the last range back to its source. */
-  #order(): void {
+  #requestMigration(): void {
     const { shards, world } = this.cluster;
     let slots = this.#range();
     const [first, last] = slots;
@@ -245,7 +245,7 @@ class MovingRun {
     }
     if (from === to) return;
     this.#last = { from, to, slots };
-    from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [slots] }]);
+    from.primary?.member?.slotMigration.migrations.setGoal([{ shard: to.name, slots: [slots] }]);
   }
 
   /** Returns a random slot range, usually around a client's keys. */
@@ -264,51 +264,51 @@ class MovingRun {
     const { shards, world } = this.cluster;
     const { random } = world;
     const shard = one(random, shards);
-    const place = random.chance(0.7)
+    const node = random.chance(0.7)
       ? (shard.primary ?? shard.members[0])
       : one(random, shard.members);
     const kind = one(random, KINDS_OF_FAULTS);
     if (!this.#profile.isAimed || random.chance(0.2)) {
-      this.#strike(kind, shard, place);
+      this.#strike(kind, shard, node);
       return;
     }
     this.moments.arm(one(random, MOMENTS), (from, to) => {
       const whom = random.chance(0.5) ? from : to;
-      this.#strike(kind, whom.shard, whom.place);
+      this.#strike(kind, whom.shard, whom.node);
     });
   }
 
-  #strike(kind: (typeof KINDS_OF_FAULTS)[number], shard: SimShard, place: SimMember): void {
+  #strike(kind: (typeof KINDS_OF_FAULTS)[number], shard: SimShard, node: SimMember): void {
     const { shards, world, network } = this.cluster;
     const { random } = world;
     this.faults[kind] = (this.faults[kind] ?? 0) + 1;
     switch (kind) {
       case 'kill':
       case 'power':
-        crash(shard, place, kind === 'power');
+        crash(shard, node, kind === 'power');
         break;
       case 'pause':
-        shard.pause(place, random.below(800));
+        shard.pause(node, random.below(800));
         break;
       case 'isolate': {
         const others = shards.flatMap(({ members }) => members.map(({ id }) => id));
-        network.isolate(place.id, others);
+        network.isolate(node.id, others);
         world.after(random.below(1000), () => network.heal());
         break;
       }
       case 'estrange': {
         // The other shards can still reach the member.
         network.isolate(
-          place.id,
+          node.id,
           shard.members.map(({ id }) => id),
         );
         world.after(random.below(1500), () => network.heal());
         break;
       }
       case 'hand-over':
-        shard.ask(place, (member) => {
+        shard.ask(node, (member) => {
           const { term, configIndex } = member.raft;
-          void member.handOver({ term, configIndex, target: '', timeoutMs: 1000 });
+          void member.switchover({ term, configIndex, target: '', timeoutMs: 1000 });
         });
         break;
       default: {
@@ -333,24 +333,24 @@ class MovingRun {
     network.duplicateChance = 0;
     network.heal();
     for (const shard of shards) {
-      for (const place of shard.members) {
-        if (place.member === null && !place.lost) shard.start(place);
+      for (const node of shard.members) {
+        if (node.member === null && !node.lost) shard.start(node);
       }
     }
   }
 }
 
 /** Runs one seed and returns its violations. */
-export function moveThroughFaults(seed: number): string[] {
-  return new MovingRun(seed, null).run();
+export function migrateThroughFaults(seed: number): string[] {
+  return new MigrationRun(seed, null).run();
 }
 
 /** Runs one seed for the thread pool. `print` receives the trace lines. */
-export function runMovingSeed(
+export function runMigrationSeed(
   seed: number,
   print: ((line: string) => void) | null = null,
 ): RunResult {
-  const run = new MovingRun(seed, print);
+  const run = new MigrationRun(seed, print);
   let failure: string | null = null;
   try {
     failure = run.run().join('\n') || null;
@@ -375,18 +375,18 @@ export function runMovingSeed(
   };
 }
 
-function crash(shard: SimShard, place: SimMember, power: boolean): void {
-  if (place.member === null) return;
-  shard.crash(place, power);
+function crash(shard: SimShard, node: SimMember, power: boolean): void {
+  if (node.member === null) return;
+  shard.crash(node, power);
   shard.world.after(shard.world.random.below(500), () => {
-    if (place.member === null && !place.lost) shard.start(place);
+    if (node.member === null && !node.lost) shard.start(node);
   });
 }
 
 /** Returns true if no migration is requested, running or waiting for its decision to be confirmed. */
 function isSettled({ shards }: SimCluster): boolean {
   return shards.every(({ primary }) => {
-    const moves = primary?.member?.slotMoves;
+    const moves = primary?.member?.slotMigration;
     if (moves === undefined) return false;
     const { moving, slotsToGo } = moves.status();
     if (moving !== null || slotsToGo > 0) return false;
@@ -397,7 +397,7 @@ function isSettled({ shards }: SimCluster): boolean {
 function describeState({ shards }: SimCluster): string {
   return JSON.stringify(
     shards.map(({ name, primary }) => {
-      const moves = primary?.member?.slotMoves;
+      const moves = primary?.member?.slotMigration;
       const { leaving, coming } = moves?.ledger ?? {};
       const ways = [...(leaving?.values() ?? []), ...(coming?.values() ?? [])];
       return [name, primary?.name, moves?.status(), ways];

@@ -8,13 +8,13 @@ import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { planShards } from '#operator/topology/shards.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimMember } from '../parts/member.ts';
-import type { MovingMoments } from './moments.ts';
+import type { MigrationTriggers } from './moments.ts';
 import type { SimShard } from '../parts/shard.ts';
 
-const STANDS_MS = 2500;
+const PAUSE_MS = 2500;
 /** Writes are held back for 2 s at most. */
 const LATE_MS = [1950, 2200] as const;
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 /** The timeout after which an expected event counts as never happening. */
 const NEVER_MS = 30_000;
 
@@ -24,18 +24,18 @@ const NEVER_MS = 30_000;
  */
 export function decideSlowly(
   { shards: [one, other], world }: SimCluster,
-  moments: MovingMoments,
+  moments: MigrationTriggers,
   slots: readonly number[],
 ): void {
   const spans = slots.map((slot) => [slot, slot] as const);
   for (let round = 0; round < 4; round++) {
     const [from, to] = round % 2 === 0 ? [one, other] : [other, one];
     for (let left = slots.length; left > 0; left--) {
-      moments.arm('prepare', (_from, { shard, place }) => {
-        shard.pause(place, world.between(5, 60));
+      moments.arm('prepare', (_from, { shard, node }) => {
+        shard.pause(node, world.between(5, 60));
       });
     }
-    from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: spans }]);
+    from.primary?.member?.slotMigration.migrations.setGoal([{ shard: to.name, slots: spans }]);
     world.runUntil(world.nowMs + 300);
     moments.disarm();
   }
@@ -47,12 +47,12 @@ export function decideSlowly(
  */
 export function answerLate(
   { shards: [source, target], network, world }: SimCluster,
-  moments: MovingMoments,
+  moments: MigrationTriggers,
   slots: readonly number[],
 ): void {
-  moments.arm('prepare', (from, to) => network.slow(to.place.id, from.place.id, LATE_MS));
+  moments.arm('prepare', (from, to) => network.slow(to.node.id, from.node.id, LATE_MS));
   const spans = slots.map((slot) => [slot, slot] as const);
-  source.primary?.member?.slotMoves.moves.setGoal([{ shard: target.name, slots: spans }]);
+  source.primary?.member?.slotMigration.migrations.setGoal([{ shard: target.name, slots: spans }]);
   world.runUntil(world.nowMs + 2400);
   moments.disarm();
   network.heal();
@@ -63,37 +63,37 @@ export function answerLate(
  * partitioned from its shard and paused while a new primary imports the slots. The source's primary releases the slots
  * and crashes. Its successor has missed the target's failover, and sends the decision to the deposed primary.
  */
-export function tellTheWrongOne(
+export function notifyDeposedPrimary(
   { shards: [source, target], network, world }: SimCluster,
-  moments: MovingMoments,
+  moments: MigrationTriggers,
 ): void {
   const { primary: outdated } = target;
   const { primary: first } = source;
   if (outdated === undefined || first === undefined) return;
-  const heirs = heirsOf(source, first);
-  if (heirs.length === 0 || heirsOf(target, outdated).length === 0) return;
-  const endMs = world.nowMs + STANDS_MS;
-  for (const heir of heirs) heir.hearsGossip = false;
+  const successors = successorsOf(source, first);
+  if (successors.length === 0 || successorsOf(target, outdated).length === 0) return;
+  const endMs = world.nowMs + PAUSE_MS;
+  for (const successor of successors) successor.receivesGossip = false;
   network.isolate(
     outdated.id,
     target.members.map(({ id }) => id),
   );
-  target.pause(outdated, STANDS_MS);
-  const leads = (place: SimMember): boolean => place.member?.state === 'primary';
-  const hasAnother = (): boolean => heirsOf(target, outdated).some(leads);
-  if (world.runWhile(hasAnother, PATIENCE_MS)) {
+  target.pause(outdated, PAUSE_MS);
+  const leads = (node: SimMember): boolean => node.member?.state === 'primary';
+  const hasAnother = (): boolean => successorsOf(target, outdated).some(leads);
+  if (world.runUntilDone(hasAnother, TIMEOUT_MS)) {
     world.runUntil(world.nowMs + 50);
-    moments.arm('prepared', (from, to) => network.cut(to.place.id, from.place.id));
-    moments.arm('verdict', ({ place }) => source.crash(place, false));
+    moments.arm('prepared', (from, to) => network.cut(to.node.id, from.node.id));
+    moments.arm('verdict', ({ node }) => source.crash(node, false));
     const [[slot] = [0]] = first.member?.ownership.spans ?? [];
     const goal = [{ shard: target.name, slots: [[slot, slot + 99]] as const }];
-    first.member?.slotMoves.moves.setGoal(goal);
+    first.member?.slotMigration.migrations.setGoal(goal);
   }
   // The deposed primary reads its queued frames before it learns that it is no longer the leader.
   world.runUntil(endMs + 100);
   moments.disarm();
   network.heal();
-  for (const heir of heirs) heir.hearsGossip = true;
+  for (const successor of successors) successor.receivesGossip = true;
   if (first.member === null) source.start(first);
 }
 
@@ -103,7 +103,7 @@ export function tellTheWrongOne(
  */
 export function giveTwice(
   { shards, world }: SimCluster,
-  moments: MovingMoments,
+  moments: MigrationTriggers,
   slot: number,
 ): void {
   const source = shards.find((shard) => owns(shard, slot));
@@ -124,21 +124,21 @@ export function giveTwice(
  */
 export function offerAgain(
   { shards, world }: SimCluster,
-  moments: MovingMoments,
+  moments: MigrationTriggers,
   slot: number,
 ): void {
   const source = shards.find((shard) => owns(shard, slot));
   if (source === undefined) return;
   const [target] = shards.filter((shard) => shard !== source);
   moments.lose('verdict');
-  moments.arm('prepare', ({ place }) => {
-    source.crash(place, false);
-    source.start(place);
+  moments.arm('prepare', ({ node }) => {
+    source.crash(node, false);
+    source.start(node);
   });
-  world.runWhile(() => {
+  world.runUntilDone(() => {
     give(source, target, slot, slot);
     return false;
-  }, PATIENCE_MS);
+  }, TIMEOUT_MS);
   moments.disarm();
 }
 
@@ -147,12 +147,13 @@ export function offerAgain(
  */
 export function shrinkAndGrow(cluster: SimCluster, slot: number): void {
   const { shards, world } = cluster;
-  const [heir] = shards;
+  const [successor] = shards;
   const leaving = shards[shards.length - 1];
-  const hasRetired = world.runWhile(() => {
-    give(leaving, heir, 0, SLOT_COUNT - 1);
+  const hasRetired = world.runUntilDone(() => {
+    give(leaving, successor, 0, SLOT_COUNT - 1);
     const { primary } = leaving;
-    if (primary !== undefined) leaving.ask(primary, ({ slotMoves }) => void slotMoves.retire());
+    if (primary !== undefined)
+      leaving.ask(primary, ({ slotMigration }) => void slotMigration.retire());
     return primary?.member?.ownership.retired === true;
   }, NEVER_MS);
   invariant(hasRetired, 'a shard gives all slots away, and retires');
@@ -166,7 +167,7 @@ export function shrinkAndGrow(cluster: SimCluster, slot: number): void {
   }).find((shard) => shard.added);
   invariant(added !== undefined, 'a shard is added');
   const newcomer = cluster.replace(leaving, added.name);
-  const hasCome = world.runWhile(() => {
+  const hasCome = world.runUntilDone(() => {
     for (const shard of shards) if (shard !== newcomer) give(shard, newcomer, slot, slot);
     return owns(newcomer, slot);
   }, NEVER_MS);
@@ -184,13 +185,15 @@ function recordOf({ name, options }: SimShard): BootstrapRecord {
 }
 
 function give(from: SimShard, to: SimShard, first: number, last: number): void {
-  from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [[first, last]] }]);
+  from.primary?.member?.slotMigration.migrations.setGoal([
+    { shard: to.name, slots: [[first, last]] },
+  ]);
 }
 
 function owns({ primary }: SimShard, slot: number): boolean {
   return primary?.member?.ownership.owns(slot) === true;
 }
 
-function heirsOf({ members }: SimShard, primary: SimMember): SimMember[] {
-  return members.filter((place) => place !== primary && place.kind === 'data');
+function successorsOf({ members }: SimShard, primary: SimMember): SimMember[] {
+  return members.filter((node) => node !== primary && node.kind === 'data');
 }

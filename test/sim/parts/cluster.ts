@@ -19,7 +19,7 @@ export class SimCluster {
   readonly shards: SimShard[];
   /** The probability that gossip reaches a shard with a long delay. */
   lateChance = 0;
-  readonly #told = new Map<string, string>();
+  readonly #lastSent = new Map<string, string>();
   readonly #newest = new Map<string, ShardDescriptor>();
   #version = 0;
   /** The gossip version counter at the time a shard was added. A new shard counts its own versions from the start. */
@@ -47,7 +47,7 @@ export class SimCluster {
 
   /** Removes a shard permanently, and forms a new shard without slots. */
   replace(gone: SimShard, name: string): SimShard {
-    for (const place of gone.members) gone.crash(place);
+    for (const node of gone.members) gone.crash(node);
     const shard = this.#form(name, [], gone.options);
     this.shards[this.shards.indexOf(gone)] = shard;
     this.#versionsBefore.set(shard, this.#version - shard.members.length);
@@ -72,9 +72,9 @@ export class SimCluster {
         const { term } = member.raft;
         const { ranges: slots, retired } = member.ownership;
         const content = JSON.stringify([term, id, slots, retired]);
-        if (this.#told.get(id) === content) continue;
-        this.#told.set(id, content);
-        this.#tell({
+        if (this.#lastSent.get(id) === content) continue;
+        this.#lastSent.set(id, content);
+        this.#broadcast({
           shard: shard.name,
           term,
           version: ++this.#version - (this.#versionsBefore.get(shard) ?? 0),
@@ -88,11 +88,11 @@ export class SimCluster {
   }
 
   #repeat(): void {
-    for (const descriptor of this.#newest.values()) this.#tell(descriptor);
+    for (const descriptor of this.#newest.values()) this.#broadcast(descriptor);
     this.world.after(REPEAT_MS, () => this.#repeat());
   }
 
-  #tell(descriptor: ShardDescriptor): void {
+  #broadcast(descriptor: ShardDescriptor): void {
     this.#newest.set(descriptor.shard, descriptor);
     const { world } = this;
     for (const shard of this.shards) {

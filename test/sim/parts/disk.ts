@@ -74,7 +74,7 @@ export class SimDisk implements Disk {
   readonly #clock: SimClock;
   #queue: Request[] = [];
   /** Requests whose completion the member has not processed yet. They may already be durable. */
-  #unheard: { readonly seq: number; readonly sinceMs: number }[] = [];
+  #unacknowledged: { readonly seq: number; readonly sinceMs: number }[] = [];
   #step: Step | null = null;
   #failed = false;
   /** The step that a failed sync left only in the page cache. */
@@ -108,7 +108,7 @@ export class SimDisk implements Disk {
       const { kind, payload } = this.entries[at];
       if (kind === ENTRY_CONFIG) return decodeMembership(payload);
     }
-    return newestSnapshot(this.snapshots.whole)?.membership ?? { voters, learners: [] };
+    return newestSnapshot(this.snapshots.intact)?.membership ?? { voters, learners: [] };
   }
 
   /** The first index of the last batch if it is unmarked, so that damage would truncate it. Otherwise 0. */
@@ -125,7 +125,7 @@ export class SimDisk implements Disk {
     if (this.#failed) return;
     this.onPersist(request);
     this.#queue.push({ persist: request, done: 0 });
-    this.#unheard.push({ seq: request.seq, sinceMs: this.#clock.monotonicMs() });
+    this.#unacknowledged.push({ seq: request.seq, sinceMs: this.#clock.monotonicMs() });
     this.#begin();
   }
 
@@ -144,12 +144,14 @@ export class SimDisk implements Disk {
   }
 
   oldestUnsyncedMs(nowMs: number): number {
-    return this.#unheard.length === 0 ? 0 : Math.max(0, nowMs - this.#unheard[0].sinceMs);
+    return this.#unacknowledged.length === 0
+      ? 0
+      : Math.max(0, nowMs - this.#unacknowledged[0].sinceMs);
   }
 
   /** Records that the member has processed the completion of requests up to `seq`. */
-  heard(seq: number): void {
-    this.#unheard = this.#unheard.filter((request) => request.seq > seq);
+  acknowledge(seq: number): void {
+    this.#unacknowledged = this.#unacknowledged.filter((request) => request.seq > seq);
   }
 
   dropBefore(index: number): void {
@@ -170,7 +172,7 @@ export class SimDisk implements Disk {
   crash(power = true): void {
     this.#generation++;
     this.#queue = [];
-    this.#unheard = [];
+    this.#unacknowledged = [];
     this.#failed = false;
     this.failing = false;
     this.stuck = false;
@@ -205,7 +207,7 @@ export class SimDisk implements Disk {
     }
     this.#damaged.clear();
     this.#unmarked = null;
-    this.snapshots.setDamagedAside();
+    this.snapshots.dropDamaged();
     const snapshot = newestSnapshot(this.snapshots);
     if (this.base.index > (snapshot?.index ?? 0)) {
       throw new SimDiskError('SNAPSHOT_DAMAGED', 'no file reaches the log');

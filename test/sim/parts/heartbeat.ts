@@ -4,10 +4,10 @@
  * whole events; `src/node/heartbeat/interleaving.test.ts` tests the interleavings within an event.
  */
 import type { Clock } from '#base/clock.ts';
-import { decodeBeat, encodeBeat, FRAME_ANSWER, FRAME_PULSE } from '#node/heartbeat/message.ts';
+import { decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from '#node/heartbeat/message.ts';
 import { CELL_BYTES, SharedWords } from '#node/heartbeat/cell.ts';
 import { CommandSide } from '#node/heartbeat/command-side.ts';
-import { PulseSide, type PulseTiming } from '#node/heartbeat/heartbeat-side.ts';
+import { HeartbeatSide, type HeartbeatTiming } from '#node/heartbeat/heartbeat-side.ts';
 import { SimNetwork } from './network.ts';
 import type { World } from './world.ts';
 
@@ -15,13 +15,13 @@ import type { World } from './world.ts';
 interface Actor {
   readonly clock: Clock;
   readonly command: CommandSide;
-  readonly side: PulseSide;
+  readonly side: HeartbeatSide;
 }
 
-export class SimPulses {
+export class SimHeartbeatThreads {
   /** The heartbeat links. They have their own faults, in addition to those of the underlying network. */
   readonly network: SimNetwork;
-  readonly timing: PulseTiming;
+  readonly timing: HeartbeatTiming;
   readonly #world: World;
   readonly #actors = new Map<string, Actor>();
   /** The true time until which each process is frozen. */
@@ -34,25 +34,25 @@ export class SimPulses {
     world: World,
     under: SimNetwork,
     { electionTimeoutMs = 200, maxStallMs }: { electionTimeoutMs?: number; maxStallMs?: number },
-  ): SimPulses | null {
+  ): SimHeartbeatThreads | null {
     if (maxStallMs === undefined) return null;
     const heartbeatMs = electionTimeoutMs / 8;
-    return new SimPulses(world, under, { electionTimeoutMs, heartbeatMs, maxStallMs });
+    return new SimHeartbeatThreads(world, under, { electionTimeoutMs, heartbeatMs, maxStallMs });
   }
 
   /** @param under the network that the members' other links are on */
-  constructor(world: World, under: SimNetwork, timing: PulseTiming) {
+  constructor(world: World, under: SimNetwork, timing: HeartbeatTiming) {
     this.#world = world;
     this.timing = timing;
     this.network = new SimNetwork(world, under);
   }
 
   /** Starts the heartbeat thread of `id`, and returns the port that its member uses. */
-  start(id: string, clock: Clock): { pulse: CommandSide } {
+  start(id: string, clock: Clock): { heartbeat: CommandSide } {
     const words = new SharedWords(new SharedArrayBuffer(CELL_BYTES));
     const command = new CommandSide(words);
     const waitedUs = (): number => 1000 * (this.#waitedMs.get(id) ?? 0);
-    const side = new PulseSide(words, this.timing, waitedUs);
+    const side = new HeartbeatSide(words, this.timing, waitedUs);
     const actor: Actor = { clock, command, side };
     this.#actors.set(id, actor);
     this.network.attach(id, (from, type, bytes) => this.#take(id, actor, from, type, bytes));
@@ -62,7 +62,7 @@ export class SimPulses {
       if (!this.#frozen(id)) this.#beat(id, actor);
     };
     this.#world.after(this.#world.between(0, this.timing.heartbeatMs), beat);
-    return { pulse: command };
+    return { heartbeat: command };
   }
 
   /** Stops the heartbeat thread of `id`, whose process has exited. */
@@ -94,7 +94,7 @@ export class SimPulses {
     if (next === null) return;
     for (const other of this.#actors.keys()) {
       if (other === id) continue;
-      this.network.send(id, other, FRAME_PULSE, encodeBeat(next));
+      this.network.send(id, other, FRAME_HEARTBEAT, encodeBeat(next));
     }
   }
 
@@ -103,9 +103,9 @@ export class SimPulses {
     const beat = decodeBeat(bytes);
     const slot = command.slotOf(from);
     if (this.#frozen(id) || beat === null || slot < 0) return;
-    if (type === FRAME_ANSWER) side.answered(slot, beat);
-    else if (side.answers(beat, clock.monotonicMs())) {
-      this.network.send(id, from, FRAME_ANSWER, bytes);
+    if (type === FRAME_ACK) side.onAck(slot, beat);
+    else if (side.onHeartbeat(beat, clock.monotonicMs())) {
+      this.network.send(id, from, FRAME_ACK, bytes);
     }
   }
 }

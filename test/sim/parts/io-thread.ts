@@ -5,7 +5,7 @@
  * because the rules check them at the time they are sent.
  */
 import { ASK, BYTES, CLOSE, DESTROY } from '#node/io-threads/messages.ts';
-import { PorterConnection } from '#node/io-threads/connection.ts';
+import { IoThreadConnection } from '#node/io-threads/connection.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import type { SimConnection } from '../clients/client.ts';
 import type { World } from './world.ts';
@@ -17,7 +17,7 @@ const LONGEST_DELAY_MS = 20;
 /**
  * Works like `clients.open(client)`, with an I/O thread in between. `deliver` runs a function on the command thread.
  */
-export function openByPorter(
+export function openViaIoThread(
   world: World,
   clients: Clients,
   client: SimConnection,
@@ -31,7 +31,7 @@ export function openByPorter(
     world.after(delayMs, () => deliver(() => pipe.shift()?.()));
   };
   const { id, remoteAddress, localAddress, tls, listener } = client;
-  const connection = new PorterConnection({
+  const connection = new IoThreadConnection({
     id,
     remoteAddress,
     localAddress,
@@ -39,7 +39,7 @@ export function openByPorter(
     listener,
     fd: -1,
     stats: { inputBytes: 0, outputBytes: 0 },
-    tell: (kind, bytes, start, end) => {
+    post: (kind, bytes, start, end) => {
       if (client.closedByMember) return;
       if (kind === BYTES) client.send(bytes, start, end);
       else if (kind === ASK) later(() => connection.taken());

@@ -1,7 +1,7 @@
 /** The state of one simulated member: its machine, its disk and its process. {@link SimShard} drives it. */
 import type { Raft } from '#node/raft/raft.ts';
 import type { Member } from '#node/shard/member.ts';
-import { Pace } from '#node/shard/tick-interval.ts';
+import { TickInterval } from '#node/shard/tick-interval.ts';
 import type { SimConnection } from '../clients/client.ts';
 import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
@@ -33,14 +33,14 @@ export class SimMember {
   /** True if the machine was suspended and the member has not checked its clocks since. */
   clockInDoubt = false;
   /** True if the machine was suspended and neither clock shows it. Its lease then guarantees nothing. */
-  stoodUnseen = false;
+  suspendedUndetected = false;
   wakeScheduled = false;
-  pace: Pace;
+  pace: TickInterval;
   /** The number of the next tick. Ticks that were scheduled with an earlier number are skipped. */
   nextTick = 0;
   reactionScheduled = false;
   /** True if the member receives gossip from other shards. */
-  hearsGossip = true;
+  receivesGossip = true;
   generation = 0;
   /** The work that waits for the pause to end. */
   readonly backlog: { readonly run: () => void; readonly timer: boolean }[] = [];
@@ -53,7 +53,7 @@ export class SimMember {
   /** True if the member is the leader and holds the lease according to clocks that can be trusted. */
   get leased(): boolean {
     const { raft } = this;
-    if (raft?.role !== 'leader' || this.clockInDoubt || this.stoodUnseen) return false;
+    if (raft?.role !== 'leader' || this.clockInDoubt || this.suspendedUndetected) return false;
     return raft.leaseValid(this.clock.monotonicMs());
   }
 
@@ -61,7 +61,7 @@ export class SimMember {
     this.id = id;
     this.name = name;
     this.kind = kind;
-    this.pace = new Pace(electionTimeoutMs);
+    this.pace = new TickInterval(electionTimeoutMs);
     this.clock = new SimClock(world, 1);
     this.disk = new SimDisk(world, this.clock);
   }

@@ -8,7 +8,7 @@ import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Kind, SimMember } from './member.ts';
 import type { SimShard } from './shard.ts';
 
-const MOST_VOTERS = 5;
+const MAX_VOTERS = 5;
 
 export class Operator {
   readonly #shard: SimShard;
@@ -33,7 +33,7 @@ export class Operator {
 
   /** True if no membership work remains. */
   get idle(): boolean {
-    const busy = this.#joining !== null || this.#leaving !== null || this.#setBack().length > 0;
+    const busy = this.#joining !== null || this.#leaving !== null || this.#withLostLog().length > 0;
     return !busy && this.members.every(({ lost }) => !lost);
   }
 
@@ -41,7 +41,7 @@ export class Operator {
    * Returns the members that, according to the leader, lost entries that they had acknowledged. They must rejoin with
    * new memberIds.
    */
-  #setBack(): SimMember[] {
+  #withLostLog(): SimMember[] {
     const progress = this.#leader()?.member?.raft.progress() ?? [];
     const ids = new Set(progress.filter(({ lostLog }) => lostLog).map(({ id }) => id));
     return this.members.filter(({ id, lost }) => ids.has(id) && !lost);
@@ -64,8 +64,8 @@ export class Operator {
   /** Plans the addition of a member. */
   grow(kind: Kind): boolean {
     const leader = this.#leader();
-    const voters = leader?.member?.raft.membership.voters.length ?? MOST_VOTERS;
-    if (this.#joining !== null || voters >= MOST_VOTERS || !this.idle) return false;
+    const voters = leader?.member?.raft.membership.voters.length ?? MAX_VOTERS;
+    if (this.#joining !== null || voters >= MAX_VOTERS || !this.idle) return false;
     this.#joining = this.#shard.add(kind);
     this.#shard.start(this.#joining);
     return true;
@@ -84,7 +84,7 @@ export class Operator {
   step(): void {
     const leader = this.#leader();
     if (leader === null) return;
-    for (const place of this.#setBack()) this.#giveUp(place, 'was set back, and goes');
+    for (const place of this.#withLostLog()) this.#giveUp(place, 'was set back, and goes');
     // Do not admit a member with a damaged disk. Together with the lost members, it could cost the majority.
     for (const place of [this.#joining, ...this.#replacements.values()]) {
       if (place?.damaged === true && !this.#votes(place))
@@ -148,7 +148,7 @@ export class Operator {
       this.#retire(place);
       return true;
     }
-    if (leader === place) this.#handOver(leader);
+    if (leader === place) this.#switchover(leader);
     else this.#propose(leader, { kind: 'remove', id: place.id });
     return false;
   }
@@ -183,10 +183,10 @@ export class Operator {
     this.#shard.observer.note(leader, `proposes to ${change.kind} ${name}`);
   }
 
-  #handOver(leader: SimMember): void {
+  #switchover(leader: SimMember): void {
     this.#shard.ask(leader, (member) => {
       const { term, configIndex } = member.raft;
-      void member.handOver({ term, configIndex, target: '', timeoutMs: 1000 });
+      void member.switchover({ term, configIndex, target: '', timeoutMs: 1000 });
     });
   }
 

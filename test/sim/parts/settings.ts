@@ -1,5 +1,5 @@
 /** The limits and process information of simulated members that are the same for every seed. */
-import type { MemberLimits, ProcessFacts } from '#node/shard/options.ts';
+import type { MemberLimits, ProcessInfo } from '#node/shard/options.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
 
@@ -7,7 +7,7 @@ export const LIMITS: MemberLimits = {
   maxEntryBytes: 1 << 20,
   maxBatchBytes: 1 << 20,
   maxInFlightBytes: 8 << 20,
-  maxWithheldBytes: 8 << 20,
+  maxPendingBytes: 8 << 20,
   diskReserveBytes: 1 << 20,
   diskStallMs: 1000,
   asyncLossBoundMs: 1000,
@@ -25,13 +25,13 @@ export const SESSION_LIMITS: SessionLimits = {
   queryBufferBytes: 1 << 30,
   scriptStallMs: 2500,
   unauthenticatedQueryBufferBytes: 1 << 20,
-  withheldReplyBytes: 1 << 20,
+  pendingReplyBytes: 1 << 20,
   pushes: PUSH_LIMITS,
   mostUnreadBytes: Number.POSITIVE_INFINITY,
   subscriptionBytes: 1 << 20,
 };
 
-export const PROCESS: ProcessFacts = {
+export const PROCESS: ProcessInfo = {
   processId: 1,
   runId: '0'.repeat(40),
   operatingSystem: 'simulated',

@@ -13,7 +13,7 @@ import { COMMANDS } from '#node/commands/table.ts';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
-import { NO_PULSE } from '#node/raft/options.ts';
+import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import type { MemberIdentity } from '#node/shard/identity.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import { luaParts } from '#node/session/testing/lua-parts.ts';
@@ -28,8 +28,8 @@ import { SimDiskError } from './disk-error.ts';
 import { type Kind, SimMember } from './member.ts';
 import { describe, newId } from '../naming.ts';
 import { SimNetwork } from './network.ts';
-import { openByPorter } from './io-thread.ts';
-import { SimPulses } from './heartbeat.ts';
+import { openViaIoThread } from './io-thread.ts';
+import { SimHeartbeatThreads } from './heartbeat.ts';
 import { LIMITS, PROCESS, SESSION_LIMITS } from './settings.ts';
 import { NO_OBSERVER, type Observer } from '../observer.ts';
 import { World } from './world.ts';
@@ -67,7 +67,7 @@ export interface ShardOptions {
   /** The database that every connection starts in. */
   readonly database?: number;
   /** If true, clients connect through a simulated I/O thread (io-thread.ts). */
-  readonly porters?: boolean;
+  readonly ioThreads?: boolean;
   /** The maximum rate error of a monotonic clock, as a fraction. Defaults to 0.01. */
   readonly drift?: number;
   /** The maximum error of a wall clock. */
@@ -100,18 +100,14 @@ export class SimShard {
   readonly world: World;
   readonly network: SimNetwork;
   /** Null if members have no heartbeat thread. */
-  readonly pulses: SimPulses | null;
+  readonly heartbeatThreads: SimHeartbeatThreads | null;
   /** Every member that the shard ever had, in the order of joining. */
   readonly members: SimMember[] = [];
   /** Called when a member stops itself. */
-  onStopped: (place: SimMember) => void = () => {};
+  onStopped: (node: SimMember) => void = () => {};
   /** Called when a member skips committed data that does not fit. A correct primary never logs such data. */
-  onConflict: (place: SimMember, index: number, reason: string) => void = (
-    place,
-    index,
-    reason,
-  ) => {
-    throw new Error(`every entry fits the keyspace: {${place.name} at ${index}: ${reason}}`);
+  onConflict: (node: SimMember, index: number, reason: string) => void = (node, index, reason) => {
+    throw new Error(`every entry fits the keyspace: {${node.name} at ${index}: ${reason}}`);
   };
   /** Receives all events. */
   observer: Observer = NO_OBSERVER;
@@ -133,7 +129,7 @@ export class SimShard {
     this.options = options;
     this.world = options.part?.world ?? new World(options.seed);
     this.network = options.part?.network ?? new SimNetwork(this.world);
-    this.pulses = SimPulses.of(this.world, this.network, options);
+    this.heartbeatThreads = SimHeartbeatThreads.of(this.world, this.network, options);
     this.#descriptor = {
       shard: this.name,
       term: 1,
@@ -161,7 +157,7 @@ export class SimShard {
 
   /** Delivers a shard descriptor to all members that receive gossip. */
   learn(descriptor: ShardDescriptor): void {
-    for (const [map, { hearsGossip }] of this.#maps) if (hearsGossip) map.apply(descriptor);
+    for (const [map, { receivesGossip }] of this.#maps) if (receivesGossip) map.apply(descriptor);
   }
 
   /** Adds a member with an empty disk and a new memberId. Does not start it. */
@@ -170,124 +166,119 @@ export class SimShard {
     id = newId(this.members.length + 1 + (this.options.part?.before ?? 0)),
   ): SimMember {
     const name = `${kind === 'log' ? 'L' : 'D'}${this.members.length + 1}`;
-    const place = new SimMember(id, name, kind, this.world, this.#electionTimeoutMs);
-    place.disk.maxBatchBytes = this.options.maxBatchBytes ?? place.disk.maxBatchBytes;
+    const node = new SimMember(id, name, kind, this.world, this.#electionTimeoutMs);
+    node.disk.maxBatchBytes = this.options.maxBatchBytes ?? node.disk.maxBatchBytes;
     const { wallErrorMs = 0 } = this.options;
-    place.clock.wallOffsetMs += this.world.between(-wallErrorMs, wallErrorMs);
-    this.members.push(place);
-    this.formatLevels.set(place.id, this.options.formatLevel ?? FORMAT_LEVEL);
-    if (kind === 'log') this.#logMembers.add(place.id);
+    node.clock.wallOffsetMs += this.world.between(-wallErrorMs, wallErrorMs);
+    this.members.push(node);
+    this.formatLevels.set(node.id, this.options.formatLevel ?? FORMAT_LEVEL);
+    if (kind === 'log') this.#logMembers.add(node.id);
     const { version, members } = this.#descriptor;
     this.#descriptor = {
       ...this.#descriptor,
       version: version + 1,
-      members: [...members, describe(place)],
+      members: [...members, describe(node)],
     };
     this.learn(this.#descriptor);
-    return place;
+    return node;
   }
 
   /** Starts the member from its disk. Returns false if the disk is found to be damaged. */
-  start(place: SimMember): boolean {
-    invariant(place.member === null, 'a member is started once');
-    invariant(!place.lost && !place.retired, 'what is lost does not come back');
+  start(node: SimMember): boolean {
+    invariant(node.member === null, 'a member is started once');
+    invariant(!node.lost && !node.retired, 'what is lost does not come back');
     const { world } = this;
     const { drift = 0.01 } = this.options;
-    const generation = ++place.generation;
-    place.clock.restart(world.between(1 - drift, 1 + drift));
+    const generation = ++node.generation;
+    node.clock.restart(world.between(1 - drift, 1 + drift));
     try {
-      place.member = this.#member(place, generation);
+      node.member = this.#member(node, generation);
     } catch (error) {
       if (!(error instanceof SimDiskError)) throw error;
-      place.lost = true;
-      this.observer.note(place, `does not start: ${error.message}`);
+      node.lost = true;
+      this.observer.note(node, `does not start: ${error.message}`);
       return false;
     }
-    place.disk.onPersisted = (seq) =>
-      this.deliver(place, generation, (member) => {
-        place.disk.heard(seq);
+    node.disk.onPersisted = (seq) =>
+      this.deliver(node, generation, (member) => {
+        node.disk.acknowledge(seq);
         member.persisted(seq);
       });
-    place.disk.snapshots.deliver = (run) => this.deliver(place, generation, run);
-    place.disk.onFailed = () => {
-      if (generation === place.generation) this.#stop(place, 'a sync failed');
+    node.disk.snapshots.deliver = (run) => this.deliver(node, generation, run);
+    node.disk.onFailed = () => {
+      if (generation === node.generation) this.#stop(node, 'a sync failed');
     };
-    this.network.attach(place.id, (from, type, bytes) =>
-      this.deliver(place, generation, (member) => member.receive(from, type, bytes)),
+    this.network.attach(node.id, (from, type, bytes) =>
+      this.deliver(node, generation, (member) => member.receive(from, type, bytes)),
     );
-    this.observer.started(place);
-    place.pace.stir();
-    this.#tick(place, generation, world.between(0, TICK_MS));
+    this.observer.started(node);
+    node.pace.onInput();
+    this.#tick(node, generation, world.between(0, TICK_MS));
     return true;
   }
 
   /** Kills the process, or cuts the machine's power if `power` is true. Unsynced data may be lost. */
-  crash(place: SimMember, power = true): void {
-    if (place.member !== null) this.observer.note(place, power ? 'loses power' : 'is killed');
-    this.#end(place);
-    place.disk.crash(power);
+  crash(node: SimMember, power = true): void {
+    if (node.member !== null) this.observer.note(node, power ? 'loses power' : 'is killed');
+    this.#end(node);
+    node.disk.crash(power);
   }
 
   /** Freezes the whole process for `durationMs`. Events for the member are queued. */
-  pause(place: SimMember, durationMs: number): void {
-    if (place.member === null) return;
-    place.frozenUntilMs = Math.max(place.frozenUntilMs, this.world.nowMs + durationMs);
-    this.pulses?.freeze(place.id, durationMs);
-    this.stall(place, durationMs);
+  pause(node: SimMember, durationMs: number): void {
+    if (node.member === null) return;
+    node.frozenUntilMs = Math.max(node.frozenUntilMs, this.world.nowMs + durationMs);
+    this.heartbeatThreads?.freeze(node.id, durationMs);
+    this.stall(node, durationMs);
   }
 
   /** Stalls the member's command thread for `durationMs` and queues its events. Its heartbeat thread keeps running. */
-  stall(place: SimMember, durationMs: number): void {
-    if (place.member === null) return;
-    place.pausedUntilMs = Math.max(place.pausedUntilMs, this.world.nowMs + durationMs);
-    const { generation } = place;
-    this.world.after(place.pausedUntilMs - this.world.nowMs, () => {
-      if (generation === place.generation) this.#goOn(place);
+  stall(node: SimMember, durationMs: number): void {
+    if (node.member === null) return;
+    node.pausedUntilMs = Math.max(node.pausedUntilMs, this.world.nowMs + durationMs);
+    const { generation } = node;
+    this.world.after(node.pausedUntilMs - this.world.nowMs, () => {
+      if (generation === node.generation) this.#resume(node);
     });
   }
 
   /** Ends a stall, unless the whole process is frozen. */
-  endStall(place: SimMember): void {
-    place.pausedUntilMs = place.frozenUntilMs;
-    this.#goOn(place);
+  endStall(node: SimMember): void {
+    node.pausedUntilMs = node.frozenUntilMs;
+    this.#resume(node);
   }
 
   /**
-   * Suspends the whole machine for `durationMs`, including its monotonic clock. With `wallStands` the wall clock stops
+   * Suspends the whole machine for `durationMs`, including its monotonic clock. With `wallStops` the wall clock stops
    * too, so the member cannot detect the suspension.
    */
-  suspend(place: SimMember, durationMs: number, wallStands = false): void {
-    if (place.member === null) return;
-    const { generation } = place;
-    place.clockInDoubt = true;
-    place.stoodUnseen ||= wallStands;
+  suspend(node: SimMember, durationMs: number, wallStops = false): void {
+    if (node.member === null) return;
+    const { generation } = node;
+    node.clockInDoubt = true;
+    node.suspendedUndetected ||= wallStops;
     this.world.after(durationMs, () => {
-      if (wallStands) place.clock.wallOffsetMs -= durationMs;
-      if (generation === place.generation) place.clock.suspendedMs += durationMs;
+      if (wallStops) node.clock.wallOffsetMs -= durationMs;
+      if (generation === node.generation) node.clock.suspendedMs += durationMs;
     });
-    this.pause(place, durationMs);
+    this.pause(node, durationMs);
   }
 
   /** Runs `run` on the member, now or when its pause ends. Does nothing if the process has exited by then. */
-  deliver(
-    place: SimMember,
-    generation: number,
-    run: (member: Member) => void,
-    timer = false,
-  ): void {
-    if (generation !== place.generation || place.member === null) return;
-    if (place.pausedUntilMs > this.world.nowMs || place.backlog.length > 0) {
-      place.backlog.push({ run: () => this.#run(place, generation, run), timer });
+  deliver(node: SimMember, generation: number, run: (member: Member) => void, timer = false): void {
+    if (generation !== node.generation || node.member === null) return;
+    if (node.pausedUntilMs > this.world.nowMs || node.backlog.length > 0) {
+      node.backlog.push({ run: () => this.#run(node, generation, run), timer });
     } else {
-      this.#run(place, generation, run);
+      this.#run(node, generation, run);
     }
   }
 
   /** Calls `run` on the member immediately, as the admin API would. Returns null if the member is down or paused. */
-  ask<T>(place: SimMember, run: (member: Member) => T): T | null {
-    if (place.member === null || place.pausedUntilMs > this.world.nowMs) return null;
+  ask<T>(node: SimMember, run: (member: Member) => T): T | null {
+    if (node.member === null || node.pausedUntilMs > this.world.nowMs) return null;
     let result: T | null = null;
-    this.#run(place, place.generation, (member) => {
+    this.#run(node, node.generation, (member) => {
       result = run(member);
       member.turn();
     });
@@ -296,7 +287,7 @@ export class SimShard {
 
   /** Returns the display name for a memberId. */
   nameOf(id: string): string {
-    return this.members.find((place) => place.id === id)?.name ?? '-';
+    return this.members.find((node) => node.id === id)?.name ?? '-';
   }
 
   /** The serving primary, if there is one. */
@@ -311,7 +302,7 @@ export class SimShard {
     // If a log member is elected first, it transfers leadership and the proposal may be lost. Propose again in each
     // term.
     let proposedTerm = 0;
-    const done = this.world.runWhile(() => {
+    const done = this.world.runUntilDone(() => {
       if (this.members.every(({ member }) => (member?.settings ?? null) === null)) {
         const leader = leads()?.member;
         if (leader && leader.raft.term !== proposedTerm) {
@@ -325,26 +316,26 @@ export class SimShard {
     return this.primary;
   }
 
-  connect(place: SimMember): SimConnection {
-    invariant(place.member !== null, 'clients connect to a running member');
-    const { generation } = place;
-    const deliver = (run: () => void): void => this.deliver(place, generation, run);
+  connect(node: SimMember): SimConnection {
+    invariant(node.member !== null, 'clients connect to a running member');
+    const { generation } = node;
+    const deliver = (run: () => void): void => this.deliver(node, generation, run);
     const connection = new SimConnection(++this.#connections, deliver);
-    connection.handler = this.options.porters
-      ? openByPorter(this.world, place.member.host, connection, deliver)
-      : place.member.host.open(connection);
-    place.member.host.sessions.get(connection.id)?.select(this.options.database ?? 0);
-    place.connections.add(connection);
-    this.observer.connected(place, connection);
+    connection.handler = this.options.ioThreads
+      ? openViaIoThread(this.world, node.member.host, connection, deliver)
+      : node.member.host.open(connection);
+    node.member.host.sessions.get(connection.id)?.select(this.options.database ?? 0);
+    node.connections.add(connection);
+    this.observer.connected(node, connection);
     return connection;
   }
 
   /** Returns the memberships used by all members that are running or can restart, except `without`. */
   memberships(without: SimMember | null = null): Membership[] {
     const found: Membership[] = [];
-    for (const place of this.members) {
-      const { member, disk, lost, retired } = place;
-      if (lost || retired || place === without) continue;
+    for (const node of this.members) {
+      const { member, disk, lost, retired } = node;
+      if (lost || retired || node === without) continue;
       if (member !== null) found.push(member.raft.membership);
       else found.push(disk.membership(this.#voters));
     }
@@ -365,15 +356,15 @@ export class SimShard {
     return found;
   }
 
-  #member(place: SimMember, generation: number): Member {
+  #member(node: SimMember, generation: number): Member {
     const { world } = this;
     const limits = { ...LIMITS, ...this.options.limits };
     const map = new SlotMap();
     map.apply(this.#descriptor);
-    this.#maps.set(map, place);
+    this.#maps.set(map, node);
     return new Member(
       {
-        identity: this.#identity(place),
+        identity: this.#identity(node),
         limits,
         durability: this.options.durability ?? 'sync',
         reads: this.options.reads ?? 'lease',
@@ -382,7 +373,7 @@ export class SimShard {
         parameters: (logged) => new Map(Object.entries(logged)),
         engine: engineOf('redis', '7.2'),
         raft: {
-          id: place.id,
+          id: node.id,
           random: new Prng(world.random.uint32()),
           electionTimeoutMs: this.#electionTimeoutMs,
           heartbeatMs: this.#electionTimeoutMs / 8,
@@ -392,9 +383,9 @@ export class SimShard {
           maxInFlightBytes: 4 << 20,
           // The cache is small, so that entry memory is reused many times.
           maxCachedBytes: 1 << 10,
-          reader: place.disk,
-          freeBytes: () => place.disk.freeBytes,
-          votePort: NO_PULSE,
+          reader: node.disk,
+          freeBytes: () => node.disk.freeBytes,
+          votePort: NO_HEARTBEAT_THREAD,
         },
         hashSeed: [world.random.uint32(), world.random.uint32()],
         commands: this.options.commands ?? COMMAND_INDEX,
@@ -405,167 +396,167 @@ export class SimShard {
         stall: () => {},
       },
       {
-        clock: place.clock,
-        disk: place.disk,
-        snapshots: place.disk.snapshots,
-        peers: this.#peers(place, generation),
+        clock: node.clock,
+        disk: node.disk,
+        snapshots: node.disk.snapshots,
+        peers: this.#peers(node, generation),
         events: {
           leaderChanged: (term, leader) =>
-            this.#note(place, `sees leader ${this.nameOf(leader)} of ${term}`),
+            this.#note(node, `sees leader ${this.nameOf(leader)} of ${term}`),
           stateChanged: (state, term) => {
-            this.#note(place, `${state} in ${term}`);
-            this.observer.stateChanged(place, state, term);
+            this.#note(node, `${state} in ${term}`);
+            this.observer.stateChanged(node, state, term);
           },
-          keyspaceRebuilding: (index) => this.#note(place, `rebuilding to ${index}`),
-          clockJumped: (byMs) => this.#note(place, `clock jumped by ${byMs.toFixed(0)}`),
-          settingsApplied: (revision) => this.#note(place, `settings ${revision}`),
+          keyspaceRebuilding: (index) => this.#note(node, `rebuilding to ${index}`),
+          clockJumped: (byMs) => this.#note(node, `clock jumped by ${byMs.toFixed(0)}`),
+          settingsApplied: (revision) => this.#note(node, `settings ${revision}`),
           snapshotStarted: (index) => {
-            place.disk.snapshots.isOwn();
-            this.#note(place, `snapshot of ${index} started`);
+            node.disk.snapshots.isOwn();
+            this.#note(node, `snapshot of ${index} started`);
           },
-          snapshotPublished: (index, size) => this.#note(place, `snapshot of ${index}: ${size} B`),
-          snapshotDiscarded: (index, why) => this.#note(place, `no snapshot of ${index}: ${why}`),
-          snapshotDiffers: (index) => this.observer.differs(place, index),
-          conflict: (index, _key, reason) => this.onConflict(place, index, reason),
-          snapshotInstalled: (index) => this.#note(place, `snapshot of ${index} installed`),
-          memberTooOld: (id) => this.#note(place, `${this.nameOf(id)} is too old`),
-          webRequestRefused: (address) => this.#note(place, `web request from ${address}`),
-          outdated: () => this.#note(place, 'is of an earlier generation'),
-          userRefused: (message) => this.#note(place, message),
+          snapshotPublished: (index, size) => this.#note(node, `snapshot of ${index}: ${size} B`),
+          snapshotDiscarded: (index, why) => this.#note(node, `no snapshot of ${index}: ${why}`),
+          snapshotDiffers: (index) => this.observer.differs(node, index),
+          conflict: (index, _key, reason) => this.onConflict(node, index, reason),
+          snapshotInstalled: (index) => this.#note(node, `snapshot of ${index} installed`),
+          memberTooOld: (id) => this.#note(node, `${this.nameOf(id)} is too old`),
+          webRequestRefused: (address) => this.#note(node, `web request from ${address}`),
+          outdated: () => this.#note(node, 'is of an earlier generation'),
+          userRefused: (message) => this.#note(node, message),
         },
-        wake: () => this.#wake(place),
-        lua: luaParts((_level, text) => this.#note(place, text)),
-        wakeAtOnce: () => this.#wakeAtOnce(place),
-        ...this.pulses?.start(place.id, place.clock),
+        wake: () => this.#wake(node),
+        lua: luaParts((_level, text) => this.#note(node, text)),
+        wakeAtOnce: () => this.#wakeAtOnce(node),
+        ...this.heartbeatThreads?.start(node.id, node.clock),
       },
-      place.disk.recover(this.#voters),
+      node.disk.recover(this.#voters),
     );
   }
 
-  #peers(place: SimMember, generation: number): Peers {
+  #peers(node: SimMember, generation: number): Peers {
     return {
       send: (to, type, bytes) => {
-        if (generation === place.generation) this.network.send(place.id, to, type, bytes);
+        if (generation === node.generation) this.network.send(node.id, to, type, bytes);
       },
-      relaysToSomebody: true,
+      hasRelayTargets: true,
       isUp: (id) => {
         const other = this.members.find((member) => member.id === id);
-        return other !== place && (other?.member ?? null) !== null;
+        return other !== node && (other?.member ?? null) !== null;
       },
       relay: (bytes) => {
-        if (generation !== place.generation) return;
+        if (generation !== node.generation) return;
         for (const { id, kind } of this.members) {
-          if (id === place.id || kind === 'log') continue;
-          this.network.send(place.id, id, PEER_FRAME_MESSAGE, bytes);
+          if (id === node.id || kind === 'log') continue;
+          this.network.send(node.id, id, PEER_FRAME_MESSAGE, bytes);
         }
       },
       flush: () => {},
     };
   }
 
-  #run(place: SimMember, generation: number, run: (member: Member) => void): void {
-    const { member } = place;
-    if (generation !== place.generation || member === null) return;
+  #run(node: SimMember, generation: number, run: (member: Member) => void): void {
+    const { member } = node;
+    if (generation !== node.generation || member === null) return;
     try {
       run(member);
     } catch (error) {
       if (!(error instanceof SimDiskError)) {
-        this.observer.note(place, `fails at entry ${member.applier.appliedIndex + 1}`);
+        this.observer.note(node, `fails at entry ${member.applier.appliedIndex + 1}`);
         throw error;
       }
-      this.#stop(place, error.message);
+      this.#stop(node, error.message);
       return;
     }
-    if (generation === place.generation) this.observer.looked(place, member);
+    if (generation === node.generation) this.observer.ran(node, member);
   }
 
   /** Stops a member that detected a disk fault. It may be restarted later. */
-  #stop(place: SimMember, why: string): void {
-    this.observer.note(place, `stops: ${why}`);
-    this.#end(place);
+  #stop(node: SimMember, why: string): void {
+    this.observer.note(node, `stops: ${why}`);
+    this.#end(node);
     // The write queue is lost with the process, but data that a failed sync left in the page cache remains.
-    place.disk.crash(false);
-    this.onStopped(place);
+    node.disk.crash(false);
+    this.onStopped(node);
   }
 
-  #end(place: SimMember): void {
-    place.generation++;
-    place.member = null;
-    place.wakeScheduled = false;
-    place.reactionScheduled = false;
-    place.clockInDoubt = false;
-    place.stoodUnseen = false;
-    place.frozenUntilMs = 0;
-    place.pausedUntilMs = 0;
-    place.backlog.length = 0;
-    this.network.detach(place.id);
-    this.pulses?.stop(place.id);
-    for (const connection of place.connections) connection.destroy();
-    place.connections.clear();
+  #end(node: SimMember): void {
+    node.generation++;
+    node.member = null;
+    node.wakeScheduled = false;
+    node.reactionScheduled = false;
+    node.clockInDoubt = false;
+    node.suspendedUndetected = false;
+    node.frozenUntilMs = 0;
+    node.pausedUntilMs = 0;
+    node.backlog.length = 0;
+    this.network.detach(node.id);
+    this.heartbeatThreads?.stop(node.id);
+    for (const connection of node.connections) connection.destroy();
+    node.connections.clear();
   }
 
-  #goOn(place: SimMember): void {
-    if (place.pausedUntilMs > this.world.nowMs) return;
-    const { generation, backlog } = place;
+  #resume(node: SimMember): void {
+    if (node.pausedUntilMs > this.world.nowMs) return;
+    const { generation, backlog } = node;
     // An event loop that was paused while reading input reads the rest before it runs its timers.
     if (this.world.random.chance(0.5)) backlog.sort((a, b) => Number(a.timer) - Number(b.timer));
-    while (backlog.length > 0 && generation === place.generation) backlog.shift()?.run();
+    while (backlog.length > 0 && generation === node.generation) backlog.shift()?.run();
   }
 
-  #tick(place: SimMember, generation: number, delayMs: number): void {
-    const number = ++place.nextTick;
+  #tick(node: SimMember, generation: number, delayMs: number): void {
+    const number = ++node.nextTick;
     this.world.after(delayMs, () => {
       const tick = (member: Member): void => {
         member.tick();
-        place.clockInDoubt = false;
-        if (member.raft.role !== 'leader') place.stoodUnseen = false;
-        this.#tick(place, generation, place.pace.next(member, place.clock.monotonicMs()));
+        node.clockInDoubt = false;
+        if (member.raft.role !== 'leader') node.suspendedUndetected = false;
+        this.#tick(node, generation, node.pace.next(member, node.clock.monotonicMs()));
       };
-      if (number === place.nextTick) this.deliver(place, generation, tick, true);
+      if (number === node.nextTick) this.deliver(node, generation, tick, true);
     });
   }
 
-  #wake(place: SimMember): void {
-    if (place.wakeScheduled) return;
-    place.wakeScheduled = true;
-    const { generation } = place;
-    if (place.pace.stir()) this.#tick(place, generation, TICK_MS);
+  #wake(node: SimMember): void {
+    if (node.wakeScheduled) return;
+    node.wakeScheduled = true;
+    const { generation } = node;
+    if (node.pace.onInput()) this.#tick(node, generation, TICK_MS);
     this.world.after(0.01, () => {
-      this.deliver(place, generation, (member) => {
-        place.wakeScheduled = false;
+      this.deliver(node, generation, (member) => {
+        node.wakeScheduled = false;
         member.turn();
       });
     });
   }
 
-  #wakeAtOnce(place: SimMember): void {
-    if (place.reactionScheduled) return;
-    place.reactionScheduled = true;
-    const { generation } = place;
+  #wakeAtOnce(node: SimMember): void {
+    if (node.reactionScheduled) return;
+    node.reactionScheduled = true;
+    const { generation } = node;
     this.world.after(0, () => {
-      this.deliver(place, generation, (member) => {
-        place.reactionScheduled = false;
+      this.deliver(node, generation, (member) => {
+        node.reactionScheduled = false;
         member.react();
       });
     });
   }
 
-  #identity(place: SimMember): MemberIdentity {
+  #identity(node: SimMember): MemberIdentity {
     return {
       clusterId: 'c',
       cluster: 'sim',
       shard: this.name,
-      name: place.name,
-      memberId: place.id,
-      kind: place.kind,
+      name: node.name,
+      memberId: node.id,
+      kind: node.kind,
       logMembers: this.#logMembers,
       formatLevels: this.formatLevels,
       version: '0.0.0',
     };
   }
 
-  #note(place: SimMember, event: string): void {
-    place.events.push(`${this.world.nowMs.toFixed(1)} ${place.name}: ${event}`);
-    this.observer.note(place, event);
+  #note(node: SimMember, event: string): void {
+    node.events.push(`${this.world.nowMs.toFixed(1)} ${node.name}: ${event}`);
+    this.observer.note(node, event);
   }
 }

@@ -42,7 +42,7 @@ export class World {
   }
 
   /** Runs events until `done()` returns true. Returns false if that does not happen within `limitMs`. */
-  runWhile(done: () => boolean, limitMs: number): boolean {
+  runUntilDone(done: () => boolean, limitMs: number): boolean {
     const endMs = this.nowMs + limitMs;
     while (!done()) {
       if (this.nowMs >= endMs) return false;

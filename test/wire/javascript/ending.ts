@@ -7,27 +7,27 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 export const url = process.env['REDIS_URL'] ?? '';
 
-let told = false;
+let stopRequested = false;
 const input = createInterface({ input: process.stdin });
-for (const event of ['line', 'close']) input.once(event, () => (told = true));
+for (const event of ['line', 'close']) input.once(event, () => (stopRequested = true));
 
 export function isEnding(): boolean {
-  return told;
+  return stopRequested;
 }
 
-export function say(line: string): void {
+export function printLine(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
 /** Prints the result as the last line and exits. */
-export function sayVerdict(lost: readonly string[], twice: readonly string[]): void {
+export function printResult(lost: readonly string[], twice: readonly string[]): void {
   // Exit only after the write completes. Otherwise output that a slow reader has not consumed is lost.
   process.stdout.write(`${JSON.stringify({ lost, twice })}\n`, () => process.exit());
 }
 
 /** Retries a request until it succeeds, as the user of a website would. */
-export async function again<T>(ask: () => Promise<T>): Promise<T> {
-  return ask().catch(() => delay(20).then(() => again(ask)));
+export async function retry<T>(ask: () => Promise<T>): Promise<T> {
+  return ask().catch(() => delay(20).then(() => retry(ask)));
 }
 
 /** Tracks which jobs were enqueued and which have finished. */
@@ -47,7 +47,7 @@ export class Jobs {
     this.#done.add(job);
     this.#open.delete(job);
     this.#lastDoneMs = performance.now();
-    say(job);
+    printLine(job);
   }
 
   /** Waits until all jobs have finished, or none has finished for `patienceMs`, and prints the result. */
@@ -55,6 +55,6 @@ export class Jobs {
     while (this.#open.size > 0 && performance.now() - this.#lastDoneMs < patienceMs) {
       await delay(50);
     }
-    sayVerdict([...this.#open], [...this.#twice]);
+    printResult([...this.#open], [...this.#twice]);
   }
 }

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RedisStore } from 'connect-redis';
 import { createClient } from 'redis';
-import { again, isEnding, say, sayVerdict, url } from './ending.ts';
+import { retry, isEnding, printLine, printResult, url } from './ending.ts';
 
 const USERS = 4;
 
@@ -17,12 +17,12 @@ const forgotten = new Set<string>();
 for (let seen = 0; !isEnding(); seen++) {
   const user = `${seen % USERS}`;
   const views = Math.floor(seen / USERS);
-  const session = await again(() => store.get(user));
+  const session = await retry(() => store.get(user));
   if ((session?.views ?? 0) !== views) forgotten.add(user);
-  await again(() => store.set(user, { cookie: { originalMaxAge: null }, views: views + 1 }));
-  say(`${seen}`);
+  await retry(() => store.set(user, { cookie: { originalMaxAge: null }, views: views + 1 }));
+  printLine(`${seen}`);
   await delay(50);
 }
-await again(() => store.clear());
-const left = await again(() => store.ids());
-sayVerdict([...forgotten], left);
+await retry(() => store.clear());
+const left = await retry(() => store.ids());
+printResult([...forgotten], left);

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { again, isEnding, Jobs, url } from './ending.ts';
+import { retry, isEnding, Jobs, url } from './ending.ts';
 
 const TAKE_DUE = `
 local due = redis.call('ZRANGE', KEYS[1], '-inf', ARGV[1], 'BYSCORE', 'LIMIT', 0, 1)
@@ -50,11 +50,11 @@ async function poll(): Promise<void> {
   for (;;) {
     const due = Date.now() / 1000;
     const job = await poller.evalsha(sha, 1, 'schedule', due).catch((error: Error) => error);
-    if (typeof job === 'string') await again(() => push(poller, job));
+    if (typeof job === 'string') await retry(() => push(poller, job));
     else if (!(job instanceof Error)) await delay(20);
     // The current primary has not loaded the script yet.
     else if (job.message.startsWith('NOSCRIPT')) {
-      sha = String(await again(() => poller.script('LOAD', TAKE_DUE)));
+      sha = String(await retry(() => poller.script('LOAD', TAKE_DUE)));
     } else await delay(50);
   }
 }
@@ -66,9 +66,9 @@ function beat(): Promise<unknown> {
 
 async function work(): Promise<void> {
   for (;;) {
-    const taken = await again(() => worker.brpop('queue:critical', 'queue:default', 2));
+    const taken = await retry(() => worker.brpop('queue:critical', 'queue:default', 2));
     if (taken !== null) jobs.done(taken[1]);
-    await again(beat);
+    await retry(beat);
   }
 }
 

@@ -8,7 +8,7 @@ export interface Cut {
   readonly afterBytes: number;
 }
 
-export class BadLine {
+export class FlakyProxy {
   /** Each cut applies once, to the first connection that reaches it. */
   readonly cuts: Cut[] = [];
   /** The number of connections that were cut. */
@@ -24,8 +24,8 @@ export class BadLine {
   }
 
   /** Starts a proxy to a loopback port. */
-  static async to(port: number): Promise<BadLine> {
-    const line = new BadLine(port);
+  static async to(port: number): Promise<FlakyProxy> {
+    const line = new FlakyProxy(port);
     line.#server.listen(0, '127.0.0.1');
     await once(line.#server, 'listening');
     const address = line.#server.address();

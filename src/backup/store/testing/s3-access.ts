@@ -1,5 +1,5 @@
 /** Points a test at its own S3 server, ignoring the AWS settings of this machine. */
-import type { BucketPlace } from '../s3-bucket.ts';
+import type { BucketLocation } from '../s3-bucket.ts';
 import { KEYS, type S3Server } from './s3-server.ts';
 
 const NOWHERE = '/dev/null';
@@ -18,10 +18,10 @@ export function setAwsEnvironment(variables: Readonly<Record<string, string>>): 
 
 export const TEST_KEYS = { AWS_ACCESS_KEY_ID: KEYS.id, AWS_SECRET_ACCESS_KEY: KEYS.secret };
 
-export function placeAt(
+export function locationAt(
   { endpoint }: Pick<S3Server, 'endpoint'>,
-  changes: Partial<BucketPlace> = {},
-): BucketPlace {
+  changes: Partial<BucketLocation> = {},
+): BucketLocation {
   return {
     kind: 's3',
     bucket: 'backups',

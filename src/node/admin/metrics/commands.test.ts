@@ -5,7 +5,7 @@ import {
   COMMAND_DURATION_BOUNDS_SECONDS as BOUNDS,
   CommandStatistics,
 } from '#node/session/statistics.ts';
-import { commandFigures } from './commands.ts';
+import { commandMetrics } from './commands.ts';
 
 const commands = new CommandIndex(admittedCommands(false));
 
@@ -30,16 +30,16 @@ test('the metrics by group and by access type are sums over their commands', () 
   run('ping', 7);
   statistics.countError('WRONGTYPE');
   const options = { commands, durationBoundsSeconds: BOUNDS };
-  const figures = commandFigures(statistics, options);
-  const { commandsByGroupTotal: groups, commandDurationByAccessSeconds: durations } = figures;
+  const metrics = commandMetrics(statistics, options);
+  const { commandsByGroupTotal: groups, commandDurationByAccessSeconds: durations } = metrics;
   expect(groups).toMatchObject({ string: 42, hash: 5, 'sorted-set': 3, connection: 7, stream: 0 });
-  expect(figures.commandsByAccessTotal).toEqual({ read: 42, write: 8, other: 7 });
+  expect(metrics.commandsByAccessTotal).toEqual({ read: 42, write: 8, other: 7 });
   const timed = Array.from(durations['write'].counts).reduce((sum, count) => sum + count, 0);
   expect(timed).toBe(8);
   expect(durations['write'].sumSeconds).toBeCloseTo(8 * 0.00002);
-  expect(figures.errorsTotal).toEqual({ OOM: 0, NOREPLICAS: 0, WRONGTYPE: 1 });
+  expect(metrics.errorsTotal).toEqual({ OOM: 0, NOREPLICAS: 0, WRONGTYPE: 1 });
   // The same series exist before the first command, so that the first command shows as an increase.
-  const before = commandFigures(null, options);
+  const before = commandMetrics(null, options);
   expect(Object.keys(before.commandsByGroupTotal)).toEqual(Object.keys(groups));
   expect(before.commandsByAccessTotal).toEqual({ read: 0, write: 0, other: 0 });
 });

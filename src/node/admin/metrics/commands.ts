@@ -23,12 +23,12 @@ export interface CommandCounts {
   latenciesOf(id: number): { between(boundsSeconds: readonly number[]): ArrayLike<number> } | null;
 }
 
-export interface CommandFiguresOptions {
+export interface CommandMetricsOptions {
   readonly commands: CommandGroups;
   readonly durationBoundsSeconds: readonly number[];
 }
 
-type CommandFigures = Pick<
+type CommandMetrics = Pick<
   MetricsSample,
   | 'commandsTotal'
   | 'commandErrorsTotal'
@@ -46,10 +46,10 @@ interface Sum {
 }
 
 /** @param statistics null until the member has been created. */
-export function commandFigures(
+export function commandMetrics(
   statistics: CommandCounts | null,
-  { commands, durationBoundsSeconds: boundsSeconds }: CommandFiguresOptions,
-): CommandFigures {
+  { commands, durationBoundsSeconds: boundsSeconds }: CommandMetricsOptions,
+): CommandMetrics {
   const commandsTotal: Record<string, number> = {};
   const commandErrorsTotal: Record<string, number> = {};
   const commandDurationSeconds: Record<string, HistogramCounts> = {};

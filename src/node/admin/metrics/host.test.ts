@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hostFacts, swappedOf, trafficOf } from './host.ts';
+import { hostMetrics, swappedOf, trafficOf } from './host.ts';
 
 test('traffic is summed over all interfaces except loopback', () => {
   const text = `Inter-|   Receive                                                |  Transmit
@@ -28,8 +28,8 @@ test('swapped memory is reported in bytes, and is 0 if the kernel does not repor
 });
 
 test('CPU and memory metrics are reported for this process', () => {
-  const facts = hostFacts(300, 100);
-  expect(facts.commandThreadCpuSecondsTotal).toBeGreaterThan(0);
-  expect(facts.memoryFragmentationRatio).toBeGreaterThan(1);
-  expect(facts.memoryLimitBytes).toBeGreaterThan(process.memoryUsage.rss());
+  const metrics = hostMetrics(300, 100);
+  expect(metrics.commandThreadCpuSecondsTotal).toBeGreaterThan(0);
+  expect(metrics.memoryFragmentationRatio).toBeGreaterThan(1);
+  expect(metrics.memoryLimitBytes).toBeGreaterThan(process.memoryUsage.rss());
 });

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import type { MetricsSample } from './metrics.ts';
 
-type HostFacts = Pick<
+type HostMetrics = Pick<
   MetricsSample,
   | 'commandThreadCpuSecondsTotal'
   | 'memoryFragmentationRatio'
@@ -14,7 +14,7 @@ type HostFacts = Pick<
 >;
 
 /** Must be called on the command thread. The arguments are the same as for `fragmentationOf`. */
-export function hostFacts(reservedBytes: number, heldBytes: number): HostFacts {
+export function hostMetrics(reservedBytes: number, heldBytes: number): HostMetrics {
   const cpu = process.threadCpuUsage();
   const residentBytes = process.memoryUsage.rss();
   const wastedBytes = Math.max(0, reservedBytes - heldBytes);
@@ -33,9 +33,9 @@ export function hostFacts(reservedBytes: number, heldBytes: number): HostFacts {
 /** Sums the counters in /proc/net/dev over all interfaces except loopback. */
 export function trafficOf(text: string) {
   const sums = { inputBytes: 0, inputPackets: 0, outputBytes: 0, outputPackets: 0 };
-  for (const [, name, figures] of text.matchAll(/^\s*([^\s:]+):([\s\d]+)$/gm)) {
+  for (const [, name, counters] of text.matchAll(/^\s*([^\s:]+):([\s\d]+)$/gm)) {
     if (name === 'lo') continue;
-    const numbers = figures.trim().split(/\s+/).map(Number);
+    const numbers = counters.trim().split(/\s+/).map(Number);
     sums.inputBytes += numbers[0];
     sums.inputPackets += numbers[1];
     sums.outputBytes += numbers[8];

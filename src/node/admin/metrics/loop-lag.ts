@@ -9,7 +9,7 @@ import { Gauge, type Registry } from 'prom-client';
 /** Passed to prom-client as its monitoring precision in milliseconds, so that it never samples. */
 export const NEVER_MS = 2 ** 31 - 1;
 
-const FIGURES: Readonly<Record<string, (lateNs: RecordableHistogram) => number>> = {
+const STATISTICS: Readonly<Record<string, (lateNs: RecordableHistogram) => number>> = {
   min: ({ min }) => min,
   max: ({ max }) => max,
   mean: ({ mean }) => mean,
@@ -20,13 +20,13 @@ const FIGURES: Readonly<Record<string, (lateNs: RecordableHistogram) => number>>
 };
 
 /** @param lateNs the timer's delays since the last scrape, in nanoseconds. */
-export function tellLoopLag(registry: Registry, lateNs: RecordableHistogram): void {
-  for (const [figure, read] of Object.entries(FIGURES)) {
-    const name = `nodejs_eventloop_lag_${figure}_seconds`;
+export function registerLoopLag(registry: Registry, lateNs: RecordableHistogram): void {
+  for (const [statistic, read] of Object.entries(STATISTICS)) {
+    const name = `nodejs_eventloop_lag_${statistic}_seconds`;
     registry.removeSingleMetric(name);
     const gauge = new Gauge({
       name,
-      help: `Event loop lag since the last scrape (${figure}), measured as the delay of a timer.`,
+      help: `Event loop lag since the last scrape (${statistic}), measured as the delay of a timer.`,
       registers: [registry],
       collect: () => {
         gauge.set(lateNs.count === 0 ? 0 : read(lateNs) / 1e9);

@@ -6,7 +6,7 @@
 import { createHistogram } from 'node:perf_hooks';
 import { Registry, collectDefaultMetrics } from 'prom-client';
 import type { Metric } from 'prom-client';
-import { NEVER_MS, tellLoopLag } from './loop-lag.ts';
+import { NEVER_MS, registerLoopLag } from './loop-lag.ts';
 import { METRICS } from './metrics.ts';
 import type { MetricKey, MetricRow, MetricsSample, MetricsSource } from './metrics.ts';
 import type { HistogramCounts } from '#base/histogram.ts';
@@ -36,7 +36,7 @@ export class Metrics {
     for (const key of KEYS) this.#register(key);
     if (options.processMetrics !== false) {
       collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: NEVER_MS });
-      tellLoopLag(this.#registry, this.loopLateNs);
+      registerLoopLag(this.#registry, this.loopLateNs);
     }
   }
 
@@ -113,13 +113,13 @@ function valuesOf(row: MetricRow, name: string, sample: MetricsSample[MetricKey]
     return histogramValues(name, {}, sample as HistogramCounts);
   }
   const values: Value[] = [];
-  for (const [word, figure] of Object.entries(sample)) {
+  for (const [labelValue, value] of Object.entries(sample)) {
     const labels = {
-      ...(row.label === undefined ? {} : { [row.label]: word }),
-      ...(row.formerLabel === undefined ? {} : { [row.formerLabel]: word }),
+      ...(row.label === undefined ? {} : { [row.label]: labelValue }),
+      ...(row.formerLabel === undefined ? {} : { [row.formerLabel]: labelValue }),
     };
-    if (typeof figure === 'number') values.push({ labels, value: figure });
-    else values.push(...histogramValues(name, labels, figure as HistogramCounts));
+    if (typeof value === 'number') values.push({ labels, value: value });
+    else values.push(...histogramValues(name, labels, value as HistogramCounts));
   }
   return values;
 }

@@ -1,8 +1,8 @@
 /** Collects the metric values from all parts of a node into one sample for a scrape. */
 import { Histogram } from '#base/histogram.ts';
 import type { Member } from '#node/shard/member.ts';
-import { commandFigures, type CommandGroups } from './commands.ts';
-import { hostFacts } from './host.ts';
+import { commandMetrics, type CommandGroups } from './commands.ts';
+import { hostMetrics } from './host.ts';
 import type { MetricsSample } from './metrics.ts';
 
 export interface SampleSources {
@@ -34,7 +34,7 @@ export interface SampleSources {
   readonly usualSyncSeconds: number;
   readonly maxmemoryBytes: number;
   readonly linkStates: Readonly<Record<string, number>>;
-  readonly pulseStates: Readonly<Record<string, number>>;
+  readonly heartbeatStates: Readonly<Record<string, number>>;
   readonly traffic: { readonly inputBytes: number; readonly outputBytes: number };
   readonly droppedFrames: number;
   readonly droppedMessages: number;
@@ -47,7 +47,7 @@ export interface SampleSources {
 }
 
 /** A follower that has not responded for this long is unreachable. The leader contacts it several times a second. */
-const IN_TOUCH_MS = 3000;
+const REACHABLE_MS = 3000;
 const NO_DURATIONS = new Histogram();
 const ROLES = ['primary', 'replica', 'log', 'unformed'] as const;
 
@@ -60,15 +60,15 @@ export function sampleOf(sources: SampleSources): MetricsSample {
   return {
     info: sources.info,
     role: Object.fromEntries(ROLES.map((role) => [role, role === sources.role ? 1 : 0])),
-    ...commandFigures(member?.host.statistics ?? null, sources),
-    ...keyspaceFigures(member),
-    ...hostFacts(member?.keyspace.reservedBytes ?? 0, member?.keyspace.heldBytes ?? 0),
-    ...logFigures(sources),
+    ...commandMetrics(member?.host.statistics ?? null, sources),
+    ...keyspaceMetrics(member),
+    ...hostMetrics(member?.keyspace.reservedBytes ?? 0, member?.keyspace.heldBytes ?? 0),
+    ...logMetrics(sources),
     logUsualSyncSeconds: sources.usualSyncSeconds,
-    ...replicationFigures(member, sources),
-    ...slotFigures(member),
+    ...replicationMetrics(member, sources),
+    ...slotMetrics(member),
     deniedTotal: member?.host.aclLog.denied ?? {},
-    trackedKeys: member?.host.caches.keys.size ?? 0,
+    trackedKeys: member?.host.clientTracking.keys.size ?? 0,
     connections: clients?.open ?? 0,
     connectionsTotal: clients?.accepted ?? 0,
     rejectedConnectionsTotal: clients?.rejected ?? 0,
@@ -93,11 +93,11 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     raftAppliedIndex: member?.applier.appliedIndex ?? 0,
     raftLastIndex: raft?.lastIndex ?? 0,
     leaseValid: member?.leaseHolds() === true ? 1 : 0,
-    forwardedConnections: member?.host.forwarded.count ?? 0,
-    withheldReplies: member?.host.withheldReplies ?? 0,
+    forwardedConnections: member?.host.proxying.count ?? 0,
+    withheldReplies: member?.host.pendingReplies ?? 0,
     leaderChangesTotal: member?.role.leaderChanges ?? 0,
     peerLinkUp: sources.linkStates,
-    pulseLinkUp: sources.pulseStates,
+    pulseLinkUp: sources.heartbeatStates,
     peerInputBytesTotal: sources.traffic.inputBytes,
     peerOutputBytesTotal: sources.traffic.outputBytes,
     peerDroppedFramesTotal: sources.droppedFrames,
@@ -108,7 +108,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
   };
 }
 
-function keyspaceFigures(member: Member | null) {
+function keyspaceMetrics(member: Member | null) {
   const keyspace = member?.keyspace;
   const statistics = keyspace?.statistics;
   return {
@@ -124,7 +124,7 @@ function keyspaceFigures(member: Member | null) {
   };
 }
 
-function logFigures({ member, log, diskReserveBytes, syncDurations }: SampleSources) {
+function logMetrics({ member, log, diskReserveBytes, syncDurations }: SampleSources) {
   return {
     logAppendBytesTotal: log?.statistics.appendedBytes ?? 0,
     logAppendEntriesTotal: log?.statistics.appendedEntries ?? 0,
@@ -138,7 +138,7 @@ function logFigures({ member, log, diskReserveBytes, syncDurations }: SampleSour
 }
 
 /** Returns the leader's view of its followers, and the commit latency. */
-function replicationFigures(member: Member | null, sources: SampleSources) {
+function replicationMetrics(member: Member | null, sources: SampleSources) {
   const replicationLagEntries: Record<string, number> = {};
   const replicationLagSeconds: Record<string, number> = {};
   let voters = 0;
@@ -154,7 +154,7 @@ function replicationFigures(member: Member | null, sources: SampleSources) {
       const { learner, lastContactMs, lostLog, offeredIndex } = follower;
       // A follower that is waiting for a snapshot or has lost its log cannot contribute to a majority yet.
       const helps = !learner && !lostLog && offeredIndex === 0;
-      if (helps && sources.nowMs - lastContactMs < IN_TOUCH_MS) votersInTouch++;
+      if (helps && sources.nowMs - lastContactMs < REACHABLE_MS) votersInTouch++;
     }
   }
   return {
@@ -168,9 +168,9 @@ function replicationFigures(member: Member | null, sources: SampleSources) {
   };
 }
 
-function slotFigures(member: Member | null) {
+function slotMetrics(member: Member | null) {
   let slots = 0;
   for (const [first, last] of member?.ownership.spans ?? []) slots += last - first + 1;
-  const slotsToGo = member?.state === 'primary' ? member.slotMoves.status().slotsToGo : 0;
+  const slotsToGo = member?.state === 'primary' ? member.slotMigration.status().slotsToGo : 0;
   return { slots, slotsToGo };
 }

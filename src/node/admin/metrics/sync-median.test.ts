@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Histogram } from '#base/histogram.ts';
-import { UsualSync } from './sync-median.ts';
+import { SyncMedian } from './sync-median.ts';
 
 interface Second {
   readonly syncMs?: number;
@@ -11,13 +11,13 @@ interface Second {
 /** Returns the median in milliseconds after `count` seconds of each kind of behavior. */
 function usualAfter(...spells: (readonly [count: number, second: Second])[]): number {
   const durations = new Histogram();
-  const usual = new UsualSync(durations);
+  const usual = new SyncMedian(durations);
   let nowMs = 0;
   for (const [count, { syncMs, waitingMs = 0, lateMs = 1 }] of spells) {
     for (let second = 0; second < count; second++) {
       if (syncMs !== undefined) durations.observe(syncMs / 1000);
       nowMs += 1000;
-      usual.look(nowMs, waitingMs, lateMs);
+      usual.sample(nowMs, waitingMs, lateMs);
     }
   }
   return Math.round(usual.seconds(nowMs) * 1000);

@@ -6,15 +6,15 @@
 import type { HistogramCounts } from '#base/histogram.ts';
 
 const PUNCTUAL_MS = 10;
-const KEPT_LOOKS = 15;
+const KEPT_SAMPLES = 15;
 /** The minimum number of samples for a meaningful median. */
-const LEAST_LOOKS = 5;
+const MIN_SAMPLES = 5;
 /** Samples expire, so that a disk that recovered while idle is not reported as slow indefinitely. */
 const FORGOTTEN_AFTER_MS = 300_000;
 
-export class UsualSync {
+export class SyncMedian {
   readonly #durations: HistogramCounts;
-  readonly #looks: { readonly atMs: number; readonly seconds: number }[] = [];
+  readonly #samples: { readonly atMs: number; readonly seconds: number }[] = [];
   #syncs = 0;
   #sumSeconds = 0;
 
@@ -27,7 +27,7 @@ export class UsualSync {
    * @param waitingMs how long the disk has had pending work without completing any.
    * @param lateMs how late this call is. A busy thread also sees sync completions late, which is not the disk's fault.
    */
-  look(nowMs: number, waitingMs: number, lateMs: number): void {
+  sample(nowMs: number, waitingMs: number, lateMs: number): void {
     const { counts, sumSeconds } = this.#durations;
     let syncs = 0;
     for (let bucket = 0; bucket < counts.length; bucket++) syncs += counts[bucket];
@@ -38,16 +38,16 @@ export class UsualSync {
     this.#sumSeconds = sumSeconds;
     // A sample from a busy thread counts as fast. If it were skipped, the few punctual samples would decide the median.
     const wasBusy = lateMs > PUNCTUAL_MS && lateMs / 1000 > seconds / 4;
-    this.#looks.push({ atMs: nowMs, seconds: wasBusy ? 0 : seconds });
-    if (this.#looks.length > KEPT_LOOKS) this.#looks.shift();
+    this.#samples.push({ atMs: nowMs, seconds: wasBusy ? 0 : seconds });
+    if (this.#samples.length > KEPT_SAMPLES) this.#samples.shift();
   }
 
   /** Returns the median, or 0 if there were too few recent writes or the thread was too busy to measure. */
   seconds(nowMs: number): number {
-    const recent = this.#looks
+    const recent = this.#samples
       .filter(({ atMs }) => nowMs - atMs < FORGOTTEN_AFTER_MS)
       .map(({ seconds }) => seconds)
       .toSorted((one, other) => one - other);
-    return recent.length < LEAST_LOOKS ? 0 : recent[(recent.length - 1) >> 1];
+    return recent.length < MIN_SAMPLES ? 0 : recent[(recent.length - 1) >> 1];
   }
 }

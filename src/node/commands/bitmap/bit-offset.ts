@@ -15,7 +15,7 @@ export function readBitOffset(context: CommandContext, i: number, fieldBits = 0)
   const counts = fieldBits > 0 && args.length(i) > 0 && args.bytes[start] === HASH;
   const given = parseInt64(args.bytes, counts ? start + 1 : start, args.end(i));
   const offset = typeof given === 'number' ? given * (counts ? fieldBits : 1) : -1;
-  if (offset >= 0 && offset < node.settings.longestStringBytes * 8) return offset;
+  if (offset >= 0 && offset < node.settings.maxStringBytes * 8) return offset;
   context.reply.error(ERRORS.bitOffset);
   return -1;
 }

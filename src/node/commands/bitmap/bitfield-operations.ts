@@ -23,7 +23,7 @@ class Operations {
   overflow: Overflow = 'WRAP';
   readonly field = new IntegerField();
   /** The string length, in bytes, needed to contain the field. */
-  reach = 0;
+  requiredBytes = 0;
   #at = 0;
 
   begin(): void {
@@ -79,7 +79,7 @@ class Operations {
     const offset = readBitOffset(context, i + 1, bits);
     if (offset < 0) return false;
     this.field.set(isSigned, bits, offset);
-    this.reach = this.field.firstByte + this.field.length;
+    this.requiredBytes = this.field.firstByte + this.field.length;
     return true;
   }
 }
@@ -100,26 +100,27 @@ export function runBitfield(context: CommandContext, readOnly: boolean): void {
   const { args, keyspace, reply } = context;
   let count = 0;
   /** The string length, in bytes, needed for all write operations. */
-  let reach = 0;
+  let requiredBytes = 0;
   operations.begin();
   for (;;) {
     const more = operations.next(context);
     if (more === 'refused') return;
     if (!more) break;
     count++;
-    if (operations.action !== 'GET') reach = Math.max(reach, operations.reach);
+    if (operations.action !== 'GET')
+      requiredBytes = Math.max(requiredBytes, operations.requiredBytes);
   }
-  if (reach > 0 && readOnly) {
+  if (requiredBytes > 0 && readOnly) {
     reply.error(ERRORS.bitfieldReadOnly);
     return;
   }
-  keyspace.countsLookUps = reach === 0;
+  keyspace.countsLookUps = requiredBytes === 0;
   const found = findString(context, 1);
   const length = found === 'found' ? keyspace.value.length : 0;
-  if (found === 'refused' || !sizeAllowed(context, reach, length)) return;
-  const grew = reach > length;
+  if (found === 'refused' || !sizeAllowed(context, requiredBytes, length)) return;
+  const grew = requiredBytes > length;
   if (grew) {
-    keyspace.overwrite(args.bytes, args.start(1), args.end(1), reach - 1, ZERO, 0, 1);
+    keyspace.overwrite(args.bytes, args.start(1), args.end(1), requiredBytes - 1, ZERO, 0, 1);
   }
   reply.array(count);
   operations.begin();

@@ -6,10 +6,10 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { type Int64, toInt64 } from '#node/resp/number.ts';
 
 /** A 64-bit field spans nine bytes if it is not byte-aligned. */
-const MOST_BYTES = 9;
+const MAX_BYTES = 9;
 /** A double represents an integer of this many bytes exactly, including sums. */
-const PLAIN_BYTES = 6;
-const PLAIN_BITS = 48;
+const DOUBLE_SAFE_BYTES = 6;
+const DOUBLE_SAFE_BITS = 48;
 
 export type Overflow = 'WRAP' | 'SAT' | 'FAIL';
 
@@ -17,11 +17,11 @@ export class IntegerField {
   isSigned = false;
   bits = 0;
   /** `bytes[0, length)` is a copy of the bytes that the field spans, starting at `firstByte` in the string. */
-  readonly bytes = new Uint8Array(MOST_BYTES);
+  readonly bytes = new Uint8Array(MAX_BYTES);
   firstByte = 0;
   length = 0;
   /** The number of bits after the field in its last byte. */
-  #behind = 0;
+  #trailingBits = 0;
 
   /** Selects the field's type and bit offset. */
   set(isSigned: boolean, bits: number, offset: number): void {
@@ -30,7 +30,7 @@ export class IntegerField {
     this.firstByte = Math.floor(offset / 8);
     const end = (offset % 8) + bits;
     this.length = Math.ceil(end / 8);
-    this.#behind = this.length * 8 - end;
+    this.#trailingBits = this.length * 8 - end;
   }
 
   /** Copies the field's bytes from a string. Bytes past the end of the string are zero. */
@@ -44,30 +44,30 @@ export class IntegerField {
 
   /** The field's value, decoded from `bytes`. */
   get value(): Int64 {
-    if (this.length > PLAIN_BYTES) {
-      const raw = this.#whole() >> BigInt(this.#behind);
+    if (this.length > DOUBLE_SAFE_BYTES) {
+      const raw = this.#bytesAsBigInt() >> BigInt(this.#trailingBits);
       const { bits } = this;
       return toInt64(this.isSigned ? BigInt.asIntN(bits, raw) : BigInt.asUintN(bits, raw)) ?? 0;
     }
     const size = 2 ** this.bits;
-    const raw = Math.floor(this.#plainWhole() / 2 ** this.#behind) % size;
+    const raw = Math.floor(this.#bytesAsNumber() / 2 ** this.#trailingBits) % size;
     return this.isSigned && raw >= size / 2 ? raw - size : raw;
   }
 
   /** Encodes a value, which must fit, into `bytes`. Adjacent bits are preserved because the arithmetic is unsigned. */
   set value(value: Int64) {
-    if (this.length > PLAIN_BYTES) {
+    if (this.length > DOUBLE_SAFE_BYTES) {
       const { bits } = this;
-      const behind = BigInt(this.#behind);
-      const whole = this.#whole();
+      const behind = BigInt(this.#trailingBits);
+      const whole = this.#bytesAsBigInt();
       const old = BigInt.asUintN(bits, whole >> behind);
       let rest = whole + ((BigInt.asUintN(bits, BigInt(value)) - old) << behind);
       for (let i = this.length - 1; i >= 0; i--, rest >>= 8n) this.bytes[i] = Number(rest & 0xffn);
       return;
     }
     const size = 2 ** this.bits;
-    const unit = 2 ** this.#behind;
-    const whole = this.#plainWhole();
+    const unit = 2 ** this.#trailingBits;
+    const whole = this.#bytesAsNumber();
     const old = Math.floor(whole / unit) % size;
     const raw = Number(value) < 0 ? Number(value) + size : Number(value);
     let rest = whole + (raw - old) * unit;
@@ -76,13 +76,13 @@ export class IntegerField {
     }
   }
 
-  #plainWhole(): number {
+  #bytesAsNumber(): number {
     let whole = 0;
     for (let i = 0; i < this.length; i++) whole = whole * 256 + this.bytes[i];
     return whole;
   }
 
-  #whole(): bigint {
+  #bytesAsBigInt(): bigint {
     let whole = 0n;
     for (let i = 0; i < this.length; i++) whole = (whole << 8n) | BigInt(this.bytes[i]);
     return whole;
@@ -91,7 +91,7 @@ export class IntegerField {
   /** Applies the overflow mode to `value` and returns the value to store. Returns null on overflow in FAIL mode. */
   fit(value: Int64, overflow: Overflow): Int64 | null {
     const { isSigned, bits } = this;
-    if (typeof value === 'number' && bits <= PLAIN_BITS) {
+    if (typeof value === 'number' && bits <= DOUBLE_SAFE_BITS) {
       const size = 2 ** bits;
       const least = isSigned ? -size / 2 : 0;
       const most = least + size - 1;

@@ -4,14 +4,14 @@
  */
 import type { AclCategory, CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import type { RememberedReads, TrackingMode, TrackingState } from './tracking-mode.ts';
+import type { TrackedReads, TrackingMode, TrackingState } from './tracking-mode.ts';
 
 const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const CATEGORIES: readonly AclCategory[] = ['connection'];
 const SHARED = { group: 'connection', complexity: 'O(1)', keys: [], scope: 'none' } as const;
 
 /** The prefix limit. Each prefix is compared with every other prefix and with every changed key. */
-const MOST_PREFIXES = 4096;
+const MAX_PREFIXES = 4096;
 
 interface Options {
   redirect: number;
@@ -25,8 +25,8 @@ interface Options {
 function runTracking(context: CommandContext): void {
   const { args, reply, session } = context;
   const prefixCount = session.tracking?.mode.prefixes?.length ?? 0;
-  if (context.args.count / 2 + prefixCount > MOST_PREFIXES) {
-    reply.error(ERRORS.trackingTooManyPrefixes(MOST_PREFIXES));
+  if (context.args.count / 2 + prefixCount > MAX_PREFIXES) {
+    reply.error(ERRORS.trackingTooManyPrefixes(MAX_PREFIXES));
     return;
   }
   const options = readOptions(context);
@@ -41,7 +41,7 @@ function runTracking(context: CommandContext): void {
     return;
   }
   const mode = session.tracking?.mode ?? null;
-  const error = complaint(options, mode);
+  const error = findOptionError(options, mode);
   if (error !== null) {
     reply.error(error);
     return;
@@ -87,7 +87,7 @@ function readOptions({ args, node, reply }: CommandContext): Options | null {
 }
 
 /** Returns an error message if the options conflict with each other or with the current mode, otherwise null. */
-function complaint(options: Options, mode: TrackingMode | null): string | null {
+function findOptionError(options: Options, mode: TrackingMode | null): string | null {
   const { broadcast, optIn, optOut, prefixes } = options;
   if (!broadcast && prefixes.length > 0) return ERRORS.trackingPrefixNeedsBroadcast;
   if (mode !== null && (mode.prefixes !== null) !== broadcast)
@@ -105,23 +105,23 @@ function complaint(options: Options, mode: TrackingMode | null): string | null {
 function overlap(prefixes: readonly string[], former: readonly string[]): string | null {
   for (const [at, prefix] of prefixes.entries()) {
     for (const other of former) {
-      if (alike(prefix, other)) return ERRORS.trackingPrefixOverlap(prefix, other, true);
+      if (prefixesOverlap(prefix, other)) return ERRORS.trackingPrefixOverlap(prefix, other, true);
     }
     for (const other of prefixes.slice(at + 1)) {
-      if (alike(prefix, other)) return ERRORS.trackingPrefixOverlap(prefix, other, false);
+      if (prefixesOverlap(prefix, other)) return ERRORS.trackingPrefixOverlap(prefix, other, false);
     }
   }
   return null;
 }
 
-function alike(one: string, other: string): boolean {
+function prefixesOverlap(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
 }
 
 /** Builds the new tracking mode. New prefixes are added to the existing ones. */
 function modeOf(options: Options, former: TrackingMode | null): TrackingMode {
   const { broadcast, noLoop, optIn, optOut, prefixes, redirect } = options;
-  let reads: RememberedReads = 'all';
+  let reads: TrackedReads = 'all';
   if (optIn) reads = 'optin';
   else if (optOut) reads = 'optout';
   const added = prefixes.length === 0 ? [''] : prefixes;

@@ -3,7 +3,7 @@
  */
 
 /** Selects the tracked reads: all, only those after CLIENT CACHING YES, or all except those after CLIENT CACHING NO. */
-export type RememberedReads = 'all' | 'optin' | 'optout';
+export type TrackedReads = 'all' | 'optin' | 'optout';
 
 export interface TrackingMode {
   /** The ID of the connection that receives the invalidations. 0 means this connection. */
@@ -13,7 +13,7 @@ export interface TrackingMode {
    * that the connection has read are invalidated.
    */
   readonly prefixes: readonly string[] | null;
-  readonly reads: RememberedReads;
+  readonly reads: TrackedReads;
   /** The connection receives no invalidations for its own writes. */
   readonly noLoop: boolean;
 }

@@ -3,15 +3,15 @@
  * disk. A replica is another data member; log members hold no keyspace, so they are not counted, although they
  * count for the majority that a reply to a write waits for with `durability: sync`.
  */
-import type { BlockedCommand, Copies } from '#node/commands/blocked-command.ts';
+import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 
 export class CopiesAwaited implements BlockedCommand {
-  readonly awaits: Copies;
+  readonly awaits: DurabilityTarget;
   readonly #answer: (context: CommandContext, locals: number, replicas: number) => void;
 
   constructor(
-    awaits: Copies,
+    awaits: DurabilityTarget,
     answer: (context: CommandContext, locals: number, replicas: number) => void,
   ) {
     this.awaits = awaits;
@@ -27,7 +27,7 @@ export class CopiesAwaited implements BlockedCommand {
     return true;
   }
 
-  giveUp(context: CommandContext): void {
+  onTimeout(context: CommandContext): void {
     const { node } = context;
     const { write } = this.awaits;
     this.#answer(context, node.holds(write) ? 1 : 0, node.replicasHolding(write));

@@ -1,8 +1,8 @@
 /** DBSIZE: how many keys the database has. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ keyspace, place, reply }: CommandContext): void {
-  reply.integer(keyspace.sizeOf(place));
+function run({ keyspace, databaseIndex, reply }: CommandContext): void {
+  reply.integer(keyspace.sizeOf(databaseIndex));
 }
 
 export const dbsize: CommandSpec = {

@@ -1,8 +1,8 @@
 /** RANDOMKEY: some key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ keyspace, place, reply }: CommandContext): void {
-  const key = keyspace.randomKey(place);
+function run({ keyspace, databaseIndex, reply }: CommandContext): void {
+  const key = keyspace.randomKey(databaseIndex);
   if (key === null) reply.null();
   else reply.bulk(key);
 }

@@ -177,7 +177,7 @@ function refusalOfLookUps({ given, node, session }: CommandContext, option: 'BY'
   if (node.clusterMode) return ERRORS.sortInCluster(option);
   const entry = session.user.unrestricted ? undefined : node.commands.find(given);
   if (entry === undefined || mayReadAnyKey(session.user, entry, given)) return '';
-  return ERRORS.sortWithoutRights(option);
+  return ERRORS.sortWithoutPermission(option);
 }
 
 /** Copies all elements of what was found, in its order. */
@@ -199,7 +199,7 @@ function append({ bytes, start, end }: ByteRange): void {
 /** The places of the elements in the order asked for; null when one has to be a number and is none. */
 function orderOf(context: CommandContext, options: SortOptions): Int32Array | null {
   const { by, byBytes, descending, unsorted } = options;
-  const order = new Int32Array(elements.places);
+  const order = new Int32Array(elements.positionCount);
   for (let place = 0; place < order.length; place++) order[place] = place;
   if (unsorted) return descending ? order.reverse() : order;
   const sign = descending ? -1 : 1;
@@ -222,10 +222,10 @@ function orderOf(context: CommandContext, options: SortOptions): Int32Array | nu
 
 /** Looks up what BY means for each element: its place in `weights`, -1 for those that have nothing. */
 function weigh(context: CommandContext, by: SortPattern): Int32Array {
-  const found = new Int32Array(elements.places).fill(-1);
+  const found = new Int32Array(elements.positionCount).fill(-1);
   for (let place = 0; place < found.length; place++) {
     if (!by.find(context, elements.bytes, elements.start(place), elements.end(place))) continue;
-    found[place] = weights.places;
+    found[place] = weights.positionCount;
     weights.append(by.value.bytes, by.value.start, by.value.end);
   }
   return found;
@@ -324,10 +324,10 @@ function store(
   const keyStart = args.start(storeAt);
   const keyEnd = args.end(storeAt);
   const wasThere = keyspace.makeRoom(key, keyStart, keyEnd);
-  const { bytes, places } = results;
-  for (let i = 0; i < places; i++) {
+  const { bytes, positionCount } = results;
+  for (let i = 0; i < positionCount; i++) {
     keyspace.lists.push(key, keyStart, keyEnd, false, bytes, results.start(i), results.end(i));
   }
-  raiseStored(context, 'sortstore', places, wasThere, storeAt);
-  reply.integer(places);
+  raiseStored(context, 'sortstore', positionCount, wasThere, storeAt);
+  reply.integer(positionCount);
 }

@@ -43,7 +43,7 @@ export class SortPattern {
 
   /** Looks up what it means for the element source[start, end); false when there is nothing. */
   find(
-    { keyspace, place }: CommandContext,
+    { keyspace, databaseIndex }: CommandContext,
     source: Uint8Array,
     start: number,
     end: number,
@@ -55,12 +55,12 @@ export class SortPattern {
     }
     if (!this.hasStar) return false;
     key.clear();
-    key.raw(PREFIXES[place]);
+    key.raw(PREFIXES[databaseIndex]);
     key.raw(this.#bytes, this.#start, this.#starAt);
     key.raw(source, start, end);
     key.raw(this.#bytes, this.#starAt + 1, this.#keyEnd);
     // a reserved name would be a key of another database
-    if (place === 0 && hasPrefix(key.bytes, 0, key.length)) return false;
+    if (databaseIndex === 0 && hasPrefix(key.bytes, 0, key.length)) return false;
     const type = keyspace.findByPattern(key.bytes, 0, key.length);
     if (this.#keyEnd === this.#end) {
       if (type !== 'string') return false;

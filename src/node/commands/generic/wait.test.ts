@@ -102,7 +102,7 @@ test('with a write that is not committed its reply waits behind that of the writ
   client.send('set', 'k', 'v');
   client.send('client', 'reply', 'on');
   expect(client.send('wait', 1, 0)).toBe('');
-  expect(client.session.withheldIndex).toBe(client.session.lastWrite);
+  expect(client.session.pendingBatch).toBe(client.session.lastWrite);
   host.commit();
   expect(client.connection.take()).toBe(':1\r\n');
 });

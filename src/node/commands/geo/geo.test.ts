@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { distanceBetween } from './distance.ts';
-import { type Place, placeOfScore, scoreOfPlace } from './position-score.ts';
+import { type Position, positionOfScore, scoreOfPosition } from './position-score.ts';
 
 function sicily(): Engine {
   const engine = new Engine();
-  const places = ['13.361389', '38.115556', 'Palermo', '15.087269', '37.502669', 'Catania'];
-  expect(engine.call('GEOADD', '{t}s', ...places)).toBe(':2\r\n');
+  const positions = ['13.361389', '38.115556', 'Palermo', '15.087269', '37.502669', 'Catania'];
+  expect(engine.call('GEOADD', '{t}s', ...positions)).toBe(':2\r\n');
   return engine;
 }
 
@@ -35,27 +35,27 @@ test('GEOADD changes nothing if any position is invalid', () => {
 test('a radius search returns exactly the members in range, for random centers', () => {
   const engine = new Engine();
   const random = new Prng(5);
-  const places: Place[] = [];
+  const positions: Position[] = [];
   for (let i = 0; i < 400; i++) {
     const longitude = (random.uint32() / 2 ** 32 - 0.5) * 360;
     const latitude = (random.uint32() / 2 ** 32 - 0.5) * 160;
     engine.call('GEOADD', 'k', String(longitude), String(latitude), String(i));
     const kept = { longitude: 0, latitude: 0 };
-    placeOfScore(scoreOfPlace(longitude, latitude), kept);
-    places.push(kept);
+    positionOfScore(scoreOfPosition(longitude, latitude), kept);
+    positions.push(kept);
   }
   for (let round = 0; round < 200; round++) {
     const longitude = (random.uint32() / 2 ** 32 - 0.5) * 300;
     const latitude = (random.uint32() / 2 ** 32 - 0.5) * 100;
     // Larger circles may cross the date line, and Redis does not search beyond it.
     const radius = random.below(2_000_000);
-    const within = places
-      .map((place, i) => ({
+    const within = positions
+      .map((position, i) => ({
         i,
-        metres: distanceBetween(longitude, latitude, place.longitude, place.latitude),
+        meters: distanceBetween(longitude, latitude, position.longitude, position.latitude),
       }))
-      .filter(({ metres }) => metres <= radius)
-      .sort((a, b) => a.metres - b.metres);
+      .filter(({ meters }) => meters <= radius)
+      .sort((a, b) => a.meters - b.meters);
     const line = `GEOSEARCH k FROMLONLAT ${longitude} ${latitude} BYRADIUS ${radius} m ASC`;
     const reply = engine.call(...line.split(' '));
     const expected = within.map(({ i }) => `$${String(i).length}\r\n${i}\r\n`);

@@ -4,14 +4,14 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { type Place, scoreOfPlace } from './position-score.ts';
-import { readPlace } from './position-arguments.ts';
+import { type Position, scoreOfPosition } from './position-score.ts';
+import { readPosition } from './position-arguments.ts';
 
 const NX = 1;
 const XX = 2;
 const CH = 4;
 
-const place: Place = { longitude: 0, latitude: 0 };
+const position: Position = { longitude: 0, latitude: 0 };
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
@@ -28,14 +28,14 @@ function run(context: CommandContext): void {
     return;
   }
   // Validate every position before changing anything.
-  for (let i = from; i < args.count; i += 3) if (!readPlace(context, i, place)) return;
+  for (let i = from; i < args.count; i += 3) if (!readPosition(context, i, position)) return;
   if (from === args.count) {
     reply.error(ERRORS.syntax);
     return;
   }
   const type = keyspace.find(args.bytes, args.start(1), args.end(1));
   if (type !== 'zset' && type !== 'none') reply.error(ERRORS.wrongType);
-  else addPlaces(context, from, options);
+  else addPositions(context, from, options);
 }
 
 /** Returns the option flag for argument `i`, or 0 if it is not an option. */
@@ -46,7 +46,7 @@ function optionAt(args: Arguments, i: number): number {
   return args.equalsIgnoreCase(i, 'CH') ? CH : 0;
 }
 
-function addPlaces(context: CommandContext, from: number, options: number): void {
+function addPositions(context: CommandContext, from: number, options: number): void {
   const { args, keyspace, reply } = context;
   const { bytes } = args;
   const start = args.start(1);
@@ -58,8 +58,8 @@ function addPlaces(context: CommandContext, from: number, options: number): void
       const isThere = keyspace.peek(bytes, start, end) === 'zset' && findMember(context, i + 2);
       if (isThere === ((options & NX) !== 0)) continue;
     }
-    readPlace(context, i, place);
-    const score = scoreOfPlace(place.longitude, place.latitude);
+    readPosition(context, i, position);
+    const score = scoreOfPosition(position.longitude, position.latitude);
     const memberStart = args.start(i + 2);
     const memberEnd = args.end(i + 2);
     const outcome = keyspace.sortedSets.add(

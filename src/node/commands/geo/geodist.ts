@@ -3,11 +3,11 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { distanceBetween } from './distance.ts';
-import type { Place } from './position-score.ts';
-import { findPlace, metresOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
+import type { Position } from './position-score.ts';
+import { findPosition, metersOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
 
-const one: Place = { longitude: 0, latitude: 0 };
-const other: Place = { longitude: 0, latitude: 0 };
+const one: Position = { longitude: 0, latitude: 0 };
+const other: Position = { longitude: 0, latitude: 0 };
 
 function run(context: CommandContext): void {
   const { args, reply } = context;
@@ -15,17 +15,17 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.syntax);
     return;
   }
-  const metres = args.count === 5 ? metresOfUnit(context, 4) : 1;
-  if (metres === 0) return;
+  const meters = args.count === 5 ? metersOfUnit(context, 4) : 1;
+  if (meters === 0) return;
   const found = findSortedSet(context, 1);
   if (found === 'refused') return;
-  if (found === 'none' || !findPlace(context, 2, one) || !findPlace(context, 3, other)) {
+  if (found === 'none' || !findPosition(context, 2, one) || !findPosition(context, 3, other)) {
     reply.null();
     return;
   }
   const { longitude, latitude } = one;
   const distance = distanceBetween(longitude, latitude, other.longitude, other.latitude);
-  replyDistance(context, distance / metres);
+  replyDistance(context, distance / meters);
 }
 
 export const geodist: CommandSpec = {

@@ -1,10 +1,10 @@
 /** Implements GEOHASH, which returns the positions of members as geohash strings. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
-import { findPlace } from './position-arguments.ts';
-import { geohashString, type Place } from './position-score.ts';
+import { findPosition } from './position-arguments.ts';
+import { geohashString, type Position } from './position-score.ts';
 
-const place: Place = { longitude: 0, latitude: 0 };
+const position: Position = { longitude: 0, latitude: 0 };
 
 function run(context: CommandContext): void {
   const { args, reply } = context;
@@ -12,8 +12,8 @@ function run(context: CommandContext): void {
   if (found === 'refused') return;
   reply.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
-    if (found === 'none' || !findPlace(context, i, place)) reply.null();
-    else reply.bulkLatin1(geohashString(place));
+    if (found === 'none' || !findPosition(context, i, position)) reply.null();
+    else reply.bulkLatin1(geohashString(position));
   }
 }
 

@@ -1,10 +1,10 @@
 /** Implements GEOPOS, which returns the longitude and latitude of members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
-import type { Place } from './position-score.ts';
-import { findPlace, replyPlace } from './position-arguments.ts';
+import type { Position } from './position-score.ts';
+import { findPosition, replyPosition } from './position-arguments.ts';
 
-const place: Place = { longitude: 0, latitude: 0 };
+const position: Position = { longitude: 0, latitude: 0 };
 
 function run(context: CommandContext): void {
   const { args, reply } = context;
@@ -12,8 +12,8 @@ function run(context: CommandContext): void {
   if (found === 'refused') return;
   reply.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
-    if (found === 'none' || !findPlace(context, i, place)) reply.nullArray();
-    else replyPlace(context, place);
+    if (found === 'none' || !findPosition(context, i, position)) reply.nullArray();
+    else replyPosition(context, position);
   }
 }
 

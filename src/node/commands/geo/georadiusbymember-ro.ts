@@ -5,7 +5,7 @@ import { search } from './search.ts';
 import { COUNT_ARGUMENT, ORDER_ARGUMENT, WITH_ARGUMENTS } from './search-arguments.ts';
 
 function run(context: CommandContext): void {
-  search(context, { middle: 'member', sourceAt: 1 });
+  search(context, { center: 'member', sourceAt: 1 });
 }
 
 export const georadiusbymemberRo: CommandSpec = {

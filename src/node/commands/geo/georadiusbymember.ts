@@ -11,7 +11,7 @@ import {
 } from './search-arguments.ts';
 
 function run(context: CommandContext): void {
-  search(context, { middle: 'member', sourceAt: 1, mayStore: true });
+  search(context, { center: 'member', sourceAt: 1, mayStore: true });
 }
 
 export const georadiusbymember: CommandSpec = {

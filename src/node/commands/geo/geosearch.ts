@@ -9,7 +9,7 @@ import {
 } from './search-arguments.ts';
 
 function run(context: CommandContext): void {
-  search(context, { middle: 'options', sourceAt: 1 });
+  search(context, { center: 'options', sourceAt: 1 });
 }
 
 export const geosearch: CommandSpec = {

@@ -4,7 +4,7 @@ import { search } from './search.ts';
 import { AREA_ARGUMENTS, COUNT_ARGUMENT, ORDER_ARGUMENT } from './search-arguments.ts';
 
 function run(context: CommandContext): void {
-  search(context, { middle: 'options', sourceAt: 2, stores: true });
+  search(context, { center: 'options', sourceAt: 2, stores: true });
 }
 
 export const geosearchstore: CommandSpec = {

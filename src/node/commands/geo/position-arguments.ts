@@ -2,7 +2,7 @@
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { MOST_LATITUDE, MOST_LONGITUDE, type Place, placeOfScore } from './position-score.ts';
+import { MAX_LATITUDE, MAX_LONGITUDE, type Position, positionOfScore } from './position-score.ts';
 
 const UNITS = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;
 
@@ -19,7 +19,7 @@ export const UNIT_ARGUMENT: ArgumentDoc = {
 };
 
 /** Returns the meters per unit for the unit in argument `i`. Writes an error and returns 0 if the unit is unknown. */
-export function metresOfUnit({ args, reply }: CommandContext, i: number): number {
+export function metersOfUnit({ args, reply }: CommandContext, i: number): number {
   for (const unit of ['M', 'KM', 'FT', 'MI'] as const) {
     if (args.equalsIgnoreCase(i, unit)) return UNITS[unit];
   }
@@ -30,34 +30,38 @@ export function metresOfUnit({ args, reply }: CommandContext, i: number): number
 /**
  * Parses longitude and latitude from arguments `i` and `i + 1`. Writes an error and returns false if they are invalid.
  */
-export function readPlace({ args, reply }: CommandContext, i: number, place: Place): boolean {
+export function readPosition(
+  { args, reply }: CommandContext,
+  i: number,
+  position: Position,
+): boolean {
   const longitude = args.float(i);
   const latitude = longitude === undefined ? undefined : args.float(i + 1);
   if (longitude === undefined || latitude === undefined) {
     reply.error(ERRORS.notFloat);
     return false;
   }
-  if (Math.abs(longitude) > MOST_LONGITUDE || Math.abs(latitude) > MOST_LATITUDE) {
-    reply.error(ERRORS.geoPlace(sixPlaces(longitude), sixPlaces(latitude)));
+  if (Math.abs(longitude) > MAX_LONGITUDE || Math.abs(latitude) > MAX_LATITUDE) {
+    reply.error(ERRORS.geoPosition(formatSixDecimals(longitude), formatSixDecimals(latitude)));
     return false;
   }
-  place.longitude = longitude;
-  place.latitude = latitude;
+  position.longitude = longitude;
+  position.latitude = latitude;
   return true;
 }
 
 /**
- * Finds the member named by argument `i` in the most recently found sorted set and decodes its position into `place`.
+ * Finds the member named by argument `i` in the most recently found sorted set and decodes its position into `position`.
  * Returns false if the member does not exist.
  */
-export function findPlace(context: CommandContext, i: number, place: Place): boolean {
+export function findPosition(context: CommandContext, i: number, position: Position): boolean {
   if (!findMember(context, i)) return false;
-  placeOfScore(context.keyspace.sortedSets.score, place);
+  positionOfScore(context.keyspace.sortedSets.score, position);
   return true;
 }
 
 /** Formats a number like `%f` in C. */
-function sixPlaces(value: number): string {
+function formatSixDecimals(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
   return Math.abs(value) < 1e21 ? value.toFixed(6) : `${BigInt(value)}.000000`;
 }
@@ -73,7 +77,7 @@ export function replyDistance({ reply }: CommandContext, distance: number): void
 }
 
 /** Writes a position as a longitude and latitude pair. */
-export function replyPlace({ reply }: CommandContext, { longitude, latitude }: Place): void {
+export function replyPosition({ reply }: CommandContext, { longitude, latitude }: Position): void {
   reply.array(2);
   reply.longDouble(longitude);
   reply.longDouble(latitude);

@@ -5,9 +5,9 @@
  * scores and printed digits are identical.
  */
 
-export const MOST_LONGITUDE = 180;
+export const MAX_LONGITUDE = 180;
 /** The latitude limit of the Web Mercator projection, at which the map is a square. */
-export const MOST_LATITUDE = 85.05112878;
+export const MAX_LATITUDE = 85.05112878;
 /** The number of bits per coordinate in a score. */
 export const FULL_DEPTH = 26;
 const FULL_STEPS = 2 ** FULL_DEPTH;
@@ -15,11 +15,11 @@ const HALF_BITS = 13;
 const HALF_MASK = 0x1fff;
 const WORD = 2 ** 32;
 /** Geohash strings cover the full latitude range. */
-const WHOLE_LATITUDE = 90;
+const GEOHASH_MAX_LATITUDE = 90;
 const ALPHABET = '0123456789bcdefghjkmnpqrstuvwxyz';
 const STRING_CHARACTERS = 11;
 
-export interface Place {
+export interface Position {
   longitude: number;
   latitude: number;
 }
@@ -41,15 +41,15 @@ export function scoreOfSteps(x: number, y: number): number {
   return high * FULL_STEPS + low;
 }
 
-export function scoreOfPlace(longitude: number, latitude: number): number {
+export function scoreOfPosition(longitude: number, latitude: number): number {
   return scoreOfSteps(
-    stepOf(longitude, MOST_LONGITUDE, FULL_STEPS),
-    stepOf(latitude, MOST_LATITUDE, FULL_STEPS),
+    stepOf(longitude, MAX_LONGITUDE, FULL_STEPS),
+    stepOf(latitude, MAX_LATITUDE, FULL_STEPS),
   );
 }
 
-/** Decodes the center of a score's cell into `place`. Accepts any score. */
-export function placeOfScore(score: number, place: Place): void {
+/** Decodes the center of a score's cell into `position`. Accepts any score. */
+export function positionOfScore(score: number, position: Position): void {
   let x: number;
   let y: number;
   if (score >= 0 && score < FULL_STEPS * FULL_STEPS) {
@@ -65,11 +65,11 @@ export function placeOfScore(score: number, place: Place): void {
     x = ((gather(high >>> 1) << 16) | gather(low >>> 1)) >>> 0;
     y = ((gather(high) << 16) | gather(low)) >>> 0;
   }
-  place.longitude = middleOf(x, MOST_LONGITUDE);
-  place.latitude = middleOf(y, MOST_LATITUDE);
+  position.longitude = centerOf(x, MAX_LONGITUDE);
+  position.latitude = centerOf(y, MAX_LATITUDE);
 }
 
-function middleOf(step: number, most: number): number {
+function centerOf(step: number, most: number): number {
   const start = stepStart(step, most, FULL_STEPS);
   const end = stepStart((step + 1) % WORD, most, FULL_STEPS);
   return Math.min(most, Math.max(-most, (start + end) / 2));
@@ -100,10 +100,10 @@ function gather(word: number): number {
 }
 
 /** Returns the standard geohash string: 50 bits in ten characters, followed by `0`. */
-export function geohashString({ longitude, latitude }: Place): string {
+export function geohashString({ longitude, latitude }: Position): string {
   const bits = scoreOfSteps(
-    stepOf(longitude, MOST_LONGITUDE, FULL_STEPS),
-    stepOf(latitude, WHOLE_LATITUDE, FULL_STEPS),
+    stepOf(longitude, MAX_LONGITUDE, FULL_STEPS),
+    stepOf(latitude, GEOHASH_MAX_LATITUDE, FULL_STEPS),
   );
   let text = '';
   for (let i = 1; i < STRING_CHARACTERS; i++) {

@@ -4,7 +4,7 @@
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { Shape } from './distance.ts';
-import { findPlace, metresOfUnit, readPlace } from './position-arguments.ts';
+import { findPosition, metersOfUnit, readPosition } from './position-arguments.ts';
 
 /** Describes the syntax of one geo search command. */
 export interface SearchForm {
@@ -12,7 +12,7 @@ export interface SearchForm {
    * How the center is given: as a position or a member after the key, followed by a radius, or entirely through
    * options.
    */
-  readonly middle: 'place' | 'member' | 'options';
+  readonly center: 'place' | 'member' | 'options';
   /** The argument index of the key to search. */
   readonly sourceAt: 1 | 2;
   /** The command accepts `STORE key` and `STOREDIST key`. */
@@ -29,11 +29,11 @@ export class SearchOptions {
     radius: 0,
     width: 0,
     height: 0,
-    metres: 1,
+    meters: 1,
   };
   withDistance = false;
   withScore = false;
-  withPlace = false;
+  withPosition = false;
   order: 'asc' | 'desc' | null = null;
   /** The maximum number of results. 0 means no limit. */
   count = 0;
@@ -42,23 +42,23 @@ export class SearchOptions {
   /** The argument index of the destination key, or 0 if there is none. */
   storeAt = 0;
   storesDistance = false;
-  #hasMiddle: 'member' | 'place' | null = null;
+  #centerKind: 'member' | 'place' | null = null;
   #hasShape: 'circle' | 'box' | null = null;
 
   /**
    * Parses all arguments. Writes an error and returns false if one is invalid.
-   * @param isThere true if the source key exists and is the currently open sorted set.
+   * @param keyExists true if the source key exists and is the currently open sorted set.
    */
-  read(context: CommandContext, form: SearchForm, isThere: boolean): boolean {
+  read(context: CommandContext, form: SearchForm, keyExists: boolean): boolean {
     this.#reset(form);
-    const from = this.#readMiddle(context, form, isThere);
+    const from = this.#readCenter(context, form, keyExists);
     if (from < 0) return false;
     for (let i = from; i < context.args.count; ) {
-      const next = this.#readOption(context, form, i, isThere);
+      const next = this.#readOption(context, form, i, keyExists);
       if (next < 0) return false;
       i = next;
     }
-    const error = this.#complaint(context, form);
+    const error = this.#findOptionError(context, form);
     if (error !== '') {
       context.reply.error(error);
       return false;
@@ -72,29 +72,33 @@ export class SearchOptions {
     this.shape.isBox = false;
     this.withDistance = false;
     this.withScore = false;
-    this.withPlace = false;
+    this.withPosition = false;
     this.order = null;
     this.count = 0;
     this.any = false;
     this.storeAt = form.stores === true ? 1 : 0;
     this.storesDistance = false;
-    this.#hasMiddle = null;
+    this.#centerKind = null;
     this.#hasShape = null;
   }
 
   /** Parses the positional arguments. Returns the index of the first option, or -1 after an error. */
-  #readMiddle(context: CommandContext, { middle, sourceAt }: SearchForm, isThere: boolean): number {
-    if (middle === 'options') return sourceAt + 1;
-    if (middle === 'place') {
-      if (!readPlace(context, 2, this.shape)) return -1;
+  #readCenter(
+    context: CommandContext,
+    { center, sourceAt }: SearchForm,
+    keyExists: boolean,
+  ): number {
+    if (center === 'options') return sourceAt + 1;
+    if (center === 'place') {
+      if (!readPosition(context, 2, this.shape)) return -1;
       return this.#readRadius(context, 4) ? 6 : -1;
     }
-    if (isThere && !(this.#goToMember(context, 2) && this.#readRadius(context, 3))) return -1;
+    if (keyExists && !(this.#goToMember(context, 2) && this.#readRadius(context, 3))) return -1;
     return 5;
   }
 
   /** Parses the option at argument `i`. Returns the index of the next option, or -1 after an error. */
-  #readOption(context: CommandContext, form: SearchForm, i: number, isThere: boolean): number {
+  #readOption(context: CommandContext, form: SearchForm, i: number, keyExists: boolean): number {
     const { args, reply } = context;
     const left = args.count - i - 1;
     if (this.#readFlag(context, i)) return i + 1;
@@ -119,7 +123,7 @@ export class SearchOptions {
       this.storesDistance = true;
       return i + 1;
     }
-    if (form.middle === 'options') return this.#readSearchOption(context, i, isThere);
+    if (form.center === 'options') return this.#readSearchOption(context, i, keyExists);
     reply.error(ERRORS.syntax);
     return -1;
   }
@@ -127,7 +131,7 @@ export class SearchOptions {
   #readFlag({ args }: CommandContext, i: number): boolean {
     if (args.equalsIgnoreCase(i, 'WITHDIST')) this.withDistance = true;
     else if (args.equalsIgnoreCase(i, 'WITHHASH')) this.withScore = true;
-    else if (args.equalsIgnoreCase(i, 'WITHCOORD')) this.withPlace = true;
+    else if (args.equalsIgnoreCase(i, 'WITHCOORD')) this.withPosition = true;
     else if (args.equalsIgnoreCase(i, 'ANY')) this.any = true;
     else if (args.equalsIgnoreCase(i, 'ASC')) this.order = 'asc';
     else if (args.equalsIgnoreCase(i, 'DESC')) this.order = 'desc';
@@ -136,16 +140,16 @@ export class SearchOptions {
   }
 
   /** Parses the center and shape options of GEOSEARCH. */
-  #readSearchOption(context: CommandContext, i: number, isThere: boolean): number {
+  #readSearchOption(context: CommandContext, i: number, keyExists: boolean): number {
     const { args, reply } = context;
     const left = args.count - i - 1;
-    if (args.equalsIgnoreCase(i, 'FROMMEMBER') && left >= 1 && this.#hasMiddle !== 'place') {
-      this.#hasMiddle = 'member';
-      return !isThere || this.#goToMember(context, i + 1) ? i + 2 : -1;
+    if (args.equalsIgnoreCase(i, 'FROMMEMBER') && left >= 1 && this.#centerKind !== 'place') {
+      this.#centerKind = 'member';
+      return !keyExists || this.#goToMember(context, i + 1) ? i + 2 : -1;
     }
-    if (args.equalsIgnoreCase(i, 'FROMLONLAT') && left >= 2 && this.#hasMiddle !== 'member') {
-      this.#hasMiddle = 'place';
-      return readPlace(context, i + 1, this.shape) ? i + 3 : -1;
+    if (args.equalsIgnoreCase(i, 'FROMLONLAT') && left >= 2 && this.#centerKind !== 'member') {
+      this.#centerKind = 'place';
+      return readPosition(context, i + 1, this.shape) ? i + 3 : -1;
     }
     if (args.equalsIgnoreCase(i, 'BYRADIUS') && left >= 2 && this.#hasShape !== 'box') {
       this.#hasShape = 'circle';
@@ -160,7 +164,7 @@ export class SearchOptions {
   }
 
   #goToMember(context: CommandContext, i: number): boolean {
-    if (findPlace(context, i, this.shape)) return true;
+    if (findPosition(context, i, this.shape)) return true;
     context.reply.error(ERRORS.geoMember);
     return false;
   }
@@ -196,20 +200,20 @@ export class SearchOptions {
   }
 
   #readUnit(context: CommandContext, i: number): boolean {
-    const metres = metresOfUnit(context, i);
-    if (metres > 0) this.shape.metres = metres;
-    return metres > 0;
+    const meters = metersOfUnit(context, i);
+    if (meters > 0) this.shape.meters = meters;
+    return meters > 0;
   }
 
   /** Returns the error for an invalid combination of options, or '' if there is none. */
-  #complaint({ args }: CommandContext, form: SearchForm): string {
-    if (this.storeAt > 0 && (this.withDistance || this.withScore || this.withPlace)) {
+  #findOptionError({ args }: CommandContext, form: SearchForm): string {
+    if (this.storeAt > 0 && (this.withDistance || this.withScore || this.withPosition)) {
       return ERRORS.geoStoreWith(
         form.stores === true ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS',
       );
     }
-    if (form.middle === 'options') {
-      if (this.#hasMiddle === null) return ERRORS.geoNoMiddle(args.latin1(0));
+    if (form.center === 'options') {
+      if (this.#centerKind === null) return ERRORS.geoNoCenter(args.latin1(0));
       if (this.#hasShape === null) return ERRORS.geoNoShape(args.latin1(0));
     }
     return this.any && this.count === 0 ? ERRORS.geoAnyWithoutCount : '';

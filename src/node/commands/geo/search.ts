@@ -10,20 +10,20 @@ import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { distanceWithin } from './distance.ts';
-import { type Place, placeOfScore } from './position-score.ts';
-import { replyDistance, replyPlace } from './position-arguments.ts';
+import { type Position, positionOfScore } from './position-score.ts';
+import { replyDistance, replyPosition } from './position-arguments.ts';
 import { SearchCells } from './search-cells.ts';
 import { type SearchForm, SearchOptions } from './search-options.ts';
 
 const INITIAL_RESULTS = 64;
 /** Up to this many results are sorted with insertion sort. */
-const MOST_INSERTED = 32;
+const INSERTION_SORT_MAX = 32;
 /** Result arrays larger than this are freed after the search. */
 const KEPT_RESULTS = 4096;
 
 const options = new SearchOptions();
 const cells = new SearchCells();
-const place: Place = { longitude: 0, latitude: 0 };
+const position: Position = { longitude: 0, latitude: 0 };
 
 // The results, as parallel arrays of members, scores and distances.
 const members = new MemberBuffer();
@@ -40,7 +40,7 @@ export function search(context: CommandContext, form: SearchForm): void {
   if (found === 'found') gather(context);
   if (members.overflowed) reply.error(ERRORS.resultTooLarge);
   else if (options.storeAt > 0)
-    store(context, ordered(), form.middle === 'options' ? 'geosearchstore' : 'georadiusstore');
+    store(context, ordered(), form.center === 'options' ? 'geosearchstore' : 'georadiusstore');
   else replyResults(context, ordered());
   if (scores.length > KEPT_RESULTS) {
     scores = new Float64Array(INITIAL_RESULTS);
@@ -61,8 +61,8 @@ function gather({ keyspace }: CommandContext): void {
     do {
       const { score } = sortedSets;
       if (score >= end) break;
-      placeOfScore(score, place);
-      const distance = distanceWithin(shape, place);
+      positionOfScore(score, position);
+      const distance = distanceWithin(shape, position);
       if (distance >= 0) add(sortedSets.member, score, distance);
     } while (members.count < most && !members.overflowed && sortedSets.next());
   }
@@ -95,7 +95,8 @@ function ordered(): Int32Array {
   for (let i = 0; i < order.length; i++) order[i] = i;
   if (options.order !== null) {
     const sign = options.order === 'asc' ? 1 : -1;
-    if (order.length > MOST_INSERTED) order.sort((a, b) => (distances[a] - distances[b]) * sign);
+    if (order.length > INSERTION_SORT_MAX)
+      order.sort((a, b) => (distances[a] - distances[b]) * sign);
     else sortFew(order, sign);
   }
   return options.count > 0 ? order.subarray(0, options.count) : order;
@@ -115,18 +116,18 @@ function sortFew(order: Int32Array, sign: number): void {
 
 function replyResults(context: CommandContext, order: Int32Array): void {
   const { reply } = context;
-  const { withDistance, withScore, withPlace, shape } = options;
-  const extras = Number(withDistance) + Number(withScore) + Number(withPlace);
+  const { withDistance, withScore, withPosition, shape } = options;
+  const extras = Number(withDistance) + Number(withScore) + Number(withPosition);
   reply.array(order.length);
   for (const result of order) {
     if (extras > 0) reply.array(1 + extras);
     reply.bulk(members.bytes, members.start(result), members.end(result));
     const score = scores[result];
-    if (withDistance) replyDistance(context, distances[result] / shape.metres);
+    if (withDistance) replyDistance(context, distances[result] / shape.meters);
     if (withScore) reply.integer(Number.isSafeInteger(score) ? score : BigInt(Math.trunc(score)));
-    if (!withPlace) continue;
-    placeOfScore(score, place);
-    replyPlace(context, place);
+    if (!withPosition) continue;
+    positionOfScore(score, position);
+    replyPosition(context, position);
   }
 }
 
@@ -141,7 +142,7 @@ function store(context: CommandContext, order: Int32Array, event: KeyEvent): voi
   const wasThere = keyspace.makeRoom(bytes, start, end);
   for (const result of order) {
     const score = options.storesDistance
-      ? distances[result] / options.shape.metres
+      ? distances[result] / options.shape.meters
       : scores[result];
     keyspace.sortedSets.add(
       bytes,

@@ -4,7 +4,7 @@ import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { expireField, findFieldAnew, firstFieldAt, readFieldTime } from './field-arguments.ts';
+import { expireField, findKeyAndField, firstFieldAt, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields } from './find-hash.ts';
 
 // The reply codes for each field.
@@ -43,7 +43,7 @@ export function changeFieldExpiry(context: CommandContext, form: TimeForm, comma
   let updated = 0;
   let deleted = 0;
   for (let i = first; i < args.count; i++) {
-    if (!findFieldAnew(context, i)) {
+    if (!findKeyAndField(context, i)) {
       reply.integer(NO_FIELD);
     } else if (
       !allows(condition, keyspace.hashes.expiresAtMs, expiresAtMs) ||

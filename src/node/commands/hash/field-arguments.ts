@@ -79,7 +79,7 @@ export function expireField(
  * Looks up the key in argument 1 again, because it may have changed, and then finds the field in argument `i`. Returns
  * false if either is missing.
  */
-export function findFieldAnew({ args, keyspace }: CommandContext, i: number): boolean {
+export function findKeyAndField({ args, keyspace }: CommandContext, i: number): boolean {
   const { bytes } = args;
   if (keyspace.peek(bytes, args.start(1), args.end(1)) !== 'hash') return false;
   return keyspace.hashes.find(bytes, args.start(i), args.end(i));

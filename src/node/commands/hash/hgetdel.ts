@@ -1,7 +1,7 @@
 /** Implements HGETDEL, which returns the values of hash fields and deletes the fields. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { FIELDS_ARGUMENT, findFieldAnew, firstFieldAt } from './field-arguments.ts';
+import { FIELDS_ARGUMENT, findKeyAndField, firstFieldAt } from './field-arguments.ts';
 import { findHash, replyFieldValue } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -13,7 +13,7 @@ function run(context: CommandContext): void {
   reply.array(args.count - first);
   let deleted = 0;
   for (let i = first; i < args.count; i++) {
-    if (!findFieldAnew(context, i)) {
+    if (!findKeyAndField(context, i)) {
       reply.null();
       continue;
     }

@@ -5,7 +5,7 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import {
   expireField,
   FIELDS_ARGUMENT,
-  findFieldAnew,
+  findKeyAndField,
   firstFieldAt,
   readFieldTime,
 } from './field-arguments.ts';
@@ -28,7 +28,7 @@ function run(context: CommandContext): void {
   let updated = 0;
   let deleted = 0;
   for (let i = first; i < args.count; i++) {
-    if (!findFieldAnew(context, i)) {
+    if (!findKeyAndField(context, i)) {
       reply.null();
       continue;
     }

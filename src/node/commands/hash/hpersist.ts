@@ -1,7 +1,7 @@
 /** Implements HPERSIST, which removes the expiry of hash fields. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { expireField, FIELDS_ARGUMENT, findFieldAnew, firstFieldAt } from './field-arguments.ts';
+import { expireField, FIELDS_ARGUMENT, findKeyAndField, firstFieldAt } from './field-arguments.ts';
 import { findHash } from './find-hash.ts';
 
 const NO_FIELD = -2;
@@ -15,7 +15,7 @@ function run(context: CommandContext): void {
   reply.array(args.count - first);
   let updated = 0;
   for (let i = first; i < args.count; i++) {
-    if (!findFieldAnew(context, i)) {
+    if (!findKeyAndField(context, i)) {
       reply.integer(NO_FIELD);
     } else if (keyspace.hashes.expiresAtMs === 0) {
       reply.integer(NO_EXPIRY);

@@ -5,9 +5,9 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
 /** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
-const MOST_REPEATED = 2 ** 22;
+const MAX_REPEATED = 2 ** 22;
 /** Below this fraction of the hash, fields are drawn one by one. Larger samples use one pass over all fields. */
-const FEW = 1 / 3;
+const SPARSE_SAMPLE_FRACTION = 1 / 3;
 
 const drawn = new MemberBuffer();
 
@@ -41,7 +41,7 @@ function replyFields(context: CommandContext, count: number, withValues: boolean
     reply.array(0);
     return;
   }
-  if (count < -MOST_REPEATED) {
+  if (count < -MAX_REPEATED) {
     reply.error(ERRORS.outOfRange);
     return;
   }
@@ -56,7 +56,7 @@ function replyFields(context: CommandContext, count: number, withValues: boolean
     }
     return;
   }
-  if (replies < hashes.size * FEW) replyFew(context, replies, withValues);
+  if (replies < hashes.size * SPARSE_SAMPLE_FRACTION) replyFew(context, replies, withValues);
   else replyMany(context, replies, withValues);
   if (drawn.overflowed) reply.replaceWithError(from, ERRORS.resultTooLarge);
   drawn.release();

@@ -3,7 +3,7 @@ import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { findFieldAnew, readFieldTime } from './field-arguments.ts';
+import { findKeyAndField, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields, setFieldTo } from './find-hash.ts';
 
 interface Options {
@@ -31,7 +31,7 @@ function run(context: CommandContext): void {
   if (options.condition !== null) {
     const wanted = options.condition === 'FXX';
     for (let i = options.first; i < args.count; i += 2) {
-      if (findFieldAnew(context, i) === wanted) continue;
+      if (findKeyAndField(context, i) === wanted) continue;
       reply.integer(0);
       return;
     }
@@ -55,7 +55,7 @@ function setField(context: CommandContext, i: number, options: Options, isPast: 
     return;
   }
   let { expiresAtMs } = options;
-  if (options.keepsExpiry && findFieldAnew(context, i)) ({ expiresAtMs } = hashes);
+  if (options.keepsExpiry && findKeyAndField(context, i)) ({ expiresAtMs } = hashes);
   setFieldTo(context, i, bytes, args.start(i + 1), args.end(i + 1), expiresAtMs);
 }
 

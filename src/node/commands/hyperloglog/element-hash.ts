@@ -54,11 +54,11 @@ function place(high: number, low: number): void {
   // A sentinel bit above the hash limits the run length.
   const rest = (high >>> REGISTER_BITS) | (1 << (32 - REGISTER_BITS));
   element.register = low & ((1 << REGISTER_BITS) - 1);
-  element.run = next === 0 ? 33 + zerosBefore(rest) : 1 + zerosBefore(next);
+  element.run = next === 0 ? 33 + trailingZeros(rest) : 1 + trailingZeros(next);
 }
 
 /** Counts the trailing zero bits. */
-function zerosBefore(word: number): number {
+function trailingZeros(word: number): number {
   return 31 - Math.clz32(word & -word);
 }
 

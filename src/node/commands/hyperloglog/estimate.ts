@@ -6,14 +6,14 @@
 import { REGISTERS } from './registers.ts';
 
 /** The longest run of zero bits. The maximum register value is one higher. */
-const MOST_ZEROS = 50;
+const MAX_ZEROS = 50;
 /** 0.5 / ln(2) */
 const ALPHA = 0.7213475204444817;
 
 /** @param histogram element i is the number of registers with value i. */
 export function estimate(histogram: Int32Array): number {
-  let z = REGISTERS * tau((REGISTERS - histogram[MOST_ZEROS + 1]) / REGISTERS);
-  for (let value = MOST_ZEROS; value >= 1; value--) z = (z + histogram[value]) * 0.5;
+  let z = REGISTERS * tau((REGISTERS - histogram[MAX_ZEROS + 1]) / REGISTERS);
+  for (let value = MAX_ZEROS; value >= 1; value--) z = (z + histogram[value]) * 0.5;
   z += REGISTERS * sigma(histogram[0] / REGISTERS);
   return Math.round((ALPHA * REGISTERS * REGISTERS) / z);
 }

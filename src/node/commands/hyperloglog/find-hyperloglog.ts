@@ -21,9 +21,9 @@ const registers = new Registers();
  * Returns modifiable registers for the most recently found key, or empty registers if it does not exist. The result is
  * valid until the next call.
  */
-export function loadRegisters({ keyspace, node }: CommandContext, isThere: boolean): Registers {
-  registers.mostSparseBytes = node.settings.mostSparseBytes;
-  if (isThere) registers.load(keyspace.value);
+export function loadRegisters({ keyspace, node }: CommandContext, keyExists: boolean): Registers {
+  registers.maxSparseBytes = node.settings.maxSparseBytes;
+  if (keyExists) registers.load(keyspace.value);
   else registers.clear();
   return registers;
 }
@@ -35,14 +35,14 @@ export function loadRegisters({ keyspace, node }: CommandContext, isThere: boole
 export function storeRegisters(
   { args, keyspace }: CommandContext,
   i: number,
-  { bytes, length, changedFrom, isOfKey }: Registers,
+  { bytes, length, changedFrom, isFromKey }: Registers,
 ): void {
   const key = args.bytes;
   const start = args.start(i);
   const end = args.end(i);
   const { value } = keyspace;
-  if (!isOfKey || value.length > length) {
-    const expiresAtMs = isOfKey ? keyspace.expiresAtMs : 0;
+  if (!isFromKey || value.length > length) {
+    const expiresAtMs = isFromKey ? keyspace.expiresAtMs : 0;
     keyspace.setString(key, start, end, bytes, 0, length, expiresAtMs, 'raw');
     return;
   }

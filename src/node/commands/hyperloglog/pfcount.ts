@@ -4,7 +4,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { toInt64 } from '#node/resp/number.ts';
 import { estimate } from './estimate.ts';
 import { findHyperLogLog } from './find-hyperloglog.ts';
-import { COUNT_AT, countValues, REGISTERS, STALE, STALE_AT, uniteInto } from './registers.ts';
+import { COUNT_AT, countValues, REGISTERS, STALE, STALE_AT, mergeInto } from './registers.ts';
 
 const histogram = new Int32Array(64);
 const union = new Uint8Array(REGISTERS);
@@ -21,7 +21,7 @@ function run(context: CommandContext): void {
   for (let i = 1; i < args.count; i++) {
     const found = findHyperLogLog(context, i);
     if (found === 'refused') return;
-    if (found === 'found' && !uniteInto(union, context.keyspace.value)) {
+    if (found === 'found' && !mergeInto(union, context.keyspace.value)) {
       reply.error(ERRORS.damagedHyperLogLog);
       return;
     }

@@ -3,7 +3,7 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
-import { isDense, REGISTERS, uniteInto } from './registers.ts';
+import { isDense, REGISTERS, mergeInto } from './registers.ts';
 
 const union = new Uint8Array(REGISTERS);
 
@@ -17,7 +17,7 @@ function run(context: CommandContext): void {
     if (found === 'refused') return;
     if (found === 'none') continue;
     anyDense ||= isDense(keyspace.value);
-    if (!uniteInto(union, keyspace.value)) {
+    if (!mergeInto(union, keyspace.value)) {
       reply.error(ERRORS.damagedHyperLogLog);
       return;
     }

@@ -5,7 +5,7 @@ import { element, hashElement } from './element-hash.ts';
 import { estimate } from './estimate.ts';
 import { countValues, REGISTERS, Registers } from './registers.ts';
 
-const MOST_ELEMENTS = 100_000;
+const MAX_ELEMENTS = 100_000;
 /** Six times the standard error. */
 const ALLOWED_ERROR = (6 * 1.04) / Math.sqrt(REGISTERS);
 
@@ -13,14 +13,14 @@ const ALLOWED_ERROR = (6 * 1.04) / Math.sqrt(REGISTERS);
 function run({ keyspace, node, reply }: CommandContext): void {
   const sparse = new Registers();
   sparse.clear();
-  sparse.mostSparseBytes = node.settings.mostSparseBytes;
+  sparse.maxSparseBytes = node.settings.maxSparseBytes;
   const dense = new Registers();
   dense.clear();
   dense.toDense();
   const drawn = new Uint32Array([keyspace.random.uint32(), 0]);
   const bytes = new Uint8Array(drawn.buffer);
   let next = 10;
-  for (let count = 1; count <= MOST_ELEMENTS; count++) {
+  for (let count = 1; count <= MAX_ELEMENTS; count++) {
     drawn[1] = count;
     hashElement(bytes, 0, bytes.length);
     dense.raise(element.register, element.run);

@@ -23,9 +23,9 @@ const SPARSE = 1;
 
 const LONG_ZEROS = 0x40;
 const VALUE = 0x80;
-const MOST_SPARSE_VALUE = 32;
-const MOST_SHORT_ZEROS = 64;
-const MOST_EQUAL = 4;
+const MAX_SPARSE_VALUE = 32;
+const MAX_SHORT_ZERO_RUN = 64;
+const MAX_VALUE_RUN = 4;
 /** Spare capacity, because a run may be added before the string is found to be too long. */
 const SPARE_BYTES = 8;
 /** The number of runs after a change that are checked for merging with an equal adjacent run. */
@@ -81,7 +81,7 @@ export function countValues({ bytes, start, end }: ByteRange, histogram: Int32Ar
  * Merges the string's registers into `highest` (one byte per register), keeping the maximum. Returns false if the
  * string is corrupted.
  */
-export function uniteInto(highest: Uint8Array, { bytes, start, end }: ByteRange): boolean {
+export function mergeInto(highest: Uint8Array, { bytes, start, end }: ByteRange): boolean {
   let register = 0;
   if (bytes[start + ENCODING_AT] === DENSE) {
     for (let at = start + HEADER_BYTES; at < end; at += 3, register += 4) {
@@ -151,11 +151,11 @@ export class Registers {
   start = 0;
   length = 0;
   /** True if the string was loaded from a key, false if it is new. */
-  isOfKey = false;
+  isFromKey = false;
   /** The registers before this byte offset are unchanged. */
   changedFrom = 0;
   /** A sparse string that would exceed this length is converted to dense. */
-  mostSparseBytes = 0;
+  maxSparseBytes = 0;
   /** The private, writable buffer. */
   #own = this.bytes;
   /** A view of `bytes` while `bytes` is not the private buffer. */
@@ -167,7 +167,7 @@ export class Registers {
     this.start = 0;
     this.bytes.set(EMPTY);
     this.length = EMPTY.length;
-    this.isOfKey = false;
+    this.isFromKey = false;
     this.changedFrom = HEADER_BYTES;
   }
 
@@ -178,7 +178,7 @@ export class Registers {
     this.bytes = bytes;
     this.start = start;
     this.length = length;
-    this.isOfKey = true;
+    this.isFromKey = true;
     this.changedFrom = length;
   }
 
@@ -189,9 +189,9 @@ export class Registers {
       if (by !== 0) bytes.copyWithin(from + by, from, length);
       return;
     }
-    const room = Math.max(DENSE_BYTES, length) + SPARE_BYTES;
+    const capacity = Math.max(DENSE_BYTES, length) + SPARE_BYTES;
     const has = this.#own.length;
-    if (room > has || has > 4 * room) this.#own = new Uint8Array(room);
+    if (capacity > has || has > 4 * capacity) this.#own = new Uint8Array(capacity);
     const view = viewOf(this.#own);
     copyBytes(view, 0, this.#found, start, from);
     copyBytes(view, from + by, this.#found, start + from, length - from);
@@ -219,7 +219,7 @@ export class Registers {
   /** Sets a register to `value` if that is higher. Returns whether it changed, or null if the string is corrupted. */
   raise(register: number, value: number): boolean | null {
     if (this.isDense) return this.#raiseDense(register, value);
-    if (value > MOST_SPARSE_VALUE) return this.#raiseAsDense(register, value);
+    if (value > MAX_SPARSE_VALUE) return this.#raiseAsDense(register, value);
     const { bytes, start } = this;
     const end = start + this.length;
     let at = start + HEADER_BYTES;
@@ -256,7 +256,7 @@ export class Registers {
     const oldSize = sizeOfRun(this.bytes[this.start + at]);
     const size = sizeFor(old, before) + 1 + sizeFor(old, after);
     const more = size - oldSize;
-    if (more > 0 && this.length + more > this.mostSparseBytes) return false;
+    if (more > 0 && this.length + more > this.maxSparseBytes) return false;
     this.#copy(at + oldSize, more);
     this.length += more;
     const middle = this.#putRun(at, old, before);
@@ -269,7 +269,7 @@ export class Registers {
     if (count === 0) return at;
     const rest = count - 1;
     if (value > 0) this.bytes[at] = VALUE | ((value - 1) << 2) | rest;
-    else if (count <= MOST_SHORT_ZEROS) this.bytes[at] = rest;
+    else if (count <= MAX_SHORT_ZERO_RUN) this.bytes[at] = rest;
     else {
       this.bytes[at] = LONG_ZEROS | (rest >>> 8);
       this.bytes[at + 1] = rest & 0xff;
@@ -287,8 +287,8 @@ export class Registers {
       const value = valueOfRun(bytes[at]);
       const next = at + 1;
       const isPair = value > 0 && next < this.length && valueOfRun(bytes[next]) === value;
-      const count = isPair ? (bytes[at] & 3) + (bytes[next] & 3) + 2 : MOST_EQUAL + 1;
-      if (count > MOST_EQUAL) {
+      const count = isPair ? (bytes[at] & 3) + (bytes[next] & 3) + 2 : MAX_VALUE_RUN + 1;
+      if (count > MAX_VALUE_RUN) {
         at += sizeOfRun(bytes[at]);
         continue;
       }
@@ -329,16 +329,16 @@ export class Registers {
     this.bytes = dense;
     this.start = 0;
     let register = 0;
-    let isWhole = true;
-    for (let at = start + HEADER_BYTES; at < end && isWhole; at += sizeOfRun(bytes[at])) {
+    let isIntact = true;
+    for (let at = start + HEADER_BYTES; at < end && isIntact; at += sizeOfRun(bytes[at])) {
       const value = valueOfRun(bytes[at]);
       const next = register + lengthOfRun(bytes, at, end);
-      isWhole = next <= REGISTERS;
-      if (value > 0 && isWhole)
+      isIntact = next <= REGISTERS;
+      if (value > 0 && isIntact)
         for (; register < next; register++) this.#raiseDense(register, value);
       register = next;
     }
-    if (isWhole && register === REGISTERS) {
+    if (isIntact && register === REGISTERS) {
       this.length = DENSE_BYTES;
       this.changedFrom = HEADER_BYTES;
       return true;
@@ -352,5 +352,5 @@ export class Registers {
 
 function sizeFor(value: number, count: number): number {
   if (count === 0) return 0;
-  return value === 0 && count > MOST_SHORT_ZEROS ? 2 : 1;
+  return value === 0 && count > MAX_SHORT_ZERO_RUN ? 2 : 1;
 }

@@ -2,13 +2,13 @@
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { readEnd } from './find-list.ts';
-import { moveWhenThere } from './blocking-move.ts';
+import { blockingMove } from './blocking-move.ts';
 
 function run(context: CommandContext): void {
   const from = readEnd(context.args, 3);
   const to = readEnd(context.args, 4);
   if (from === undefined || to === undefined) context.reply.error(ERRORS.syntax);
-  else moveWhenThere(context, from === 'head', to === 'head', 5);
+  else blockingMove(context, from === 'head', to === 'head', 5);
 }
 
 export const blmove: CommandSpec = {

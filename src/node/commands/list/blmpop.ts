@@ -6,7 +6,7 @@ import { popFirst, readPopFirst } from './pop-first.ts';
 function run(context: CommandContext): void {
   const pop = readPopFirst(context, 2);
   if (pop === undefined) return;
-  const awaits = { from: pop.from, end: pop.end, type: 'list', orLost: false } as const;
+  const awaits = { from: pop.from, end: pop.end, type: 'list', wakeOnDelete: false } as const;
   answerWithin(context, awaits, 1, (asked) => popFirst(asked, pop));
 }
 

@@ -7,9 +7,9 @@ import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 
-export function popWhenThere(context: CommandContext, atHead: boolean): void {
+export function blockingPop(context: CommandContext, atHead: boolean): void {
   const end = context.args.count - 1;
-  const awaits = { from: 1, end, type: 'list', orLost: false } as const;
+  const awaits = { from: 1, end, type: 'list', wakeOnDelete: false } as const;
   answerWithin(context, awaits, end, atHead ? popHead : popTail);
 }
 

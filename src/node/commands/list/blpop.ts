@@ -4,10 +4,10 @@ import {
   KEYS_THEN_TIMEOUT_ARGUMENTS,
 } from '#node/commands/keys-then-timeout.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { popWhenThere } from './blocking-pop.ts';
+import { blockingPop } from './blocking-pop.ts';
 
 function run(context: CommandContext): void {
-  popWhenThere(context, true);
+  blockingPop(context, true);
 }
 
 export const blpop: CommandSpec = {

@@ -1,9 +1,9 @@
 /** Implements BRPOPLPUSH, the blocking variant of RPOPLPUSH. It is deprecated in favor of BLMOVE. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { moveWhenThere } from './blocking-move.ts';
+import { blockingMove } from './blocking-move.ts';
 
 function run(context: CommandContext): void {
-  moveWhenThere(context, false, true, 3);
+  blockingMove(context, false, true, 3);
 }
 
 export const brpoplpush: CommandSpec = {

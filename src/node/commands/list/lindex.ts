@@ -17,12 +17,12 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.notInteger);
     return;
   }
-  const place = index < 0 ? index + lists.size : index;
-  if (place < 0 || place >= lists.size) {
+  const position = index < 0 ? index + lists.size : index;
+  if (position < 0 || position >= lists.size) {
     reply.null();
     return;
   }
-  lists.seek(place);
+  lists.seek(position);
   reply.bulkRange(lists.element);
 }
 

@@ -18,19 +18,19 @@ function run(context: CommandContext): void {
     reply.integer(0);
     return;
   }
-  const pivotPlace = placeOf(context, 3);
-  if (pivotPlace < 0) {
+  const pivotPosition = positionOf(context, 3);
+  if (pivotPosition < 0) {
     reply.integer(-1);
     return;
   }
   const { bytes } = args;
-  const place = before ? pivotPlace : pivotPlace + 1;
+  const position = before ? pivotPosition : pivotPosition + 1;
   const size = keyspace.lists.size + 1;
   keyspace.lists.insert(
     bytes,
     args.start(1),
     args.end(1),
-    place,
+    position,
     bytes,
     args.start(4),
     args.end(4),
@@ -40,16 +40,16 @@ function run(context: CommandContext): void {
 }
 
 /** Returns the index of the first element that equals argument `i`, or -1. */
-function placeOf({ args, keyspace }: CommandContext, i: number): number {
+function positionOf({ args, keyspace }: CommandContext, i: number): number {
   const { lists } = keyspace;
   const { element } = lists;
   const { bytes } = args;
   const start = args.start(i);
   const end = args.end(i);
-  let place = 0;
+  let position = 0;
   for (let more = lists.seek(0); more; more = lists.next()) {
-    if (equalBytes(bytes, start, end, element.bytes, element.start, element.end)) return place;
-    place++;
+    if (equalBytes(bytes, start, end, element.bytes, element.start, element.end)) return position;
+    position++;
   }
   return -1;
 }

@@ -20,9 +20,10 @@ class Model {
   }
 
   remove(count: number, element: string): number {
-    const places = this.elements.flatMap((one, place) => (one === element ? [place] : []));
-    const wanted = count === 0 ? places : count > 0 ? places.slice(0, count) : places.slice(count);
-    this.elements = this.elements.filter((_, place) => !wanted.includes(place));
+    const positions = this.elements.flatMap((one, position) => (one === element ? [position] : []));
+    const wanted =
+      count === 0 ? positions : count > 0 ? positions.slice(0, count) : positions.slice(count);
+    this.elements = this.elements.filter((_, position) => !wanted.includes(position));
     return wanted.length;
   }
 }
@@ -32,7 +33,7 @@ class Model {
  */
 function step(engine: Engine, model: Model, random: Prng): [string[], string, string] {
   const element = `${'e'.repeat(random.chance(0.02) ? 5000 : 1)}${random.below(12)}`;
-  const place = random.below(model.elements.length + 4) - 2;
+  const position = random.below(model.elements.length + 4) - 2;
   const size = model.elements.length;
   const call = (words: (string | number)[], right: string): [string[], string, string] => {
     const line = words.map(String);
@@ -55,10 +56,10 @@ function step(engine: Engine, model: Model, random: Prng): [string[], string, st
       return call(['RPOP', 'l', 3], size === 0 ? '*-1\r\n' : `*${last.length}\r\n${right}`);
     }
     case 3: {
-      const there = place >= 0 ? place < size : place + size >= 0;
-      if (there) model.elements[place < 0 ? place + size : place] = element;
+      const there = position >= 0 ? position < size : position + size >= 0;
+      if (there) model.elements[position < 0 ? position + size : position] = element;
       const refused = size === 0 ? '-ERR no such key\r\n' : '-ERR index out of range\r\n';
-      return call(['LSET', 'l', place, element], there ? '+OK\r\n' : refused);
+      return call(['LSET', 'l', position, element], there ? '+OK\r\n' : refused);
     }
     case 4: {
       const pivot = `m${random.below(12)}`;

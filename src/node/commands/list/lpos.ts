@@ -5,7 +5,7 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList } from './find-list.ts';
 
-const LEAST_RANK = -0x7fff_ffff_ffff_ffffn;
+const MIN_RANK = -0x7fff_ffff_ffff_ffffn;
 
 interface Options {
   /** The 1-based number of the first match to return. A negative rank searches from the tail. */
@@ -13,12 +13,12 @@ interface Options {
   /** The number of matches to return. 0 means all; -1 means one, returned without an array. */
   count: number;
   /** The maximum number of elements to compare. 0 means all. */
-  most: number;
+  maxLength: number;
 }
 
 /** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(context: CommandContext): Options | null {
-  const options: Options = { rank: 1, count: -1, most: 0 };
+  const options: Options = { rank: 1, count: -1, maxLength: 0 };
   for (let i = 3; i < context.args.count; i += 2) {
     const error = readOption(context.args, i, options);
     if (error === null) continue;
@@ -35,7 +35,7 @@ function readOption(args: Arguments, i: number, options: Options): string | null
   if (args.equalsIgnoreCase(i, 'RANK')) {
     if (value === undefined) return ERRORS.notInteger;
     if (value === 0) return ERRORS.zeroRank;
-    if ((args.integer(i + 1) ?? 0) < LEAST_RANK) return ERRORS.outOfLongRange;
+    if ((args.integer(i + 1) ?? 0) < MIN_RANK) return ERRORS.outOfLongRange;
     options.rank = value;
     return null;
   }
@@ -46,7 +46,7 @@ function readOption(args: Arguments, i: number, options: Options): string | null
   }
   if (args.equalsIgnoreCase(i, 'MAXLEN')) {
     if (value === undefined || value < 0) return ERRORS.negativeMaximumLength;
-    options.most = value;
+    options.maxLength = value;
     return null;
   }
   return ERRORS.syntax;
@@ -58,13 +58,13 @@ function run(context: CommandContext): void {
   if (options === null) return;
   const found = findList(context, 1);
   if (found === 'refused') return;
-  if (found === 'found') replyPlaces(context, options);
+  if (found === 'found') replyPositions(context, options);
   else if (options.count === -1) reply.null();
   else reply.array(0);
 }
 
 /** Writes the indexes at which the most recently found list contains argument 2. */
-function replyPlaces({ args, keyspace, reply }: CommandContext, options: Options): void {
+function replyPositions({ args, keyspace, reply }: CommandContext, options: Options): void {
   const { lists } = keyspace;
   const { element, size } = lists;
   const { bytes } = args;
@@ -72,19 +72,19 @@ function replyPlaces({ args, keyspace, reply }: CommandContext, options: Options
   const end = args.end(2);
   const fromTail = options.rank < 0;
   const wanted = options.count === 0 ? size : Math.abs(options.count);
-  const looks = options.most === 0 || options.most > size ? size : options.most;
+  const scanLimit = options.maxLength === 0 || options.maxLength > size ? size : options.maxLength;
   const at = reply.beginArray();
   let toSkip = Math.abs(options.rank) - 1;
   let matches = 0;
   lists.seek(fromTail ? size - 1 : 0);
-  for (let looked = 0; looked < looks && matches < wanted; looked++) {
-    if (looked > 0) {
+  for (let scanned = 0; scanned < scanLimit && matches < wanted; scanned++) {
+    if (scanned > 0) {
       if (fromTail) lists.previous();
       else lists.next();
     }
     if (!equalBytes(bytes, start, end, element.bytes, element.start, element.end)) continue;
     if (toSkip-- > 0) continue;
-    reply.integer(fromTail ? size - 1 - looked : looked);
+    reply.integer(fromTail ? size - 1 - scanned : scanned);
     matches++;
   }
   if (options.count !== -1) reply.endArray(at, matches);

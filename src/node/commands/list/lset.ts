@@ -18,13 +18,13 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.notInteger);
     return;
   }
-  const place = index < 0 ? index + lists.size : index;
-  if (place < 0 || place >= lists.size) {
+  const position = index < 0 ? index + lists.size : index;
+  if (position < 0 || position >= lists.size) {
     reply.error(ERRORS.indexOutOfRange);
     return;
   }
   const { bytes } = args;
-  lists.replace(bytes, args.start(1), args.end(1), place, bytes, args.start(3), args.end(3));
+  lists.replace(bytes, args.start(1), args.end(1), position, bytes, args.start(3), args.end(3));
   raise(context, 'lset');
   reply.ok();
 }

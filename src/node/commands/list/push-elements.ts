@@ -3,12 +3,16 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 
-/** Pushes the arguments from index 2 onward, in order. If `ifThere` is true, does nothing unless the list exists. */
-export function pushElements(context: CommandContext, atHead: boolean, ifThere: boolean): void {
+/** Pushes the arguments from index 2 onward, in order. If `onlyIfExists` is true, does nothing unless the list exists. */
+export function pushElements(
+  context: CommandContext,
+  atHead: boolean,
+  onlyIfExists: boolean,
+): void {
   const { args, keyspace, reply } = context;
   const found = findList(context, 1);
   if (found === 'refused') return;
-  if (found === 'none' && ifThere) {
+  if (found === 'none' && onlyIfExists) {
     reply.integer(0);
     return;
   }

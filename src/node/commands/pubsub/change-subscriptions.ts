@@ -11,7 +11,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 /** Subscribes to all arguments. */
 export function subscribeTo(kind: SubscriptionKind, context: CommandContext): void {
   const { args, node, reply, session } = context;
-  if (!node.publisher.hasRoom(args.count - 1, args.byteLength)) {
+  if (!node.publisher.hasCapacity(args.count - 1, args.byteLength)) {
     reply.error(ERRORS.tooManySubscriptions);
     return;
   }

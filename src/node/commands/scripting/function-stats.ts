@@ -8,7 +8,7 @@ import type { RunningScript } from './scripts-port.ts';
 function runStats({ node, keyspace, reply }: CommandContext): void {
   const { running, count } = node.functions;
   if (running !== null && running.functionName === null) {
-    reply.error(ERRORS.scriptIsLong);
+    reply.error(ERRORS.busyScript);
     return;
   }
   reply.map(2);
@@ -66,5 +66,5 @@ export const functionKill: CommandSpec = {
   keys: [],
   scope: 'none',
   tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
-  run: ({ node, reply }) => answerKill(reply, node.functions.kill(), ERRORS.scriptIsLong),
+  run: ({ node, reply }) => answerKill(reply, node.functions.kill(), ERRORS.busyScript),
 };

@@ -28,7 +28,7 @@ function runFlush({ args, reply, node }: CommandContext): void {
 }
 
 function runKill({ reply, node }: CommandContext): void {
-  answerKill(reply, node.scripts.kill(), ERRORS.functionIsLong);
+  answerKill(reply, node.scripts.kill(), ERRORS.busyFunction);
 }
 
 /** @param otherKind the error to return if the running code requires the other KILL command. */

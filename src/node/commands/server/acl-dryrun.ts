@@ -1,6 +1,6 @@
 /** Implements ACL DRYRUN, which checks whether a user may run a command, without running it. */
-import { lackingCommand } from '#node/commands/unsupported-commands.ts';
-import { type DeniedAt, checkRights, describeDenial } from '#node/commands/permissions.ts';
+import { findRedisCommand } from '#node/commands/unsupported-commands.ts';
+import { type DeniedAt, checkPermissions, describeDenial } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -15,7 +15,7 @@ function run({ args, reply, node }: CommandContext): void {
     return;
   }
   const given = tail(args, 3, new Arguments());
-  const entry = entryOf(given, node.commands) ?? lackingCommand(given, node.commands.catalog);
+  const entry = entryOf(given, node.commands) ?? findRedisCommand(given, node.commands.catalog);
   if (entry === undefined) {
     reply.error(ERRORS.commandNotFound(args.text(3)));
     return;
@@ -25,7 +25,7 @@ function run({ args, reply, node }: CommandContext): void {
     reply.error(ERRORS.wrongArity(entry.fullName));
     return;
   }
-  const denial = checkRights(user, entry, given, deniedAt);
+  const denial = checkPermissions(user, entry, given, deniedAt);
   if (denial === null) {
     reply.ok();
     return;

@@ -7,12 +7,12 @@ type Changes = readonly (readonly [since: string, change: string])[];
 const MANY: Changes = [['2.4.0', 'Accepts any number of elements.']];
 const TIMEOUT: Changes = [['6.0.0', 'Accepts a fractional timeout.']];
 const CONDITIONS: Changes = [['7.0.0', 'Accepts NX, XX, GT and LT.']];
-const LATER: Changes = [
+const FLUSH_MODES: Changes = [
   ['4.0.0', 'Accepts ASYNC.'],
   ['6.2.0', 'Accepts SYNC.'],
 ];
 const UNITS: Changes = [['7.0.0', 'Accepts units in uppercase.']];
-const PLACES: Changes = [['6.2.0', 'Accepts ANY with COUNT.'], ...UNITS];
+const GEORADIUS_CHANGES: Changes = [['6.2.0', 'Accepts ANY with COUNT.'], ...UNITS];
 const COUNT: Changes = [['6.2.0', 'Accepts a count.']];
 const ABSENT: Changes = [['2.8.0', 'Returns -2 for a missing key.']];
 const BITS: Changes = [['7.0.0', 'Accepts BYTE and BIT.']];
@@ -61,13 +61,13 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   exists: [['3.0.3', 'Accepts several keys.']],
   expire: CONDITIONS,
   expireat: CONDITIONS,
-  flushall: LATER,
-  flushdb: LATER,
+  flushall: FLUSH_MODES,
+  flushdb: FLUSH_MODES,
   geoadd: [['6.2.0', 'Accepts CH, NX and XX.']],
-  georadius: PLACES,
-  georadius_ro: PLACES,
-  georadiusbymember: PLACES,
-  georadiusbymember_ro: PLACES,
+  georadius: GEORADIUS_CHANGES,
+  georadius_ro: GEORADIUS_CHANGES,
+  georadiusbymember: GEORADIUS_CHANGES,
+  georadiusbymember_ro: GEORADIUS_CHANGES,
   geosearch: UNITS,
   geosearchstore: UNITS,
   hdel: MANY,

@@ -11,7 +11,7 @@ export interface LegacyRange {
 }
 
 /** Flags that are computed separately or not reported. */
-const UNTOLD: ReadonlySet<CommandFlag> = new Set(['movablekeys', 'may_replicate']);
+const UNREPORTED_FLAGS: ReadonlySet<CommandFlag> = new Set(['movablekeys', 'may_replicate']);
 const NO_RANGE: LegacyRange = { first: 0, last: 0, step: 0 };
 
 /** Returns the single range that best covers the key specs (Redis: populateCommandLegacyRangeSpec). */
@@ -43,7 +43,7 @@ function hasMovableKeys(spec: CommandSpec): boolean {
 
 function writeFlags(reply: ReplyWriter, spec: CommandSpec): void {
   const movable = hasMovableKeys(spec);
-  const flags = spec.flags.filter((flag) => !UNTOLD.has(flag));
+  const flags = spec.flags.filter((flag) => !UNREPORTED_FLAGS.has(flag));
   reply.set(flags.length + (movable ? 1 : 0));
   for (const flag of flags) reply.simple(flag);
   if (movable) reply.simple('movablekeys');

@@ -50,7 +50,7 @@ function runSet(context: CommandContext): void {
     const name = settings.canonical(args.text(i));
     const rule = seen.has(name)
       ? 'duplicate parameter'
-      : settings.ruleBroken(name, args.text(i + 1));
+      : settings.validationError(name, args.text(i + 1));
     seen.add(name);
     if (rule === null) continue;
     reply.error(ERRORS.configSetFailed(args.text(i), rule));

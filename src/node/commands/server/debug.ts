@@ -151,8 +151,8 @@ function noTableStatistics({ reply }: CommandContext): void {
 }
 
 /** Looks up the key of argument `i`, which no key spec names. */
-function peek({ args, keyspace, place }: CommandContext, i: number): KeyType {
-  const key = nameIn(place, args.view(i));
+function peek({ args, keyspace, databaseIndex }: CommandContext, i: number): KeyType {
+  const key = nameIn(databaseIndex, args.view(i));
   return keyspace.peek(key, 0, key.length);
 }
 
@@ -216,7 +216,7 @@ function replyValueDigests(context: CommandContext): void {
 }
 
 /** Makes keys of a count, with a prefix and a length that may be given; keys that are there stay. */
-function populate({ args, keyspace, place, reply }: CommandContext): void {
+function populate({ args, keyspace, databaseIndex, reply }: CommandContext): void {
   const count = args.clampedInteger(2);
   const length = args.count === 5 ? args.clampedInteger(4) : 0;
   if (count === undefined || length === undefined) {
@@ -229,7 +229,7 @@ function populate({ args, keyspace, place, reply }: CommandContext): void {
   }
   const prefix = args.count > 3 ? args.latin1(3) : 'key';
   for (let i = 0; i < count; i++) {
-    const key = nameIn(place, fromLatin1(`${prefix}:${i}`));
+    const key = nameIn(databaseIndex, fromLatin1(`${prefix}:${i}`));
     if (keyspace.peek(key, 0, key.length) !== 'none') continue;
     const text = fromLatin1(`value:${i}`);
     let value = text;

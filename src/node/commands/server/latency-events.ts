@@ -4,7 +4,7 @@
  */
 
 /** The maximum number of samples per event. */
-const MOST_SAMPLES = 160;
+const MAX_SAMPLES = 160;
 /** The event names, which are defined by the server and never by clients. */
 export type LatencyEventName = 'command' | 'fast-command';
 
@@ -50,7 +50,7 @@ export class LatencyEvents {
       samples.pop();
     }
     samples.push({ atSeconds, milliseconds });
-    if (samples.length > MOST_SAMPLES) samples.shift();
+    if (samples.length > MAX_SAMPLES) samples.shift();
   }
 
   get all(): readonly LatencyEvent[] {

@@ -29,7 +29,7 @@ function runDoctor({ reply }: CommandContext): void {
 }
 
 function runStats({ keyspace, node, reply }: CommandContext): void {
-  const { memory, clients } = node.facts();
+  const { memory, clients } = node.infoData();
   const { size } = keyspace;
   const { usedBytes, heldBytes, reservedBytes, peakBytes } = memory;
   const { wastedBytes, allocatorRatio, ratio } = fragmentationOf(memory);

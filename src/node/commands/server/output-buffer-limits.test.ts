@@ -18,10 +18,10 @@ test('CONFIG SET changes only the named classes and rejects the same values as R
     'normal 1 1 -1': 'Error in hard, soft',
   };
   for (const [text, rule] of Object.entries(cases)) {
-    expect(ours.ruleBroken(NAME, text)).toMatch(new RegExp(`^${rule}`));
+    expect(ours.validationError(NAME, text)).toMatch(new RegExp(`^${rule}`));
   }
   for (const text of ['replica 1mb 2k 5', 'PUBSUB 1 2 3  normal 5 6 7', '']) {
-    expect(ours.ruleBroken(NAME, text)).toBeNull();
+    expect(ours.validationError(NAME, text)).toBeNull();
     ours.set(NAME, text);
   }
   expect(ours.get(NAME)).toBe('normal 5 6 7 slave 1048576 2000 5 pubsub 1 2 3');

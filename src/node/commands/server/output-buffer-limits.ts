@@ -51,10 +51,10 @@ export function changeOutputBufferLimits(limits: string, change: string): string
  */
 export function setOutputBufferLimit(limits: string, name: string, value: string): string | null {
   const { of, part } = PARAMETER.exec(name)?.groups ?? {};
-  const place = PARTS.indexOf(part);
-  if (place < 0) return null;
+  const position = PARTS.indexOf(part);
+  if (position < 0) return null;
   const words = wordsOf(limits);
-  words[words.indexOf(of) + 1 + place] = String(bytesOf(value));
+  words[words.indexOf(of) + 1 + position] = String(bytesOf(value));
   return words.join(' ');
 }
 

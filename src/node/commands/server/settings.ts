@@ -143,16 +143,16 @@ const IMMUTABLE = new Set(['cluster-enabled', 'databases', 'enable-debug-command
 
 export class ServerSettings {
   /** `proto-max-bulk-len`. */
-  longestStringBytes = 0;
+  maxStringBytes = 0;
   /** `maxmemory`; 0 for none. */
   maxmemoryBytes = 0;
   /** `hll-sparse-max-bytes`. */
-  mostSparseBytes = 0;
+  maxSparseBytes = 0;
   /** `notify-keyspace-events` as a bit mask. The text form omits some classes. */
   eventClasses = 0;
   readonly #limits: EncodingLimits;
   readonly #values = new Map<string, string>();
-  #given: ReadonlyMap<string, string> = new Map();
+  #lastParameters: ReadonlyMap<string, string> = new Map();
 
   /** @param limits updated whenever the setting of the same name changes. */
   constructor(limits: EncodingLimits) {
@@ -163,9 +163,9 @@ export class ServerSettings {
 
   /** Caches the values that commands read on every call. */
   #derive(): void {
-    this.longestStringBytes = Math.min(this.number('proto-max-bulk-len'), LONGEST_BYTES);
+    this.maxStringBytes = Math.min(this.number('proto-max-bulk-len'), LONGEST_BYTES);
     this.maxmemoryBytes = this.number('maxmemory');
-    this.mostSparseBytes = this.number('hll-sparse-max-bytes');
+    this.maxSparseBytes = this.number('hll-sparse-max-bytes');
   }
 
   /** Returns all setting names, including aliases. */
@@ -200,7 +200,7 @@ export class ServerSettings {
   }
 
   /** Returns the Redis error message if `value` is invalid for the setting, otherwise null. */
-  ruleBroken(name: string, value: string): string | null {
+  validationError(name: string, value: string): string | null {
     const canonical = this.canonical(name);
     if (IMMUTABLE.has(canonical)) return "can't set immutable config";
     if (canonical === PERCENTILES) return percentilesRule(value);
@@ -227,14 +227,14 @@ export class ServerSettings {
   }
 
   /** Applies the cluster-wide parameters. A parameter that is unchanged since the last call keeps its current value. */
-  give(parameters: ReadonlyMap<string, string>): void {
+  applyParameters(parameters: ReadonlyMap<string, string>): void {
     for (const [name, value] of parameters) {
-      if (this.#given.get(name) !== value) this.set(name, value);
+      if (this.#lastParameters.get(name) !== value) this.set(name, value);
     }
-    this.#given = parameters;
+    this.#lastParameters = parameters;
   }
 
-  /** Sets a value that {@link ruleBroken} has accepted. */
+  /** Sets a value that {@link validationError} has accepted. */
   set(name: string, value: string): void {
     const canonical = this.canonical(name);
     const buffers = setOutputBufferLimit(this.get(OUTPUT_BUFFERS), canonical, value);

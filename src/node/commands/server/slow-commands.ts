@@ -6,7 +6,7 @@ import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { LatencyEvents } from './latency-events.ts';
 import type { ServerSettings } from './settings.ts';
-import { SlowLog, wordsOf } from './slow-log.ts';
+import { SlowLog, loggedArguments } from './slow-log.ts';
 
 /** If a threshold is below this, every command is timed. */
 const LONG_MS = 10;
@@ -23,18 +23,18 @@ export class SlowCommands {
   /** True if every command must be timed, not only those that may be slow. */
   timesAll = false;
   /** Commands that take at least this long must be passed to {@link note}. */
-  leastMs = LONG_MS;
+  thresholdMs = LONG_MS;
   /** The slow log threshold. Infinity disables the slow log. */
   #loggedFromMs = LONG_MS;
 
   settingsChanged(settings: ServerSettings): void {
-    this.log.mostEntries = settings.number('slowlog-max-len');
+    this.log.maxEntries = settings.number('slowlog-max-len');
     this.events.thresholdMs = settings.number('latency-monitor-threshold');
     const slowerThan = settings.number('slowlog-log-slower-than');
     this.#loggedFromMs = slowerThan < 0 ? Infinity : slowerThan / 1000;
     const eventMs = this.events.thresholdMs === 0 ? Infinity : this.events.thresholdMs;
-    this.leastMs = Math.min(this.#loggedFromMs, eventMs);
-    this.timesAll = this.leastMs < LONG_MS;
+    this.thresholdMs = Math.min(this.#loggedFromMs, eventMs);
+    this.timesAll = this.thresholdMs < LONG_MS;
   }
 
   /** Records a command that took `durationMs` and ended at wall-clock time `nowMs`. */
@@ -51,7 +51,7 @@ export class SlowCommands {
     this.log.add({
       atSeconds: Math.floor(nowMs / 1000),
       microseconds: Math.floor(durationMs * 1000),
-      words: wordsOf(spec, args),
+      argv: loggedArguments(spec, args),
       address: sender.remoteAddress,
       clientName: sender.clientName,
     });

@@ -9,9 +9,9 @@ import type { Arguments } from '#node/resp/arguments.ts';
 /**
  * The maximum number of arguments stored per command. If there are more, the last one reports how many were omitted.
  */
-const MOST_ARGUMENTS = 32;
+const MAX_ARGUMENTS = 32;
 /** The maximum number of bytes stored per argument. */
-const MOST_BYTES = 128;
+const MAX_ARGUMENT_BYTES = 128;
 
 const REDACTED = utf8('(redacted)');
 
@@ -20,14 +20,14 @@ export interface SlowCommand {
   /** Seconds since the Unix epoch. */
   readonly atSeconds: number;
   readonly microseconds: number;
-  readonly words: readonly Uint8Array[];
+  readonly argv: readonly Uint8Array[];
   readonly address: string;
   readonly clientName: string;
 }
 
 export class SlowLog {
   /** Redis' `slowlog-max-len`. */
-  mostEntries = 128;
+  maxEntries = 128;
   readonly #entries: SlowCommand[] = [];
   #nextId = 0;
 
@@ -37,7 +37,7 @@ export class SlowLog {
 
   add(command: Omit<SlowCommand, 'id'>): void {
     this.#entries.unshift({ id: this.#nextId++, ...command });
-    if (this.#entries.length > this.mostEntries) this.#entries.length = this.mostEntries;
+    if (this.#entries.length > this.maxEntries) this.#entries.length = this.maxEntries;
   }
 
   /** Returns the newest `count` entries. */
@@ -51,22 +51,26 @@ export class SlowLog {
 }
 
 /** Copies a command's arguments for logging, truncated and with secrets redacted. */
-export function wordsOf(spec: Pick<CommandSpec, 'hides'>, args: Arguments): Uint8Array[] {
+export function loggedArguments(spec: Pick<CommandSpec, 'hides'>, args: Arguments): Uint8Array[] {
   const { count } = args;
-  const words: Uint8Array[] = [];
-  const kept = count > MOST_ARGUMENTS ? MOST_ARGUMENTS - 1 : count;
-  for (let i = 0; i < kept; i++) words.push(wordOf(spec, args, i));
-  if (kept < count) words.push(utf8(`... (${count - kept} more arguments)`));
-  return words;
+  const argv: Uint8Array[] = [];
+  const kept = count > MAX_ARGUMENTS ? MAX_ARGUMENTS - 1 : count;
+  for (let i = 0; i < kept; i++) argv.push(loggedArgument(spec, args, i));
+  if (kept < count) argv.push(utf8(`... (${count - kept} more arguments)`));
+  return argv;
 }
 
-function wordOf({ hides }: Pick<CommandSpec, 'hides'>, args: Arguments, i: number): Uint8Array {
+function loggedArgument(
+  { hides }: Pick<CommandSpec, 'hides'>,
+  args: Arguments,
+  i: number,
+): Uint8Array {
   if (hides?.(args, i) === true) return REDACTED;
   const [start, end] = [args.start(i), args.end(i)];
-  if (end - start <= MOST_BYTES) return args.bytes.slice(start, end);
-  const more = utf8(`... (${end - start - MOST_BYTES} more bytes)`);
-  const word = new Uint8Array(MOST_BYTES + more.length);
-  word.set(args.bytes.subarray(start, start + MOST_BYTES));
-  word.set(more, MOST_BYTES);
+  if (end - start <= MAX_ARGUMENT_BYTES) return args.bytes.slice(start, end);
+  const more = utf8(`... (${end - start - MAX_ARGUMENT_BYTES} more bytes)`);
+  const word = new Uint8Array(MAX_ARGUMENT_BYTES + more.length);
+  word.set(args.bytes.subarray(start, start + MAX_ARGUMENT_BYTES));
+  word.set(more, MAX_ARGUMENT_BYTES);
   return word;
 }

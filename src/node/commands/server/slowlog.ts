@@ -26,13 +26,13 @@ function runGet({ args, node, reply }: CommandContext): void {
   }
   const commands = node.slowCommands.log.newest(count === -1 ? Infinity : count);
   reply.array(commands.length);
-  for (const { id, atSeconds, microseconds, words, address, clientName } of commands) {
+  for (const { id, atSeconds, microseconds, argv, address, clientName } of commands) {
     reply.array(6);
     reply.integer(id);
     reply.integer(atSeconds);
     reply.integer(microseconds);
-    reply.array(words.length);
-    for (const word of words) reply.bulk(word, 0, word.length);
+    reply.array(argv.length);
+    for (const word of argv) reply.bulk(word, 0, word.length);
     reply.bulkText(address);
     reply.bulkLatin1(clientName);
   }

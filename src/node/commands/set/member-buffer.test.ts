@@ -5,9 +5,9 @@ import { MemberBuffer } from './member-buffer.ts';
 
 function contents(buffer: MemberBuffer): string[] {
   const found: string[] = [];
-  for (let place = 0; place < buffer.places; place++) {
-    const end = buffer.end(place);
-    if (end >= 0) found.push(latin1(buffer.bytes, buffer.start(place), end));
+  for (let position = 0; position < buffer.positionCount; position++) {
+    const end = buffer.end(position);
+    if (end >= 0) found.push(latin1(buffer.bytes, buffer.start(position), end));
   }
   return found;
 }

@@ -28,11 +28,11 @@ export class MemberBuffer {
   /** The number of members currently in the buffer. */
   count = 0;
   /** The index at which the last {@link add} stored or found its member. */
-  place = 0;
+  position = 0;
   /** True if the result exceeded the size limit. The command must reply with an error. */
   overflowed = false;
   #used = 0;
-  #mostBytes = 0;
+  #maxBytes = 0;
   #bytes = new ByteWriter();
   #starts = new Int32Array(INITIAL_MEMBERS);
   #ends = new Int32Array(INITIAL_MEMBERS);
@@ -53,24 +53,24 @@ export class MemberBuffer {
   }
 
   /** The number of indexes used, including those of removed members. */
-  get places(): number {
+  get positionCount(): number {
     return this.#used;
   }
 
   /** Returns the offset in `bytes` at which the member with this index starts. */
-  start(place: number): number {
-    return this.#starts[place];
+  start(position: number): number {
+    return this.#starts[position];
   }
 
   /** Returns the member's end offset, or -1 if it was removed. */
-  end(place: number): number {
-    return this.#ends[place];
+  end(position: number): number {
+    return this.#ends[position];
   }
 
   /** Starts a new result. The hash gets a random key, so that clients cannot choose members that collide. */
   clear({ keyspace: { random }, session }: Context): void {
     this.release();
-    this.#mostBytes = session.limits.replyBytes;
+    this.#maxBytes = session.limits.replyBytes;
     this.#key0 = random.uint32() | 0;
     this.#key1 = random.uint32() | 0;
   }
@@ -99,7 +99,7 @@ export class MemberBuffer {
   append(source: Uint8Array, start: number, end: number): void {
     if (
       this.overflowed ||
-      this.#bytes.length + (end - start) + this.#used * MEMBER_BYTES > this.#mostBytes
+      this.#bytes.length + (end - start) + this.#used * MEMBER_BYTES > this.#maxBytes
     ) {
       this.overflowed = true;
       return;
@@ -114,13 +114,13 @@ export class MemberBuffer {
   /** Adds source[start, end) unless it is present. Returns true if it was added. */
   add(source: Uint8Array, start: number, end: number): boolean {
     const hash = halfSipHash(source, start, end, this.#key0, this.#key1);
-    this.place = this.#find(source, start, end, hash);
-    if (this.place >= 0) return false;
+    this.position = this.#find(source, start, end, hash);
+    if (this.position >= 0) return false;
     this.#hashed = true;
     this.append(source, start, end);
     if (this.overflowed) return false;
-    this.place = this.#used - 1;
-    this.#hashes[this.place] = hash;
+    this.position = this.#used - 1;
+    this.#hashes[this.position] = hash;
     this.#insert(hash, this.#used);
     return true;
   }
@@ -128,9 +128,9 @@ export class MemberBuffer {
   /** Removes source[start, end) if it is present. */
   remove(source: Uint8Array, start: number, end: number): void {
     const hash = halfSipHash(source, start, end, this.#key0, this.#key1);
-    const place = this.#find(source, start, end, hash);
-    if (place < 0) return;
-    this.#ends[place] = -1;
+    const position = this.#find(source, start, end, hash);
+    if (position < 0) return;
+    this.#ends[position] = -1;
     this.count--;
   }
 
@@ -138,20 +138,20 @@ export class MemberBuffer {
   #find(source: Uint8Array, start: number, end: number, hash: number): number {
     const mask = this.#slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const place = this.#slots[slot] - 1;
-      if (place < 0) return -1;
-      if (this.#hashes[place] !== hash) continue;
+      const position = this.#slots[slot] - 1;
+      if (position < 0) return -1;
+      if (this.#hashes[position] !== hash) continue;
       const { bytes } = this.#bytes;
-      const at = this.#starts[place];
-      if (equalBytes(source, start, end, bytes, at, this.#ends[place])) return place;
+      const at = this.#starts[position];
+      if (equalBytes(source, start, end, bytes, at, this.#ends[position])) return position;
     }
   }
 
-  #insert(hash: number, placePlusOne: number): void {
+  #insert(hash: number, positionPlusOne: number): void {
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
     while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
-    this.#slots[slot] = placePlusOne;
+    this.#slots[slot] = positionPlusOne;
   }
 
   #grow(): void {
@@ -161,7 +161,8 @@ export class MemberBuffer {
     this.#hashes = grown(this.#hashes, capacity);
     this.#slots = new Int32Array(2 * capacity);
     if (!this.#hashed) return;
-    for (let place = 0; place < this.#used; place++) this.#insert(this.#hashes[place], place + 1);
+    for (let position = 0; position < this.#used; position++)
+      this.#insert(this.#hashes[position], position + 1);
   }
 }
 

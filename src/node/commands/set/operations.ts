@@ -39,10 +39,10 @@ export function replyWithMembers(context: CommandContext, operation: SetOperatio
 
 function replyGathered({ reply }: CommandContext): void {
   reply.set(members.count);
-  const { bytes, places } = members;
-  for (let place = 0; place < places; place++) {
-    const end = members.end(place);
-    if (end >= 0) reply.bulk(bytes, members.start(place), end);
+  const { bytes, positionCount } = members;
+  for (let position = 0; position < positionCount; position++) {
+    const end = members.end(position);
+    if (end >= 0) reply.bulk(bytes, members.start(position), end);
   }
 }
 
@@ -64,11 +64,11 @@ function storeGathered(context: CommandContext, operation: SetOperation): void {
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
   const wasThere = keyspace.makeRoom(args.bytes, keyStart, keyEnd);
-  const { bytes, places } = members;
-  for (let place = 0; place < places; place++) {
-    const end = members.end(place);
+  const { bytes, positionCount } = members;
+  for (let position = 0; position < positionCount; position++) {
+    const end = members.end(position);
     if (end < 0) continue;
-    keyspace.sets.add(args.bytes, keyStart, keyEnd, bytes, members.start(place), end);
+    keyspace.sets.add(args.bytes, keyStart, keyEnd, bytes, members.start(position), end);
   }
   raiseStored(context, STORED[operation], members.count, wasThere);
   reply.integer(members.count);
@@ -160,14 +160,14 @@ function gatherDifference(context: CommandContext): void {
     otherSizes += sizes[i];
   }
   // Halve the estimate, because lookups stop at the first set that has the member.
-  const asks = (sizes[0] * others) / 2;
-  const takesOut = asks > sizes[0] + otherSizes;
+  const lookupCost = (sizes[0] * others) / 2;
+  const subtracts = lookupCost > sizes[0] + otherSizes;
   sets.open(records[0]);
   for (let more = sets.first(); more; more = sets.next()) {
-    if (takesOut) members.add(member.bytes, member.start, member.end);
+    if (subtracts) members.add(member.bytes, member.start, member.end);
     else if (!inAnyOther(context)) members.append(member.bytes, member.start, member.end);
   }
-  if (!takesOut) return;
+  if (!subtracts) return;
   for (let i = 1; i < sourceCount && members.count > 0; i++) {
     if (records[i] === 0) continue;
     sets.open(records[i]);

@@ -5,10 +5,10 @@ import { findSet } from './find-set.ts';
 import { MemberBuffer } from './member-buffer.ts';
 
 /** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
-const MOST_REPEATED = 2 ** 22;
-const LEAST_COUNT = -0x7fff_ffff_ffff_ffffn;
+const MAX_REPEATED = 2 ** 22;
+const MIN_COUNT = -0x7fff_ffff_ffff_ffffn;
 /** Below this fraction of the set, members are drawn one by one. Larger samples use one pass over all members. */
-const FEW = 1 / 3;
+const SPARSE_SAMPLE_FRACTION = 1 / 3;
 
 const drawn = new MemberBuffer();
 
@@ -38,7 +38,7 @@ function replyMembers(context: CommandContext): void {
     reply.error(ERRORS.notInteger);
     return;
   }
-  if ((args.integer(2) ?? 0) < LEAST_COUNT) {
+  if ((args.integer(2) ?? 0) < MIN_COUNT) {
     reply.error(ERRORS.outOfLongRange);
     return;
   }
@@ -49,9 +49,9 @@ function replyMembers(context: CommandContext): void {
     return;
   }
   const { size } = keyspace.sets;
-  if (count < -MOST_REPEATED) reply.error(ERRORS.outOfRange);
+  if (count < -MAX_REPEATED) reply.error(ERRORS.outOfRange);
   else if (count < 0) replyRepeated(context, -count);
-  else if (count < size * FEW) replyFew(context, count);
+  else if (count < size * SPARSE_SAMPLE_FRACTION) replyFew(context, count);
   else replyMany(context, count < size ? count : size);
 }
 

@@ -26,7 +26,7 @@ export function addScores(context: CommandContext, incrementing: boolean): void 
     if (option === 0) break;
     options |= option;
   }
-  const error = complaint(options, args.count - from);
+  const error = findOptionError(options, args.count - from);
   if (error !== '') {
     reply.error(error);
     return;
@@ -58,7 +58,7 @@ function optionAt(args: Arguments, i: number): number {
 }
 
 /** Returns the error for these options followed by `rest` arguments, or '' if they are valid. */
-function complaint(options: number, rest: number): string {
+function findOptionError(options: number, rest: number): string {
   if (rest === 0 || rest % 2 !== 0) return ERRORS.syntax;
   if ((options & NX) !== 0 && (options & XX) !== 0) return ERRORS.zaddNxXx;
   const exclusive = options & (NX | GT | LT);
@@ -76,9 +76,9 @@ function addPairs(context: CommandContext, from: number, options: number): void 
     const score = args.float(i) ?? 0;
     if ((options & CONDITIONS) !== 0) {
       const { bytes } = args;
-      const isThere =
+      const memberExists =
         keyspace.peek(bytes, args.start(1), args.end(1)) === 'zset' && findMember(context, i + 1);
-      if (!allowed(options, isThere, score, keyspace.sortedSets.score)) continue;
+      if (!allowed(options, memberExists, score, keyspace.sortedSets.score)) continue;
     }
     const outcome = setScore(context, score, i + 1);
     if (outcome === 'added') added++;
@@ -89,8 +89,8 @@ function addPairs(context: CommandContext, from: number, options: number): void 
 }
 
 /** Returns true if the options allow setting `score`. `old` is the current score if the member exists. */
-function allowed(options: number, isThere: boolean, score: number, old: number): boolean {
-  if (!isThere) return (options & XX) === 0;
+function allowed(options: number, memberExists: boolean, score: number, old: number): boolean {
+  if (!memberExists) return (options & XX) === 0;
   if ((options & NX) !== 0) return false;
   return !((options & LT) !== 0 && score >= old) && !((options & GT) !== 0 && score <= old);
 }
@@ -99,18 +99,18 @@ function increment(
   context: CommandContext,
   from: number,
   options: number,
-  keyIsThere: boolean,
+  keyExists: boolean,
 ): void {
   const { args, keyspace, reply } = context;
   let score = args.float(from) ?? 0;
-  const isThere = keyIsThere && findMember(context, from + 1);
-  const old = isThere ? keyspace.sortedSets.score : 0;
-  if (isThere) score += old;
+  const memberExists = keyExists && findMember(context, from + 1);
+  const old = memberExists ? keyspace.sortedSets.score : 0;
+  if (memberExists) score += old;
   if (Number.isNaN(score) && (options & NX) === 0) {
     reply.error(ERRORS.scoreNotNumber);
     return;
   }
-  if (!allowed(options, isThere, score, old)) {
+  if (!allowed(options, memberExists, score, old)) {
     reply.null();
     return;
   }

@@ -7,9 +7,9 @@ import type { CommandContext } from '#node/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 import { popMembers } from './pop-members.ts';
 
-export function popWhenThere(context: CommandContext, highest: boolean): void {
+export function blockingPop(context: CommandContext, highest: boolean): void {
   const end = context.args.count - 1;
-  const awaits = { from: 1, end, type: 'zset', orLost: false } as const;
+  const awaits = { from: 1, end, type: 'zset', wakeOnDelete: false } as const;
   answerWithin(context, awaits, end, highest ? popHighest : popLowest);
 }
 

@@ -1,6 +1,6 @@
 /**
  * Parses the bounds of a score range (`5`, `(5`, `-inf`) or a lexicographic range (`[a`, `(a`, `-`, `+`) and converts
- * them to ranks. The rank range is half-open, from {@link Bounds.first} to {@link Bounds.beyond}. The end may be below
+ * them to ranks. The rank range is half-open, from {@link Bounds.first} to {@link Bounds.endRank}. The end may be below
  * the start if the range is empty.
  */
 import type { SortedSets } from '#node/keyspace/types/sorted-set/api.ts';
@@ -20,7 +20,7 @@ export interface Bounds {
   /** Returns the rank of the first member in range, in the most recently found sorted set. */
   first(sortedSets: SortedSets): number;
   /** Returns the rank after the last member in range. */
-  beyond(sortedSets: SortedSets): number;
+  endRank(sortedSets: SortedSets): number;
 }
 
 export class ScoreBounds implements Bounds {
@@ -41,7 +41,7 @@ export class ScoreBounds implements Bounds {
     return sortedSets.countBelow(this.#minimum, !this.#withMinimum);
   }
 
-  beyond(sortedSets: SortedSets): number {
+  endRank(sortedSets: SortedSets): number {
     return sortedSets.countBelow(this.#maximum, this.#withMaximum);
   }
 }
@@ -92,7 +92,7 @@ export class MemberBounds implements Bounds {
     return sortedSets.countBelowMember(this.#bytes, start, this.#minimumEnd, exclusive);
   }
 
-  beyond(sortedSets: SortedSets): number {
+  endRank(sortedSets: SortedSets): number {
     if (this.#maximum === 'lowest') return 0;
     if (this.#maximum === 'highest') return sortedSets.size;
     const inclusive = this.#maximum === 'inclusive';

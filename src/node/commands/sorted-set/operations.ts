@@ -105,8 +105,8 @@ function findSources(context: CommandContext, from: number, count: number): Sour
     }
     const isSortedSet = type !== 'set';
     const record = type === 'none' ? 0 : keyspace.found;
-    const facet = isSortedSet ? keyspace.sortedSets : keyspace.sets;
-    sources.push({ isSortedSet, record, size: record === 0 ? 0 : facet.size, weight: 1 });
+    const typeApi = isSortedSet ? keyspace.sortedSets : keyspace.sets;
+    sources.push({ isSortedSet, record, size: record === 0 ? 0 : typeApi.size, weight: 1 });
   }
   return sources;
 }
@@ -152,7 +152,7 @@ function readOptions(
 }
 
 /** Opens a source and calls `visit` for each member, until it returns false. */
-function walk(
+function forEachMember(
   { keyspace }: CommandContext,
   { isSortedSet, record }: Source,
   visit: (score: number) => boolean,
@@ -193,7 +193,7 @@ function gatherUnion(
   const { sets, sortedSets } = context.keyspace;
   for (const source of sources) {
     const { member } = source.isSortedSet ? sortedSets : sets;
-    walk(context, source, (score) => {
+    forEachMember(context, source, (score) => {
       result.combine(member, weighted(score, source.weight), aggregate);
       return true;
     });
@@ -208,7 +208,7 @@ function gatherIntersection(
   const [smallest, ...others] = sources;
   const { sets, sortedSets } = context.keyspace;
   const { member } = smallest.isSortedSet ? sortedSets : sets;
-  walk(context, smallest, (score) => {
+  forEachMember(context, smallest, (score) => {
     let combined = weighted(score, smallest.weight);
     for (const other of others) {
       const found = scoreIn(context, smallest, other);
@@ -232,18 +232,18 @@ function gatherDifference(context: CommandContext, sources: readonly Source[]): 
   const { member } = first.isSortedSet ? sortedSets : sets;
   const otherSizes = others.reduce((sum, { size }) => sum + size, 0);
   // Halve the estimate, because lookups stop at the first source that has the member.
-  const takesOut = (first.size * others.length) / 2 > first.size + otherSizes;
-  walk(context, first, (score) => {
-    if (takesOut) result.combine(member, score, 'SUM');
+  const subtracts = (first.size * others.length) / 2 > first.size + otherSizes;
+  forEachMember(context, first, (score) => {
+    if (subtracts) result.combine(member, score, 'SUM');
     else if (others.every((other) => Number.isNaN(scoreIn(context, first, other)))) {
       result.append(member, score);
     }
     return true;
   });
-  if (!takesOut) return;
+  if (!subtracts) return;
   for (const other of others) {
     const taken = other.isSortedSet ? sortedSets.member : sets.member;
-    walk(context, other, () => {
+    forEachMember(context, other, () => {
       result.remove(taken);
       return result.count > 0;
     });
@@ -254,7 +254,7 @@ function gatherDifference(context: CommandContext, sources: readonly Source[]): 
 function countShared(context: CommandContext, sources: readonly Source[], limit: number): number {
   const [smallest, ...others] = sources;
   let count = 0;
-  walk(context, smallest, () => {
+  forEachMember(context, smallest, () => {
     if (!others.some((other) => Number.isNaN(scoreIn(context, smallest, other)))) count++;
     return limit === 0 || count < limit;
   });

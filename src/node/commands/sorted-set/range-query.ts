@@ -72,7 +72,7 @@ export class RangeQuery {
     }
     const bounds = this.#bounds;
     const first = bounds.first(sortedSets);
-    const beyond = bounds.beyond(sortedSets);
+    const beyond = bounds.endRank(sortedSets);
     const offset = this.#offset;
     const within = offset < 0 ? 0 : beyond - first - offset;
     const limit = this.#limit;

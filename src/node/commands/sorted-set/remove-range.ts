@@ -27,7 +27,7 @@ export function removeWithin(
     return;
   }
   const { sortedSets } = keyspace;
-  removeRanks(context, bounds.first(sortedSets), bounds.beyond(sortedSets), event);
+  removeRanks(context, bounds.first(sortedSets), bounds.endRank(sortedSets), event);
 }
 
 /**

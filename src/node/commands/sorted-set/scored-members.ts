@@ -47,16 +47,16 @@ export class ScoredMembers {
   /** Adds a member, which must not be present. */
   append(member: ByteRange, score: number): void {
     this.#members.append(member.bytes, member.start, member.end);
-    if (!this.#members.overflowed) this.#setScore(this.#members.places - 1, score);
+    if (!this.#members.overflowed) this.#setScore(this.#members.positionCount - 1, score);
   }
 
   /** Adds a member, or combines the score with its existing score. */
   combine(member: ByteRange, score: number, aggregate: Aggregate): void {
     const isNew = this.#members.add(member.bytes, member.start, member.end);
     if (this.#members.overflowed) return;
-    const { place } = this.#members;
-    const combined = isNew ? score : aggregated(aggregate, this.#scores[place], score);
-    this.#setScore(place, combined);
+    const { position } = this.#members;
+    const combined = isNew ? score : aggregated(aggregate, this.#scores[position], score);
+    this.#setScore(position, combined);
   }
 
   /** Removes a member if it is present. */
@@ -73,10 +73,10 @@ export class ScoredMembers {
   #reply({ reply }: CommandContext, withScores: boolean): void {
     const members = this.#members;
     reply.array(withScores && reply.protocol === 2 ? this.count * 2 : this.count);
-    for (const place of this.#sorted()) {
+    for (const position of this.#sorted()) {
       if (withScores && reply.protocol === 3) reply.array(2);
-      reply.bulk(members.bytes, members.start(place), members.end(place));
-      if (withScores) reply.double(this.#scores[place]);
+      reply.bulk(members.bytes, members.start(position), members.end(position));
+      if (withScores) reply.double(this.#scores[position]);
     }
   }
 
@@ -95,12 +95,12 @@ export class ScoredMembers {
     const keyStart = args.start(1);
     const keyEnd = args.end(1);
     const wasThere = keyspace.makeRoom(key, keyStart, keyEnd);
-    const { bytes, places } = members;
-    for (let place = 0; place < places; place++) {
-      const end = members.end(place);
+    const { bytes, positionCount } = members;
+    for (let position = 0; position < positionCount; position++) {
+      const end = members.end(position);
       if (end < 0) continue;
-      const score = this.#scores[place];
-      keyspace.sortedSets.add(key, keyStart, keyEnd, score, bytes, members.start(place), end);
+      const score = this.#scores[position];
+      keyspace.sortedSets.add(key, keyStart, keyEnd, score, bytes, members.start(position), end);
     }
     raiseStored(context, event, this.count, wasThere);
     reply.integer(this.count);
@@ -112,13 +112,13 @@ export class ScoredMembers {
     return true;
   }
 
-  #setScore(place: number, score: number): void {
-    if (place >= this.#scores.length) {
+  #setScore(position: number, score: number): void {
+    if (position >= this.#scores.length) {
       const grown = new Float64Array(this.#scores.length * 2);
       grown.set(this.#scores);
       this.#scores = grown;
     }
-    this.#scores[place] = score;
+    this.#scores[position] = score;
   }
 
   /** Returns the buffer indexes of the present members, in sorted-set order. */
@@ -127,8 +127,8 @@ export class ScoredMembers {
     const scores = this.#scores;
     const order = new Int32Array(this.count);
     let count = 0;
-    for (let place = 0; place < members.places; place++) {
-      if (members.end(place) >= 0) order[count++] = place;
+    for (let position = 0; position < members.positionCount; position++) {
+      if (members.end(position) >= 0) order[count++] = position;
     }
     const { bytes } = members;
     return order.sort((a, b) => {

@@ -20,7 +20,7 @@ function run(context: CommandContext): void {
   }
   const { sortedSets } = keyspace;
   const first = bounds.first(sortedSets);
-  reply.integer(Math.max(0, bounds.beyond(sortedSets) - first));
+  reply.integer(Math.max(0, bounds.endRank(sortedSets) - first));
 }
 
 export const zcount: CommandSpec = {

@@ -4,14 +4,14 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
 /** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
-const MOST_REPEATED = 2 ** 22;
+const MAX_REPEATED = 2 ** 22;
 /** Drawn ranks are kept on the JavaScript heap. Larger counts use one pass over the set, which needs no memory. */
-const MOST_DRAWN = 2 ** 18;
-const LEAST_COUNT = -0x7fff_ffff_ffff_ffffn;
+const MAX_DRAWN = 2 ** 18;
+const MIN_COUNT = -0x7fff_ffff_ffff_ffffn;
 /** With WITHSCORES, Redis halves the allowed range of the count. */
 const LARGEST_PAIRS = 2 ** 62;
 /** Below this fraction of the sorted set, ranks are drawn one by one. Larger samples use one pass over all members. */
-const FEW = 1 / 8;
+const SPARSE_SAMPLE_FRACTION = 1 / 8;
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
@@ -26,7 +26,7 @@ function run(context: CommandContext): void {
   }
   const count = args.integer(2);
   if (count === undefined) reply.error(ERRORS.notInteger);
-  else if (count < LEAST_COUNT) reply.error(ERRORS.outOfLongRange);
+  else if (count < MIN_COUNT) reply.error(ERRORS.outOfLongRange);
   else if (args.count > 4 || (args.count === 4 && !args.equalsIgnoreCase(3, 'WITHSCORES'))) {
     reply.error(ERRORS.syntax);
   } else if (args.count === 4 && (count >= LARGEST_PAIRS || count < -LARGEST_PAIRS)) {
@@ -44,7 +44,7 @@ function replyDrawn(context: CommandContext, count: number, withScores: boolean)
     reply.array(0);
     return;
   }
-  if (count < -MOST_REPEATED) {
+  if (count < -MAX_REPEATED) {
     reply.error(ERRORS.outOfRange);
     return;
   }
@@ -52,7 +52,8 @@ function replyDrawn(context: CommandContext, count: number, withScores: boolean)
   const replies = count < 0 ? -count : Math.min(count, size);
   beginMembers(context, replies, withScores);
   if (count < 0) replyRepeated(context, replies, withScores);
-  else if (count < size * FEW && count <= MOST_DRAWN) replyFew(context, replies, withScores);
+  else if (count < size * SPARSE_SAMPLE_FRACTION && count <= MAX_DRAWN)
+    replyFew(context, replies, withScores);
   else replyMany(context, replies, withScores);
 }
 

@@ -32,7 +32,7 @@ const EFFECT_BYTES = 48;
  * effects.
  * @param groupAt the argument that names the group. The consumer's name follows it.
  */
-export function mostMoved(
+export function maxPendingChanges(
   { args, keyspace, session }: CommandContext,
   keyAt: number,
   groupAt: number,

@@ -9,13 +9,13 @@ const MINUS = 0x2d;
 const PLUS = 0x2b;
 const PARENTHESIS = 0x28;
 /** Redis rejects longer IDs. */
-const MOST_BYTES = 127;
+const MAX_ID_BYTES = 127;
 
 const text = new Uint8Array(LONGEST_ID_TEXT);
 
 /** Parses argument `i` as an entry ID. Returns false without writing an error if it is invalid. */
 export function parseId(args: Arguments, i: number, id: StreamId): boolean {
-  return args.length(i) <= MOST_BYTES && id.read(args.bytes, args.start(i), args.end(i));
+  return args.length(i) <= MAX_ID_BYTES && id.read(args.bytes, args.start(i), args.end(i));
 }
 
 /** Like {@link parseId}, but writes the error. */
@@ -51,7 +51,7 @@ export function readOpenId(
   if (isCharacter(args, i, MINUS)) id.setLowest();
   else if (isCharacter(args, i, PLUS)) id.setHighest();
   else if (
-    args.length(i) > MOST_BYTES ||
+    args.length(i) > MAX_ID_BYTES ||
     !id.read(args.bytes, args.start(i), args.end(i), missing)
   ) {
     reply.error(ERRORS.invalidStreamId);
@@ -92,7 +92,7 @@ function readExclusive(
   missing: 'lowest' | 'highest',
 ): boolean {
   const isId =
-    args.length(i) <= MOST_BYTES + 1 &&
+    args.length(i) <= MAX_ID_BYTES + 1 &&
     id.read(args.bytes, args.start(i) + 1, args.end(i), missing);
   if (!isId) reply.error(ERRORS.invalidStreamId);
   return isId;

@@ -13,29 +13,29 @@ export function replyRange(context: CommandContext, reverse: boolean): void {
   const { reply } = context;
   if (!readRangeStart(context, reverse ? 3 : 2, start)) return;
   if (!readRangeEnd(context, reverse ? 2 : 3, end)) return;
-  const most = readMost(context);
-  if (most === undefined) return;
+  const maxEntries = readCountOption(context);
+  if (maxEntries === undefined) return;
   const found = findStream(context, 1);
   if (found === 'refused') return;
   if (found === 'none') {
     reply.array(0);
     return;
   }
-  if (most === 0) {
+  if (maxEntries === 0) {
     reply.nullArray();
     return;
   }
-  if (reverse) replyBackwards(context, most);
-  else replyEntries(context, start, end, most);
+  if (reverse) replyBackwards(context, maxEntries);
+  else replyEntries(context, start, end, maxEntries);
 }
 
-function replyBackwards(context: CommandContext, most: number): void {
+function replyBackwards(context: CommandContext, maxEntries: number): void {
   const { keyspace, reply } = context;
   const { streams } = keyspace;
   const at = reply.beginArray();
   let count = 0;
   let isThere = streams.seekBack(end);
-  while (isThere && count < most && streams.id.compare(start) >= 0) {
+  while (isThere && count < maxEntries && streams.id.compare(start) >= 0) {
     replyEntry(context);
     count++;
     isThere = streams.previous();
@@ -44,8 +44,8 @@ function replyBackwards(context: CommandContext, most: number): void {
 }
 
 /** Parses COUNT and returns the maximum number of entries. Writes an error and returns undefined if it is invalid. */
-function readMost({ args, reply }: CommandContext): number | undefined {
-  let most = Number.MAX_SAFE_INTEGER;
+function readCountOption({ args, reply }: CommandContext): number | undefined {
+  let maxEntries = Number.MAX_SAFE_INTEGER;
   for (let i = 4; i < args.count; i += 2) {
     if (i + 1 === args.count || !args.equalsIgnoreCase(i, 'COUNT')) {
       reply.error(ERRORS.syntax);
@@ -56,7 +56,7 @@ function readMost({ args, reply }: CommandContext): number | undefined {
       reply.error(ERRORS.notInteger);
       return undefined;
     }
-    most = Math.max(count, 0);
+    maxEntries = Math.max(count, 0);
   }
-  return most;
+  return maxEntries;
 }

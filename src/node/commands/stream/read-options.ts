@@ -19,7 +19,7 @@ export class ReadOptions {
   /** NOACK: delivered entries are acknowledged immediately. */
   acknowledged = false;
   /** The maximum number of entries per stream. */
-  most = Number.MAX_SAFE_INTEGER;
+  maxEntries = Number.MAX_SAFE_INTEGER;
   /** The BLOCK timeout. 0 means no timeout; -1 means that BLOCK was not given. */
   timeoutMs = -1;
   /** The argument index of the first key. The IDs begin `streamCount` arguments later. */
@@ -31,7 +31,7 @@ export class ReadOptions {
     const { args, reply } = context;
     this.groupAt = 0;
     this.acknowledged = false;
-    this.most = Number.MAX_SAFE_INTEGER;
+    this.maxEntries = Number.MAX_SAFE_INTEGER;
     this.timeoutMs = -1;
     this.keysAt = 0;
     for (let at = 1; this.keysAt === 0; ) {
@@ -60,7 +60,7 @@ export class ReadOptions {
     if (more > 0 && args.equalsIgnoreCase(at, 'COUNT')) {
       const count = args.clampedInteger(at + 1);
       if (count === undefined) return refuse(context, ERRORS.notInteger);
-      this.most = count > 0 ? count : Number.MAX_SAFE_INTEGER;
+      this.maxEntries = count > 0 ? count : Number.MAX_SAFE_INTEGER;
       return at + 2;
     }
     if (more > 0 && args.equalsIgnoreCase(at, 'STREAMS')) {

@@ -43,26 +43,26 @@ export function replyEntry({ keyspace, reply }: CommandContext): void {
   }
 }
 
-/** Writes up to `most` entries from `from` to `to`, both inclusive. */
+/** Writes up to `maxEntries` entries from `from` to `to`, both inclusive. */
 export function replyEntries(
   context: CommandContext,
   from: StreamId,
   to: StreamId,
-  most: number,
+  maxEntries: number,
 ): void {
-  if (most > 0 && context.keyspace.streams.seek(from)) replyFromHere(context, to, most);
+  if (maxEntries > 0 && context.keyspace.streams.seek(from)) replyFromHere(context, to, maxEntries);
   else context.reply.array(0);
 }
 
-/** Writes up to `most` entries (at least 1) from the current entry to `to`, and returns their number. */
-export function replyFromHere(context: CommandContext, to: StreamId, most: number): number {
+/** Writes up to `maxEntries` entries (at least 1) from the current entry to `to`, and returns their number. */
+export function replyFromHere(context: CommandContext, to: StreamId, maxEntries: number): number {
   const { keyspace, reply } = context;
   const { streams } = keyspace;
   const at = reply.beginArray();
   let count = 0;
   while (streams.id.compare(to) <= 0) {
     replyEntry(context);
-    if (++count >= most || !streams.next()) break;
+    if (++count >= maxEntries || !streams.next()) break;
   }
   reply.endArray(at, count);
   return count;

@@ -3,12 +3,17 @@
  * validates all keys, groups and IDs, and then returns the entries of each stream that has any. `$` means the stream's
  * last ID when the command arrived.
  */
-import { mayGrow, mayHoldKeys, replyIsLost, roomToGrow } from '#node/commands/memory-limits.ts';
+import {
+  mayGrow,
+  mayHoldKeys,
+  replyIsLost,
+  remainingGrowthBytes,
+} from '#node/commands/memory-limits.ts';
 import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { mostMoved, useConsumer } from './consumers.ts';
+import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
 import { ReadOptions } from './read-options.ts';
 import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
@@ -36,7 +41,7 @@ export function readStreams(context: CommandContext, forGroup: boolean): void {
   reader.begin();
   if (reader.tryAnswer(context)) return;
   if (options.timeoutMs < 0 || !context.session.mayBlock) {
-    reader.giveUp(context);
+    reader.onTimeout(context);
     return;
   }
   spare = undefined;
@@ -60,7 +65,7 @@ export class StreamReader implements BlockedCommand {
 
   get awaits(): KeyChanges {
     const { keysAt, streamCount, groupAt } = this.options;
-    return { from: keysAt, end: keysAt + streamCount, type: 'stream', orLost: groupAt > 0 };
+    return { from: keysAt, end: keysAt + streamCount, type: 'stream', wakeOnDelete: groupAt > 0 };
   }
 
   tryAnswer(context: CommandContext): boolean {
@@ -71,14 +76,14 @@ export class StreamReader implements BlockedCommand {
     this.#begun = true;
     const at = reply.beginArray();
     let given = 0;
-    for (let i = 0; i < streamCount; i++) if (this.#give(context, i)) given++;
+    for (let i = 0; i < streamCount; i++) if (this.#replyStream(context, i)) given++;
     if (given === 0) return false;
     if (reply.protocol === 3) reply.endMap(at, given);
     else reply.endArray(at, given);
     return true;
   }
 
-  giveUp({ reply }: CommandContext): void {
+  onTimeout({ reply }: CommandContext): void {
     reply.nullArray();
   }
 
@@ -109,16 +114,16 @@ export class StreamReader implements BlockedCommand {
   }
 
   /** Writes the entries of stream `i`. Writes nothing and returns false if there are none. */
-  #give(context: CommandContext, i: number): boolean {
+  #replyStream(context: CommandContext, i: number): boolean {
     const { keyspace } = context;
-    const { groupAt, keysAt, most } = this.options;
+    const { groupAt, keysAt, maxEntries } = this.options;
     if (findStream(context, keysAt + i) === 'none') return false;
     from.copyFrom(this.#after[i]);
     if (groupAt > 0) {
       findGroup(context, groupAt);
       useConsumer(context, keysAt + i, groupAt + 1);
       if (from.compare(HIGHEST) !== 0) {
-        this.#givePending(context, i);
+        this.#replyPending(context, i);
         return true;
       }
       from.copyFrom(keyspace.streamGroups.lastDeliveredId);
@@ -129,7 +134,7 @@ export class StreamReader implements BlockedCommand {
     const count = replyFromHere(
       context,
       HIGHEST,
-      groupAt > 0 ? Math.min(most, mostDelivered(context)) : most,
+      groupAt > 0 ? Math.min(maxEntries, maxDelivered(context)) : maxEntries,
     );
     if (groupAt > 0 && !replyIsLost(context)) this.#deliver(context, i, count);
     return true;
@@ -143,10 +148,10 @@ export class StreamReader implements BlockedCommand {
   }
 
   /** Redelivers the consumer's pending entries after `from`. */
-  #givePending(context: CommandContext, i: number): void {
+  #replyPending(context: CommandContext, i: number): void {
     const { args, keyspace, reply } = context;
     const { groupAt, keysAt } = this.options;
-    const most = Math.min(this.options.most, mostMoved(context, keysAt + i, groupAt));
+    const most = Math.min(this.options.maxEntries, maxPendingChanges(context, keysAt + i, groupAt));
     const { streams, streamGroups: groups, nowMs } = keyspace;
     const [start, end] = [args.start(keysAt + i), args.end(keysAt + i)];
     beginStream(context, keysAt + i);
@@ -176,8 +181,8 @@ export class StreamReader implements BlockedCommand {
 /**
  * Returns how many more entries may become pending before the keyspace exceeds its budget. The next read gets the rest.
  */
-function mostDelivered(context: CommandContext): number {
-  return Math.max(1, Math.floor(roomToGrow(context) / PENDING_ENTRY_BYTES));
+function maxDelivered(context: CommandContext): number {
+  return Math.max(1, Math.floor(remainingGrowthBytes(context) / PENDING_ENTRY_BYTES));
 }
 
 /** Writes the name of the stream in argument `keyAt`, which its entries follow. */

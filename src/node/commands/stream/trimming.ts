@@ -9,9 +9,9 @@ import { ERRORS } from '#node/resp/errors.ts';
 import type { EntryId } from './entry-id.ts';
 import { isCharacter, readId } from './id-argument.ts';
 
-/** Without LIMIT, `~` removes at most this many full nodes and at most `MOST_BY_DEFAULT` entries. */
+/** Without LIMIT, `~` removes at most this many full nodes and at most `MAX_DEFAULT_LIMIT` entries. */
 const DEFAULT_NODES = 100;
-const MOST_BY_DEFAULT = 1_000_000;
+const MAX_DEFAULT_LIMIT = 1_000_000;
 /** The default limit, in entries, if the number of entries per node is unlimited. */
 const DEFAULT_LIMIT = 10_000;
 
@@ -50,7 +50,7 @@ export class Trimming {
       at = next;
     }
     if (entryId !== null && at < args.count && !entryId.read(context, at)) return -1;
-    const error = this.#complaint(entryId !== null);
+    const error = this.#findOptionError(entryId !== null);
     if (error === '') return at;
     reply.error(error);
     return -1;
@@ -116,7 +116,7 @@ export class Trimming {
   }
 
   /** Returns the error for an invalid combination of options, or '' if there is none. */
-  #complaint(adding: boolean): string {
+  #findOptionError(adding: boolean): string {
     if (this.by === 'nothing') {
       if (this.limit > 0) return ERRORS.limitWithoutTrimming;
       if (!adding) return ERRORS.trimmingMissing;
@@ -127,7 +127,7 @@ export class Trimming {
 
 /** @param nodeEntries `stream-node-max-entries`, where 0 means unlimited. */
 function defaultLimit(nodeEntries: number): number {
-  return Math.min(DEFAULT_NODES * nodeEntries || DEFAULT_LIMIT, MOST_BY_DEFAULT);
+  return Math.min(DEFAULT_NODES * nodeEntries || DEFAULT_LIMIT, MAX_DEFAULT_LIMIT);
 }
 
 function isOperator(args: Arguments, i: number): boolean {

@@ -2,7 +2,7 @@
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { mostMoved } from './consumers.ts';
+import { maxPendingChanges } from './consumers.ts';
 import { checkIds, parseId } from './id-argument.ts';
 import { findGroup, findStream } from './replies.ts';
 
@@ -18,7 +18,7 @@ function run(context: CommandContext): void {
     return;
   }
   if (!checkIds(context, 3, id)) return;
-  if (args.count - 3 > mostMoved(context, 1, 2)) {
+  if (args.count - 3 > maxPendingChanges(context, 1, 2)) {
     reply.error(ERRORS.tooManyForKey);
     return;
   }

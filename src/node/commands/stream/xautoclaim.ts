@@ -3,15 +3,15 @@ import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { mostMoved, useConsumer } from './consumers.ts';
+import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
 /** The maximum number of pending entries scanned per requested entry. */
-const LOOKED_AT_FOR_ONE = 10;
+const SCANNED_PER_ENTRY = 10;
 const DEFAULT_COUNT = 100;
 /** Redis rejects higher counts. */
-const MOST_COUNT = 2 ** 59;
+const MAX_COUNT = 2 ** 59;
 
 /** The scan cursor: the lowest pending ID that is still to be checked. */
 const next = new StreamId();
@@ -19,8 +19,8 @@ const id = new StreamId();
 
 function run(context: CommandContext): void {
   const { args, reply } = context;
-  const leastIdleMs = args.clampedInteger(4);
-  if (leastIdleMs === undefined) {
+  const minIdleMs = args.clampedInteger(4);
+  if (minIdleMs === undefined) {
     reply.error(ERRORS.claimIdleTime('XAUTOCLAIM'));
     return;
   }
@@ -30,7 +30,7 @@ function run(context: CommandContext): void {
   for (let i = 6; i < args.count; i++) {
     if (i + 1 < args.count && args.equalsIgnoreCase(i, 'COUNT')) {
       const given = Number(args.integer(++i) ?? 0);
-      if (given < 1 || given >= MOST_COUNT) {
+      if (given < 1 || given >= MAX_COUNT) {
         reply.error(ERRORS.claimCount);
         return;
       }
@@ -44,30 +44,30 @@ function run(context: CommandContext): void {
   }
   if (!findGroupOfKey(context) || !mayGrow(context)) return;
   useConsumer(context, 1, 3);
-  claim(context, Math.min(count, mostMoved(context, 1, 2)), leastIdleMs, onlyIds);
+  claim(context, Math.min(count, maxPendingChanges(context, 1, 2)), minIdleMs, onlyIds);
 }
 
 /**
  * Claims up to `most` entries starting at `next`. Writes the next cursor, the claimed entries and the IDs of deleted
  * entries.
  */
-function claim(context: CommandContext, most: number, leastIdleMs: number, onlyIds: boolean): void {
+function claim(context: CommandContext, most: number, minIdleMs: number, onlyIds: boolean): void {
   const { args, keyspace, reply } = context;
   const { streams, streamGroups: groups, nowMs } = keyspace;
   const { bytes } = args;
   const [start, end] = [args.start(1), args.end(1)];
   const deleted: string[] = [];
   let claimed = 0;
-  let looks = most * LOOKED_AT_FOR_ONE;
+  let scansLeft = most * SCANNED_PER_ENTRY;
   reply.array(3);
   const at = reply.beginArray();
   let isThere = groups.seekPending(next, false);
-  while (isThere && looks-- > 0 && claimed + deleted.length < most) {
+  while (isThere && scansLeft-- > 0 && claimed + deleted.length < most) {
     id.copyFrom(groups.pendingId);
     if (!streams.find(id)) {
       groups.acknowledge(bytes, start, end, id);
       deleted.push(String(id));
-    } else if (leastIdleMs <= 0 || nowMs - groups.deliveredAtMs >= leastIdleMs) {
+    } else if (minIdleMs <= 0 || nowMs - groups.deliveredAtMs >= minIdleMs) {
       const deliveryCount = groups.deliveryCount + (onlyIds ? 0 : 1);
       if (onlyIds) replyId(reply, id);
       else replyEntry(context);

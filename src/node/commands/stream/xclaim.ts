@@ -3,7 +3,7 @@ import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { mostMoved, useConsumer } from './consumers.ts';
+import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { parseId, readId, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
@@ -65,15 +65,15 @@ const options = new ClaimOptions();
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
   if (!findGroupOfKey(context)) return;
-  const leastIdleMs = args.clampedInteger(4);
-  if (leastIdleMs === undefined) {
+  const minIdleMs = args.clampedInteger(4);
+  if (minIdleMs === undefined) {
     reply.error(ERRORS.claimIdleTime('XCLAIM'));
     return;
   }
   let idsEnd = 5;
   while (idsEnd < args.count && parseId(args, idsEnd, id)) idsEnd++;
   if (!options.read(context, idsEnd)) return;
-  if (idsEnd - 5 > mostMoved(context, 1, 2)) {
+  if (idsEnd - 5 > maxPendingChanges(context, 1, 2)) {
     reply.error(ERRORS.tooManyForKey);
     return;
   }
@@ -87,13 +87,13 @@ function run(context: CommandContext): void {
   let claimed = 0;
   for (let i = 5; i < idsEnd; i++) {
     parseId(args, i, id);
-    if (claim(context, leastIdleMs)) claimed++;
+    if (claim(context, minIdleMs)) claimed++;
   }
   reply.endArray(at, claimed);
 }
 
 /** Claims the entry `id` for the current consumer and writes it. Returns false if the entry is not claimed. */
-function claim(context: CommandContext, leastIdleMs: number): boolean {
+function claim(context: CommandContext, minIdleMs: number): boolean {
   const { args, keyspace, reply } = context;
   const { streams, streamGroups: groups, nowMs } = keyspace;
   const { bytes } = args;
@@ -105,7 +105,7 @@ function claim(context: CommandContext, leastIdleMs: number): boolean {
   }
   const isPending = groups.seekPending(id, false) && groups.pendingId.compare(id) === 0;
   if (!isPending && !options.force) return false;
-  if (isPending && leastIdleMs > 0 && nowMs - groups.deliveredAtMs < leastIdleMs) return false;
+  if (isPending && minIdleMs > 0 && nowMs - groups.deliveredAtMs < minIdleMs) return false;
   let deliveryCount = isPending ? groups.deliveryCount : 1;
   if (options.deliveryCount >= 0) deliveryCount = options.deliveryCount;
   else if (!options.onlyIds) deliveryCount++;

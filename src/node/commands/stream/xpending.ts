@@ -15,8 +15,8 @@ function run(context: CommandContext): void {
     return;
   }
   const hasIdle = args.count > 3 && args.equalsIgnoreCase(3, 'IDLE');
-  const leastIdleMs = hasIdle ? args.clampedInteger(4) : 0;
-  if (leastIdleMs === undefined) {
+  const minIdleMs = hasIdle ? args.clampedInteger(4) : 0;
+  if (minIdleMs === undefined) {
     reply.error(ERRORS.notInteger);
     return;
   }
@@ -25,7 +25,7 @@ function run(context: CommandContext): void {
   if (count === undefined) return;
   if (!findGroupOfKey(context)) return;
   if (args.count === 3) replyOverview(context);
-  else replyPending(context, startAt + 3, count, leastIdleMs);
+  else replyPending(context, startAt + 3, count, minIdleMs);
 }
 
 /**
@@ -82,7 +82,7 @@ function replyPending(
   { args, keyspace, reply }: CommandContext,
   consumerAt: number,
   most: number,
-  leastIdleMs: number,
+  minIdleMs: number,
 ): void {
   const { streamGroups: groups, nowMs } = keyspace;
   const ofConsumer = consumerAt < args.count;
@@ -97,7 +97,7 @@ function replyPending(
   for (; isThere && count < most; isThere = groups.nextPending()) {
     if (groups.pendingId.compare(end) > 0) break;
     const idleMs = nowMs - groups.deliveredAtMs;
-    if (leastIdleMs !== 0 && idleMs < leastIdleMs) continue;
+    if (minIdleMs !== 0 && idleMs < minIdleMs) continue;
     count++;
     reply.array(4);
     replyId(reply, groups.pendingId);

@@ -17,7 +17,7 @@ function run(context: CommandContext): void {
   if (found === 'none') reply.error(ERRORS.noSuchKey);
   if (found !== 'found') return;
   const { streams } = keyspace;
-  const error = complaint(context, entriesAdded);
+  const error = findConflict(context, entriesAdded);
   if (error !== '') {
     reply.error(error);
     return;
@@ -59,7 +59,7 @@ function readOptions(context: CommandContext): number | undefined {
 }
 
 /** Returns the error if the new values contradict the current stream, or '' if they do not. */
-function complaint({ keyspace }: CommandContext, entriesAdded: number): string {
+function findConflict({ keyspace }: CommandContext, entriesAdded: number): string {
   const { streams } = keyspace;
   if (lastId.compare(streams.maxDeletedId) < 0) return ERRORS.lastIdBelowDeleted;
   if (streams.length === 0) return '';

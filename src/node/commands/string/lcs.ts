@@ -1,7 +1,7 @@
 /** Implements LCS, which finds the longest common subsequence of two strings. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { LONGEST_STRING_BYTES } from './size-limit.ts';
+import { MAX_STRING_BYTES } from './size-limit.ts';
 import {
   type CommonSubsequence,
   longestCommonSubsequence,
@@ -13,7 +13,7 @@ interface LcsOptions {
   lengthOnly: boolean;
   indexes: boolean;
   withLengths: boolean;
-  leastLength: number;
+  minMatchLength: number;
 }
 
 function run(context: CommandContext): void {
@@ -30,7 +30,7 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.lcsLengthAndIndexes);
     return;
   }
-  if (redisTableBytes(a.length, b.length) > LONGEST_STRING_BYTES) {
+  if (redisTableBytes(a.length, b.length) > MAX_STRING_BYTES) {
     reply.error(ERRORS.lcsMemory);
     return;
   }
@@ -55,7 +55,7 @@ function viewOfString({ args, keyspace }: CommandContext, i: number): Uint8Array
 
 /** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions({ args, reply }: CommandContext): LcsOptions | null {
-  const options = { lengthOnly: false, indexes: false, withLengths: false, leastLength: 0 };
+  const options = { lengthOnly: false, indexes: false, withLengths: false, minMatchLength: 0 };
   for (let i = 3; i < args.count; i++) {
     if (args.equalsIgnoreCase(i, 'IDX')) options.indexes = true;
     else if (args.equalsIgnoreCase(i, 'LEN')) options.lengthOnly = true;
@@ -66,7 +66,7 @@ function readOptions({ args, reply }: CommandContext): LcsOptions | null {
         reply.error(ERRORS.notInteger);
         return null;
       }
-      options.leastLength = Math.max(0, least);
+      options.minMatchLength = Math.max(0, least);
     } else {
       reply.error(ERRORS.syntax);
       return null;
@@ -78,9 +78,9 @@ function readOptions({ args, reply }: CommandContext): LcsOptions | null {
 function replyRuns(
   { reply }: CommandContext,
   common: CommonSubsequence,
-  { leastLength, withLengths }: LcsOptions,
+  { minMatchLength, withLengths }: LcsOptions,
 ): void {
-  const runs = common.runs.filter((r) => r.aEnd - r.aStart + 1 >= leastLength);
+  const runs = common.runs.filter((r) => r.aEnd - r.aStart + 1 >= minMatchLength);
   reply.map(2);
   reply.bulkLatin1('matches');
   reply.array(runs.length);

@@ -4,7 +4,7 @@ import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 
 /** Redis' default `proto-max-bulk-len`, in bytes. */
-export const LONGEST_STRING_BYTES = 512 * 1024 * 1024;
+export const MAX_STRING_BYTES = 512 * 1024 * 1024;
 
 /**
  * Checks that a string of `oldLength` bytes may be written up to offset `end`. Writes an error and returns false
@@ -12,7 +12,7 @@ export const LONGEST_STRING_BYTES = 512 * 1024 * 1024;
  */
 export function sizeAllowed(context: CommandContext, end: number, oldLength: number): boolean {
   const { node, reply, session } = context;
-  if (end > node.settings.longestStringBytes) {
+  if (end > node.settings.maxStringBytes) {
     reply.error(ERRORS.stringTooLong);
     return false;
   }

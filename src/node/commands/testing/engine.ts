@@ -22,7 +22,7 @@ import { ReplyWriter } from '#node/resp/reply.ts';
 const index = new CommandIndex(COMMANDS);
 
 /** Returns a stub port that fails if a command accesses any property outside `known`. */
-function untouched(name: string, known: Readonly<Record<string, unknown>> = {}): object {
+function strictStub(name: string, known: Readonly<Record<string, unknown>> = {}): object {
   return new Proxy(known, {
     get: (target, property) => {
       const given = typeof property === 'string' && property in target;
@@ -128,13 +128,13 @@ export class Engine {
       given: args,
       reply: this.reply,
       keyspace: this.keyspace,
-      place: 0,
-      session: untouched(`${spec.name}: session`, {
+      databaseIndex: 0,
+      session: strictStub(`${spec.name}: session`, {
         database: 0,
         inTransaction: false,
         limits: this.limits,
       }) as SessionPort,
-      node: untouched(`${spec.name}: node`, {
+      node: strictStub(`${spec.name}: node`, {
         clusterMode: true,
         functions: { running: null },
         settings: this.#settings,

@@ -56,8 +56,8 @@ test('keys in slots that the shard did not own give way when it takes the slots 
   const { driver, conflicts } = replicaOf(['SET {a}stray 1', 'SET b 2']);
   const arriving = effectsOf(['SET {a}real 3']);
   const slot = slotOfKey(fromLatin1('a'), 0, 1);
-  driver.keyspace.aside.apply(arriving, 0, arriving.length);
-  driver.keyspace.aside.take(slot, slot);
+  driver.keyspace.staged.apply(arriving, 0, arriving.length);
+  driver.keyspace.staged.take(slot, slot);
   expect([...driver.describeAll().keys()].sort()).toEqual(['b', '{a}real']);
   expect(conflicts).toHaveLength(1);
 });

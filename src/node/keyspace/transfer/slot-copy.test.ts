@@ -92,14 +92,14 @@ class Move {
     );
     const copy = source.keyspace.copySlots(first, last, out);
     const deliver = (): void => {
-      target.keyspace.aside.apply(out.bytes, 0, out.length);
+      target.keyspace.staged.apply(out.bytes, 0, out.length);
       out.clear();
     };
     for (let isDone = false; !isDone; ) {
       isDone = copy.step(1 + random.below(random.chance(0.1) ? 100 * stepBytes : stepBytes));
       if (random.chance(0.5)) deliver();
       this.changeTarget(others, 10);
-      if (copy.wantsQuiet && !isDone) continue;
+      if (copy.needsWritePause && !isDone) continue;
       const effects = this.changeSource(12);
       copy.pass(effects, 0, effects.length);
     }
@@ -144,14 +144,14 @@ for (const [seed, keys, elements] of [
       move.copy(first, last, keys * 30);
       const expected = contentOf(source, first, last);
       const digest = source.keyspace.digestOf(first, last);
-      const { aside } = target.keyspace;
-      expect({ round, digest: aside.digest(first, last) }).toEqual({ round, digest });
-      expect(aside.count(first, last)).toBe(source.keyspace.countOf(first, last));
+      const { staged } = target.keyspace;
+      expect({ round, digest: staged.digest(first, last) }).toEqual({ round, digest });
+      expect(staged.count(first, last)).toBe(source.keyspace.countOf(first, last));
       move.commitTarget();
       const before = target.describeAll();
       target.keyspace.nowMs = source.keyspace.nowMs;
-      aside.take(first, last);
-      expect(aside.size).toBe(0);
+      staged.take(first, last);
+      expect(staged.size).toBe(0);
       expect(target.describeAll()).toEqual(new Map([...before, ...expected]));
       expect(target.keyspace.digestOf(first, last)).toBe(digest);
       while (!target.keyspace.walk.step(100));
@@ -184,9 +184,9 @@ for (const [seed, keys, elements] of [
       move.changeSource(1);
       move.copy(0, SLOT_COUNT - 1, 600);
       const digest = source.keyspace.digestOf(0, SLOT_COUNT - 1);
-      const { aside } = target.keyspace;
-      expect({ round, digest: aside.digest(0, SLOT_COUNT - 1) }).toEqual({ round, digest });
-      aside.drop(0, SLOT_COUNT - 1);
+      const { staged } = target.keyspace;
+      expect({ round, digest: staged.digest(0, SLOT_COUNT - 1) }).toEqual({ round, digest });
+      staged.drop(0, SLOT_COUNT - 1);
     }
     expect(move.left()).toEqual([0, 0, 0, 0]);
   });

@@ -82,7 +82,7 @@ export class SlotCopy {
   }
 
   /** The {@link slot} that is copied now must not change for a while, or the copy may never get through. */
-  get wantsQuiet(): boolean {
+  get needsWritePause(): boolean {
     return this.#beginnings >= MOST_BEGINNINGS;
   }
 

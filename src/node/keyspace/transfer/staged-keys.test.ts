@@ -15,7 +15,7 @@ function handOver(fill: (source: Driver) => void, ...targets: readonly Driver[])
   fill(source);
   const out = new ByteWriter();
   source.keyspace.copySlots(0, LAST, out).step(Infinity);
-  for (const { keyspace } of targets) keyspace.aside.apply(out.bytes, 0, out.length);
+  for (const { keyspace } of targets) keyspace.staged.apply(out.bytes, 0, out.length);
 }
 
 function applyTo(replica: Driver, effects: Uint8Array): void {
@@ -35,10 +35,10 @@ test('keys aside are seen by nobody, and by all when they are taken', () => {
   expect([keyspace.digest(), keyspace.size, keyspace.expiringCount]).toEqual(before);
   expect([driver.find('a'), driver.waitOf('b')]).toEqual([null, 0]);
   expect(keyspace.expireSlice(100)).toBe(0);
-  expect([keyspace.aside.size, keyspace.aside.count(slotOf('a'), slotOf('a'))]).toEqual([3, 1]);
+  expect([keyspace.staged.size, keyspace.staged.count(slotOf('a'), slotOf('a'))]).toEqual([3, 1]);
   expect(driver.takeEffects().length).toBeGreaterThan(0);
-  keyspace.aside.take(0, LAST);
-  expect([keyspace.aside.size, keyspace.size, keyspace.expiringCount]).toEqual([0, 4, 1]);
+  keyspace.staged.take(0, LAST);
+  expect([keyspace.staged.size, keyspace.size, keyspace.expiringCount]).toEqual([0, 4, 1]);
   expect(driver.get('b')).toBe('2');
   expect(driver.takeEffects().length).toBe(0);
   // what was past its time there goes now
@@ -53,21 +53,21 @@ test('keys aside stay when all others are deleted, and are freed when they are d
   handOver((source) => {
     for (let i = 0; i < 1000; i++) source.set(`k${i}`, 'v'.repeat(100), i % 2);
   }, driver);
-  const digest = keyspace.aside.digest(0, LAST);
+  const digest = keyspace.staged.digest(0, LAST);
   keyspace.flushAll();
   keyspace.openBatch = 2;
   keyspace.committed(1);
   while (keyspace.freeSlice(100));
-  expect([keyspace.aside.size, keyspace.aside.digest(0, LAST)]).toEqual([1000, digest]);
+  expect([keyspace.staged.size, keyspace.staged.digest(0, LAST)]).toEqual([1000, digest]);
   expect(keyspace.memoryBytes).toBeGreaterThan(120_000);
   expect(keyspace.memoryBytes).toBeLessThan(600_000);
   const half = SLOT_COUNT / 2;
-  const first = keyspace.aside.count(0, half);
-  keyspace.aside.drop(0, half);
-  expect([keyspace.aside.size, keyspace.aside.count(0, half)]).toEqual([1000 - first, 0]);
-  expect(keyspace.aside.digest(0, half)).toBe('0'.repeat(32));
-  keyspace.aside.drop(half, LAST);
-  expect([keyspace.aside.size, keyspace.memoryBytes]).toEqual([0, 0]);
+  const first = keyspace.staged.count(0, half);
+  keyspace.staged.drop(0, half);
+  expect([keyspace.staged.size, keyspace.staged.count(0, half)]).toEqual([1000 - first, 0]);
+  expect(keyspace.staged.digest(0, half)).toBe('0'.repeat(32));
+  keyspace.staged.drop(half, LAST);
+  expect([keyspace.staged.size, keyspace.memoryBytes]).toEqual([0, 0]);
   while (keyspace.freeSlice(100));
   expect(keyspace.heldBytes).toBe(0);
 });
@@ -76,8 +76,8 @@ test('keys aside are forgotten with all others', () => {
   const driver = new Driver('replica');
   handOver((source) => source.set('a', '1'), driver);
   driver.keyspace.clear();
-  expect([driver.keyspace.aside.size, driver.keyspace.heldBytes]).toEqual([0, 0]);
-  driver.keyspace.aside.take(0, LAST);
+  expect([driver.keyspace.staged.size, driver.keyspace.heldBytes]).toEqual([0, 0]);
+  driver.keyspace.staged.take(0, LAST);
   expect(driver.keyspace.size).toBe(0);
 });
 
@@ -104,8 +104,8 @@ for (const own of [0, 3]) {
         primary.set('b', '1');
         keyspace.flushAll();
         primary.set('c', '1');
-        keyspace.aside.take(0, LAST, 1);
-        replica.keyspace.aside.take(0, LAST);
+        keyspace.staged.take(0, LAST, 1);
+        replica.keyspace.staged.take(0, LAST);
         const effects = primary.takeEffects();
         const wasUndone = isUndone && keyspace.undo(1);
         expect(wasUndone).toBe(isKept && isUndone);
@@ -131,7 +131,7 @@ test('a FLUSHALL that comes before the taking in the log does not delete what wa
     keyspace.flushAll();
     keyspace.openBatch++;
     // the keyspace has not been told yet that the FLUSHALL is committed
-    keyspace.aside.take(0, LAST, committed);
+    keyspace.staged.take(0, LAST, committed);
     expect(driver.get('a')).toBe('1');
     keyspace.committed(keyspace.openBatch - 1);
     while (keyspace.freeSlice(100));
@@ -168,6 +168,6 @@ test('who watches keys of slots that come or go is told, be they there or not', 
   keyspace.dropSlots(slot, slot);
   expect(tokens.map((token) => keyspace.changedSince(token))).toEqual([true, true, false]);
   const next = ['{s}a', '{s}none', 'other'].map(watch);
-  keyspace.aside.take(slot, slot);
+  keyspace.staged.take(slot, slot);
   expect(next.map((token) => keyspace.changedSince(token))).toEqual([true, true, false]);
 });

@@ -15,7 +15,7 @@ interface Making {
   readonly sink: SnapshotSink;
 }
 
-class Life {
+class CrashRun {
   readonly #random: Prng;
   disk = new SimulatedDisk();
   snapshots: SnapshotDirectory;
@@ -144,17 +144,17 @@ test('after any crash every listed snapshot is intact, and every published snaps
   const firstSeed = Number(process.env.SNAPSHOT_CRASH_SEED ?? Date.now() % 1_000_000);
   for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
     const random = new Prng(seed);
-    const life = new Life(random);
+    const run = new CrashRun(random);
     try {
       for (let round = 0; round < 12; round++) {
-        for (let actions = random.below(250); actions > 0; actions--) await life.act();
-        await life.crash();
+        for (let actions = random.below(250); actions > 0; actions--) await run.act();
+        await run.crash();
       }
     } catch (error) {
       throw new Error(`SNAPSHOT_CRASH_SEED=${seed} SNAPSHOT_CRASH_SEEDS=1`, { cause: error });
     }
-    published += life.published;
-    failed += life.failed;
+    published += run.published;
+    failed += run.failed;
   }
   // Check that both outcomes were covered.
   expect(published).toBeGreaterThan(SEEDS >= 6 ? 20 : -1);

@@ -200,14 +200,14 @@ test('a full disk fails the snapshot, reports the error on publish, and frees th
   sink.write(content(2, 100));
   expect(sink.pendingBytes).toBe(0);
   let inside = true;
-  const told = new Promise((resolve) =>
+  const reported = new Promise((resolve) =>
     sink.publish((error) => {
       expect(inside).toBe(false);
       resolve(error);
     }),
   );
   inside = false;
-  expect(await told).toMatchObject({ code: 'ENOSPC' });
+  expect(await reported).toMatchObject({ code: 'ENOSPC' });
   expect(snapshots.files.map(({ index }) => index)).toEqual([1]);
   expect(snapshots.read(1, 0, 1000)).toEqual(content(1, 1000));
   // A smaller snapshot fits.

@@ -67,12 +67,12 @@ export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
   const found: SnapshotFile[] = [];
   const damaged: DamagedSnapshot[] = [];
   for (const name of files.list(directory)) {
-    const place = path.join(directory, name);
-    if (isTemporarySnapshot(name)) files.remove(place);
+    const filePath = path.join(directory, name);
+    if (isTemporarySnapshot(name)) files.remove(filePath);
     const identity = snapshotOf(name);
     if (identity === null) continue;
     try {
-      const reading = openReading(complete, place, identity);
+      const reading = openReading(complete, filePath, identity);
       files.close(reading.file);
       found.push({ ...identity, sizeBytes: reading.header.contentBytes });
     } catch (error) {
@@ -165,7 +165,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     offset: number,
     maxBytes: number,
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    const reading = this.#openAnew(index);
+    const reading = this.#openReader(index);
     try {
       yield* readInSlices(this.#options.files, reading, offset, maxBytes);
     } finally {
@@ -183,7 +183,7 @@ export class SnapshotDirectory implements SnapshotFiles {
       term,
       // Each sink has a unique temporary name, because an abandoned sink may still be removing its file.
       temporary: `${name}.${++this.#sinkCount}${TEMPORARY_SUFFIX}`,
-      adopt: (file, temporary) => this.#inTurn(() => this.#adopt(file, temporary, name)),
+      adopt: (file, temporary) => this.#serialize(() => this.#adopt(file, temporary, name)),
     });
     this.#sinks.add(sink);
     void sink.finished.then(() => this.#sinks.delete(sink));
@@ -195,8 +195,8 @@ export class SnapshotDirectory implements SnapshotFiles {
     const gone = this.#list.filter((file) => file.index === index);
     this.#list = this.#list.filter((file) => file.index !== index);
     if (this.#reading?.header.index === index) this.#closeReading();
-    const places = gone.map((file) => this.#place(file));
-    if (places.length > 0) void this.#inTurn(() => this.#removeAll(places));
+    const paths = gone.map((file) => this.#pathOf(file));
+    if (paths.length > 0) void this.#serialize(() => this.#removeAll(paths));
   }
 
   /**
@@ -205,7 +205,7 @@ export class SnapshotDirectory implements SnapshotFiles {
    */
   async verify(index: number): Promise<void> {
     const { files } = this.#options;
-    const reading = this.#openAnew(index);
+    const reading = this.#openReader(index);
     try {
       const { contentBytes } = reading.header;
       const bytes = new Uint8Array(VERIFY_FRAMES * FRAME_BYTES);
@@ -233,7 +233,7 @@ export class SnapshotDirectory implements SnapshotFiles {
         return;
       } catch (error) {
         if (!(error instanceof SnapshotDamagedError)) throw error;
-        this.setAside(newest.index, error);
+        this.markDamaged(newest.index, error);
       }
     }
   }
@@ -242,7 +242,7 @@ export class SnapshotDirectory implements SnapshotFiles {
   check(index: number): void {
     if (this.#verified.has(index)) return;
     const { files } = this.#options;
-    const reading = this.#openAnew(index);
+    const reading = this.#openReader(index);
     try {
       const frames = Math.ceil(reading.header.contentBytes / FRAME_CONTENT_BYTES);
       for (let number = 0; number < frames; number++) loadFrame(files, reading, number);
@@ -252,7 +252,7 @@ export class SnapshotDirectory implements SnapshotFiles {
   }
 
   /** Removes a damaged file from the list. */
-  setAside(index: number, error: SnapshotDamagedError): void {
+  markDamaged(index: number, error: SnapshotDamagedError): void {
     this.#list = this.#list.filter((file) => file.index !== index);
     this.#damaged = [...this.#damaged, { index, error }];
     if (this.#reading?.header.index === index) this.#closeReading();
@@ -270,7 +270,7 @@ export class SnapshotDirectory implements SnapshotFiles {
   }
 
   /** Runs `work` after all earlier renames and removals have finished. */
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #serialize(work: () => Promise<void>): Promise<void> {
     const done = this.#names.then(work);
     this.#names = done.catch(() => {});
     return done;
@@ -292,36 +292,38 @@ export class SnapshotDirectory implements SnapshotFiles {
       throw error;
     }
     this.#list = [...this.#list, file].sort((a, b) => a.index - b.index);
-    const places = this.#damaged.map(({ error }) => error.file).filter((place) => place !== name);
+    const paths = this.#damaged
+      .map(({ error }) => error.file)
+      .filter((filePath) => filePath !== name);
     this.#damaged = [];
-    if (places.length > 0) void this.#inTurn(() => this.#removeAll(places));
+    if (paths.length > 0) void this.#serialize(() => this.#removeAll(paths));
   }
 
-  async #removeAll(places: readonly string[]): Promise<void> {
+  async #removeAll(paths: readonly string[]): Promise<void> {
     const { files, directory, onError } = this.#options;
     try {
-      for (const place of places) await files.removeAsync(place);
+      for (const filePath of paths) await files.removeAsync(filePath);
       await files.syncDirectoryAsync(directory);
     } catch (error) {
       onError?.(error as Error);
     }
   }
 
-  #place(file: SnapshotFile): string {
+  #pathOf(file: SnapshotFile): string {
     return path.join(this.#options.directory, snapshotName(file.index, file.term));
   }
 
   #open(index: number): Reading {
     if (this.#reading?.header.index === index) return this.#reading;
     this.#closeReading();
-    this.#reading = this.#openAnew(index);
+    this.#reading = this.#openReader(index);
     return this.#reading;
   }
 
-  #openAnew(index: number): Reading {
+  #openReader(index: number): Reading {
     const file = this.#list.find((candidate) => candidate.index === index);
     if (file === undefined) throw new SnapshotGoneError(index);
-    return openReading(this.#options, this.#place(file), file);
+    return openReading(this.#options, this.#pathOf(file), file);
   }
 
   #closeReading(): void {

@@ -120,8 +120,8 @@ export function openFrame(
     return cipher.open(frameAt(number), NOTHING, content, bytes.subarray(0, FRAME_CHECK_BYTES));
   }
   const view = viewOf(bytes);
-  const whole =
+  const intact =
     view.getUint32(4, true) === number &&
     view.getUint32(0, true) === checksum(bytes, 4, bytes.length, salt);
-  return whole ? content : null;
+  return intact ? content : null;
 }

@@ -32,26 +32,26 @@ export interface Reading {
 /** Opens a file and checks its header against its name and length. */
 export function openReading(
   { files, keys }: { readonly files: Files; readonly keys: KeyRing },
-  place: string,
+  filePath: string,
   identity: { readonly index: number; readonly term: number },
 ): Reading {
-  const file = files.open(place);
+  const file = files.open(filePath);
   try {
     const bytes = new Uint8Array(SNAPSHOT_HEADER_BYTES);
     const count = files.read(file, bytes, 0, SNAPSHOT_HEADER_BYTES, 0);
-    const header = decodeSnapshotHeader(bytes.subarray(0, count), place, keys);
+    const header = decodeSnapshotHeader(bytes.subarray(0, count), filePath, keys);
     if (header.index !== identity.index || header.term !== identity.term) {
       const what = `the file was renamed: it is the snapshot of entry ${header.index} of term ${header.term}`;
-      throw new SnapshotDamagedError(place, 0, what);
+      throw new SnapshotDamagedError(filePath, 0, what);
     }
     const size = files.sizeBytes(file);
     const expected = snapshotFileBytes(header.contentBytes);
     if (size !== expected) {
       const what = `the file has ${size} bytes but should have ${expected}`;
-      throw new SnapshotDamagedError(place, Math.min(size, expected), what);
+      throw new SnapshotDamagedError(filePath, Math.min(size, expected), what);
     }
     const frame = new Uint8Array(FRAME_BYTES);
-    return { path: place, file, header, frame, number: -1, content: frame };
+    return { path: filePath, file, header, frame, number: -1, content: frame };
   } catch (error) {
     files.close(file);
     throw error;

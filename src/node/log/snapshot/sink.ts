@@ -97,8 +97,8 @@ export class FrameSink implements SnapshotSink {
     this.#state = 'publishing';
     this.#done = done;
     // The file may have failed earlier. Report that now, but never synchronously.
-    if (this.#error !== null) void this.finished.then(() => this.#tell());
-    this.#goOn();
+    if (this.#error !== null) void this.finished.then(() => this.#notifyDone());
+    this.#resume();
   }
 
   /** Discards the file. Does nothing once `publish` has been called. */
@@ -106,17 +106,17 @@ export class FrameSink implements SnapshotSink {
     if (this.#state !== 'open') return;
     this.#state = 'abandoned';
     this.#waiting.length = 0;
-    this.#goOn();
+    this.#resume();
   }
 
   #frameFull(): void {
     this.#waiting.push(this.#frame);
     this.#frame = this.#spare.pop() ?? new Uint8Array(FRAME_BYTES);
     this.#filled = FRAME_CHECK_BYTES;
-    this.#goOn();
+    this.#resume();
   }
 
-  #goOn(): void {
+  #resume(): void {
     this.#wake?.();
     this.#wake = null;
   }
@@ -137,7 +137,7 @@ export class FrameSink implements SnapshotSink {
     }
     // If removal fails now, the file is removed at the next opening.
     if (!published) await files.removeAsync(temporary).catch(() => {});
-    if (this.#state === 'publishing') this.#tell();
+    if (this.#state === 'publishing') this.#notifyDone();
   }
 
   /** Writes and syncs the temporary file. Returns false if the sink was abandoned. */
@@ -181,8 +181,8 @@ export class FrameSink implements SnapshotSink {
   /** Writes consecutive frames, starting with frame number `first`. */
   async #writeRun(file: number, frames: readonly Uint8Array[], first: number): Promise<void> {
     const { files } = this.#options;
-    const mostBytes = frames.length * FRAME_BYTES;
-    if (this.#run.length < mostBytes) this.#run = new Uint8Array(mostBytes);
+    const maxBytes = frames.length * FRAME_BYTES;
+    if (this.#run.length < maxBytes) this.#run = new Uint8Array(maxBytes);
     let length = 0;
     for (const [at, frame] of frames.entries()) {
       sealFrame(frame, first + at, this.#protection);
@@ -204,7 +204,7 @@ export class FrameSink implements SnapshotSink {
     if (freeBytes < reserveBytes) throw new DiskReservedError(temporary, reserveBytes);
   }
 
-  #tell(): void {
+  #notifyDone(): void {
     const done = this.#done;
     this.#done = null;
     done?.(this.#error);

@@ -242,7 +242,7 @@ export class SimulatedDisk implements Files {
       },
       () => inode.dirty.clear(),
     );
-    void tell(written, done);
+    void notifyWhenDone(written, done);
   }
 
   createAsync(name: string): Promise<number> {
@@ -351,7 +351,10 @@ export class SimulatedDisk implements Files {
   }
 }
 
-async function tell(work: Promise<void>, done: (error: Error | null) => void): Promise<void> {
+async function notifyWhenDone(
+  work: Promise<void>,
+  done: (error: Error | null) => void,
+): Promise<void> {
   let failure: Error | null = null;
   try {
     await work;

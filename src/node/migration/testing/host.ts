@@ -1,32 +1,43 @@
 /** Provides a fake primary of shard 0002, with slots 0 to 9 and no keys. The test applies its proposals. */
 import { ByteWriter } from '#base/bytes.ts';
-import { decodeMoveEntry, encodeMoveEntry, type MoveEntry } from '#node/migration/entries.ts';
-import type { MoveFrame } from '#node/migration/frames.ts';
-import type { Digesting, MoveHost } from '#node/migration/host.ts';
+import {
+  decodeMigrationEntry,
+  encodeMigrationEntry,
+  type MigrationEntry,
+} from '#node/migration/entries.ts';
+import type { MigrationFrame } from '#node/migration/frames.ts';
+import type { Digesting, MigrationHost } from '#node/migration/host.ts';
 import { Ledger } from '#node/migration/ledger.ts';
 
 export interface TestHost {
-  readonly host: MoveHost;
-  readonly apply: (entry: MoveEntry) => number;
-  readonly proposed: readonly MoveEntry[];
-  readonly sent: readonly MoveFrame[];
+  readonly host: MigrationHost;
+  readonly apply: (entry: MigrationEntry) => number;
+  readonly proposed: readonly MigrationEntry[];
+  readonly sent: readonly MigrationFrame[];
 }
 
 export function testHost(isSure: boolean, digesting: Digesting = { step: () => true }): TestHost {
   const none = (): void => undefined;
   const digestAhead = (): Digesting => digesting;
-  const proposed: MoveEntry[] = [];
-  const sent: MoveFrame[] = [];
+  const proposed: MigrationEntry[] = [];
+  const sent: MigrationFrame[] = [];
   const owned = { ranges: [{ first: 0, last: 9, epoch: 1 }], retired: false, apply: none };
   const ledger = new Ledger(owned, null);
-  const host: MoveHost = {
+  const host: MigrationHost = {
     shard: '0002',
     ledger,
     keys: {
-      aside: { apply: none, take: none, drop: none, count: () => 0, digest: () => '', digestAhead },
+      staged: {
+        apply: none,
+        take: none,
+        drop: none,
+        count: () => 0,
+        digest: () => '',
+        digestAhead,
+      },
       effects: new ByteWriter(),
       dropSlots: none,
-      copySlots: () => ({ keys: 0, wantsQuiet: false, pass: none, step: () => true }),
+      copySlots: () => ({ keys: 0, needsWritePause: false, pass: none, step: () => true }),
       countKeysInSlot: () => 0,
       countOf: () => 0,
       digestOf: () => '',
@@ -38,9 +49,9 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     shardTimeMs: 0,
     checkpointIsDue: false,
     mayBegin: true,
-    hasRoom: true,
-    isSure: () => isSure,
-    propose: (payload) => proposed.push(decodeMoveEntry(payload)),
+    hasCapacity: true,
+    isConfirmedLeader: () => isSure,
+    propose: (payload) => proposed.push(decodeMigrationEntry(payload)),
     proposePiece: () => 0,
     librariesFor: () => new Uint8Array(0),
     takeLibraries: none,
@@ -48,9 +59,9 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     answer: none,
     ownerOf: () => '',
     owns: () => false,
-    waitersMayGo: none,
+    retryWaiters: none,
     wake: none,
     moved: none,
   };
-  return { host, apply: (entry) => ledger.apply(encodeMoveEntry(entry)), proposed, sent };
+  return { host, apply: (entry) => ledger.apply(encodeMigrationEntry(entry)), proposed, sent };
 }

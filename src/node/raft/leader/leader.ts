@@ -16,13 +16,13 @@ import type { Progress } from './progress.ts';
 const PROBE_BYTES = 16 * 1024;
 
 /** The core resumes heartbeats if no thread heartbeat is acknowledged for this fraction of an election timeout. */
-const SILENT_PULSE = 0.5;
+const THREAD_HEARTBEAT_SILENCE = 0.5;
 
 const NO_PAYLOAD = new Uint8Array(0);
 const NO_ENTRIES: readonly Entry[] = [];
 
 /** Makes a candidate that has won a majority the leader. */
-export function lead(core: Core): void {
+export function becomeLeader(core: Core): void {
   const { electionTimeoutMs, leaseFraction } = core.options;
   const firstIndex = core.log.lastIndex + 1;
   const leadership = new Leadership(firstIndex, electionTimeoutMs * leaseFraction, core.nowMs);
@@ -59,7 +59,7 @@ export function tickLeader(core: Core, leadership: Leadership, late: boolean): v
     core.follow(core.term, '');
     return;
   }
-  tellCommit(core, leadership);
+  scheduleCommitUpdate(core, leadership);
   if (core.nowMs < heartbeatDueMs(core, leadership)) return;
   leadership.heartbeatSentMs = core.nowMs;
   for (const follower of leadership.followers) sendHeartbeat(core, follower);
@@ -71,16 +71,16 @@ export function tickLeader(core: Core, leadership: Leadership, late: boolean): v
  */
 export function heartbeatDueMs(core: Core, leadership: Leadership): number {
   const { electionTimeoutMs, heartbeatMs } = core.options;
-  const pauseMs = isCalm(core, leadership) ? electionTimeoutMs : heartbeatMs;
+  const pauseMs = isQuiescent(core, leadership) ? electionTimeoutMs : heartbeatMs;
   return leadership.heartbeatSentMs + pauseMs;
 }
 
-function isCalm({ log, nowMs, options }: Core, { followers, lease }: Leadership): boolean {
+function isQuiescent({ log, nowMs, options }: Core, { followers, lease }: Leadership): boolean {
   if (log.commitIndex < log.lastIndex || !lease.valid(nowMs)) return false;
-  const heardSinceMs = nowMs - SILENT_PULSE * options.electionTimeoutMs;
-  for (const { match, toldCommit, pulseSentMs, readersUntilMs } of followers) {
-    if (match < log.lastIndex || toldCommit < log.commitIndex) return false;
-    if (pulseSentMs < heardSinceMs || readersUntilMs > nowMs) return false;
+  const heardSinceMs = nowMs - THREAD_HEARTBEAT_SILENCE * options.electionTimeoutMs;
+  for (const { match, sentCommit, threadHeartbeatSentMs, readersUntilMs } of followers) {
+    if (match < log.lastIndex || sentCommit < log.commitIndex) return false;
+    if (threadHeartbeatSentMs < heardSinceMs || readersUntilMs > nowMs) return false;
   }
   return true;
 }
@@ -104,9 +104,9 @@ function sendHeartbeat(core: Core, follower: Progress): void {
  * Schedules a separate message with the commit index for followers that have not received it by this tick. Normally it
  * is piggybacked on the next entries, because a separate message per batch would cost as much as the batch.
  */
-function tellCommit(core: Core, leadership: Leadership): void {
+function scheduleCommitUpdate(core: Core, leadership: Leadership): void {
   for (const follower of leadership.followers) {
-    if (follower.toldCommit >= core.log.commitIndex) continue;
+    if (follower.sentCommit >= core.log.commitIndex) continue;
     follower.commitDue = true;
     leadership.appendDue = true;
   }
@@ -116,19 +116,19 @@ function tellCommit(core: Core, leadership: Leadership): void {
  * Sends the commit index to followers that serve reads, unless an append has already carried it. A follower that has
  * not been sent all committed entries receives it with the remaining ones. Returns true if a message was queued.
  */
-export function tellReaders(core: Core, leadership: Leadership): boolean {
+export function sendCommitToReaders(core: Core, leadership: Leadership): boolean {
   const commit = core.log.commitIndex;
-  let told = false;
+  let sent = false;
   for (const follower of leadership.followers) {
-    if (follower.toldCommit >= commit || follower.readersUntilMs <= core.nowMs) continue;
+    if (follower.sentCommit >= commit || follower.readersUntilMs <= core.nowMs) continue;
     if (follower.state !== 'replicate' || follower.next <= commit) continue;
-    follower.toldCommit = commit;
+    follower.sentCommit = commit;
     const { id: from, term, log } = core;
     const commitTerm = log.termAt(commit);
     core.durability.send({ type: 'commit', from, to: follower.id, term, commit, commitTerm });
-    told = true;
+    sent = true;
   }
-  return told;
+  return sent;
 }
 
 /** Handles an append reply of the current term. */
@@ -166,11 +166,16 @@ export function onHeartbeatReply(
  * Records that voter `id` acknowledged a thread heartbeat that this member sent in the current term. After TimeoutNow
  * has been sent, acknowledgments of this term are ignored (SPEC R6.3).
  */
-export function onPulseAck(core: Core, leadership: Leadership, id: string, sentMs: number): void {
-  if (leadership.handOver?.told === true) return;
+export function onThreadHeartbeatAck(
+  core: Core,
+  leadership: Leadership,
+  id: string,
+  sentMs: number,
+): void {
+  if (leadership.transfer?.timeoutNowSent === true) return;
   const follower = leadership.find(id);
   if (follower?.voter !== true) return;
-  follower.pulseSentMs = Math.max(follower.pulseSentMs, sentMs);
+  follower.threadHeartbeatSentMs = Math.max(follower.threadHeartbeatSentMs, sentMs);
   acknowledged(core, leadership, follower, sentMs);
 }
 
@@ -235,9 +240,9 @@ function replicateTo(core: Core, follower: Progress): void {
   }
   // If no entries are in flight, send the commit index in an empty append.
   const idle =
-    follower.commitDue && follower.match === log.lastIndex && follower.toldCommit < log.commitIndex;
-  if (!sent && (follower.nudge || idle)) sendAppend(core, follower, 0);
-  follower.nudge = false;
+    follower.commitDue && follower.match === log.lastIndex && follower.sentCommit < log.commitIndex;
+  if (!sent && (follower.emptyAppendDue || idle)) sendAppend(core, follower, 0);
+  follower.emptyAppendDue = false;
   follower.commitDue = false;
 }
 
@@ -260,7 +265,7 @@ function sendAppend(core: Core, follower: Progress, maxBytes: number): readonly 
     maxBytes > 0 && next <= log.lastIndex
       ? log.slice(next, log.lastIndex + 1, maxBytes)
       : NO_ENTRIES;
-  follower.toldCommit = log.commitIndex;
+  follower.sentCommit = log.commitIndex;
   core.durability.send({
     type: 'append',
     from: core.id,

@@ -7,12 +7,12 @@ import type { Membership } from '#node/raft/membership.ts';
 import { Progress } from './progress.ts';
 
 /** A leadership transfer in progress (dissertation §3.10). */
-export interface HandOver {
+export interface LeadershipTransfer {
   readonly target: string;
   /** Before TimeoutNow is sent, the time to abort the transfer. After that, the time to start a new election. */
   deadlineMs: number;
   /** TimeoutNow was sent: the target may be elected at any time. */
-  told: boolean;
+  timeoutNowSent: boolean;
 }
 
 export class Leadership {
@@ -24,7 +24,7 @@ export class Leadership {
   followers: Progress[] = [];
   /** The time at which heartbeats were last sent. */
   heartbeatSentMs = -Infinity;
-  handOver: HandOver | null = null;
+  transfer: LeadershipTransfer | null = null;
   /** True if some follower may need an append. */
   appendDue = true;
 

@@ -23,13 +23,13 @@ test('§6.4.1 a lease starts at the send time of the round that a majority ackno
   const sentMs = a.nowMs;
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
   a.pass(30);
-  a.hear('heartbeat-reply', 'b', { sentMs });
+  a.receive('heartbeat-reply', 'b', { sentMs });
   expect(a.raft.leaseValid(a.nowMs), 'two of five').toBe(false);
-  a.hear('heartbeat-reply', 'c', { sentMs: sentMs + 10 });
+  a.receive('heartbeat-reply', 'c', { sentMs: sentMs + 10 });
   expect(a.raft.leaseValid(sentMs + LEASE_MS - 1)).toBe(true);
   expect(a.raft.leaseValid(sentMs + LEASE_MS)).toBe(false);
-  a.hear('heartbeat-reply', 'b', { sentMs: sentMs + 20 });
-  a.hear('heartbeat-reply', 'c', { sentMs });
+  a.receive('heartbeat-reply', 'b', { sentMs: sentMs + 20 });
+  a.receive('heartbeat-reply', 'c', { sentMs });
   expect(a.raft.leaseValid(sentMs + 10 + LEASE_MS - 1), 'rounds may overlap').toBe(true);
   expect(a.raft.leaseValid(sentMs + 10 + LEASE_MS)).toBe(false);
 });
@@ -40,16 +40,16 @@ test('§6.4.1 an append reply renews the lease like a heartbeat reply, even if i
   const sentMs = a.nowMs;
   a.pass(20);
   const refusal = { accepted: false, index: 0, hintIndex: 0, hintTerm: 0 };
-  a.hear('append-reply', 'b', { ...refusal, sentMs });
+  a.receive('append-reply', 'b', { ...refusal, sentMs });
   expect(a.raft.leaseValid(sentMs + LEASE_MS - 1)).toBe(true);
   expect(a.raft.leaseValid(sentMs + LEASE_MS)).toBe(false);
 });
 
 test('a reply to a leader of an earlier term, or to an earlier process, grants no lease', () => {
   const a = new Solo();
-  a.hear('heartbeat', 'b', { term: 2, commit: 0, commitTerm: 0, sentMs: 0 });
+  a.receive('heartbeat', 'b', { term: 2, commit: 0, commitTerm: 0, sentMs: 0 });
   a.take('heartbeat-reply');
-  a.hear('heartbeat', 'c', { term: 1, commit: 0, commitTerm: 0, sentMs: 5 });
+  a.receive('heartbeat', 'c', { term: 1, commit: 0, commitTerm: 0, sentMs: 5 });
   const [{ term, sentMs }] = a.take('heartbeat-reply');
   expect([term, sentMs]).toEqual([2, NOTHING_SENT_MS]);
   // When the reply arrives, c has become the leader of term 2, or has restarted with a new clock.
@@ -59,18 +59,18 @@ test('a reply to a leader of an earlier term, or to an earlier process, grants n
   const startedMs = c.nowMs;
   c.pass(10);
   for (const ms of [sentMs, startedMs - 1, c.nowMs + 1, c.nowMs + 1e6]) {
-    c.hear('heartbeat-reply', 'b', { sentMs: ms });
+    c.receive('heartbeat-reply', 'b', { sentMs: ms });
     expect(c.raft.leaseValid(c.nowMs)).toBe(false);
   }
   expect(c.raft.progress()[0].lastContactMs).toBe(c.nowMs);
-  c.hear('heartbeat-reply', 'b', { sentMs: startedMs });
+  c.receive('heartbeat-reply', 'b', { sentMs: startedMs });
   expect(c.raft.leaseValid(c.nowMs)).toBe(true);
 });
 
 test('the reply of a learner does not count for the lease, but is required after its promotion', () => {
   const a = leader('ab', 'c');
   a.pass(LEASE_MS);
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
   const b = leader('a', 'c');
   b.pass(LEASE_MS);
@@ -79,7 +79,7 @@ test('the reply of a learner does not count for the lease, but is required after
   b.raft.proposeMembership({ kind: 'promote', id: 'c' }, 0, b.nowMs);
   expect(b.raft.membership.voters).toEqual(['a', 'c']);
   expect(b.raft.leaseValid(b.nowMs)).toBe(false);
-  b.hear('heartbeat-reply', 'c', { sentMs: b.nowMs });
+  b.receive('heartbeat-reply', 'c', { sentMs: b.nowMs });
   expect(b.raft.leaseValid(b.nowMs)).toBe(true);
 });
 
@@ -89,9 +89,9 @@ test('a dropped lease is restored only by a round sent later', () => {
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
   const droppedMs = a.nowMs;
   a.pass(10);
-  a.hear('heartbeat-reply', 'b', { sentMs: droppedMs });
+  a.receive('heartbeat-reply', 'b', { sentMs: droppedMs });
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
-  a.hear('heartbeat-reply', 'b', { sentMs: droppedMs + 1 });
+  a.receive('heartbeat-reply', 'b', { sentMs: droppedMs + 1 });
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
   const lease = new Lease(10);
   lease.renew(100);
@@ -103,15 +103,15 @@ test('a dropped lease is restored only by a round sent later', () => {
 test('a member that acknowledged a leader grants no vote for an election timeout', () => {
   const a = new Solo();
   a.pass(TIMEOUT_MS - 5);
-  a.hear('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
+  a.receive('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
   a.nowMs += TIMEOUT_MS - 1;
-  a.hear('pre-vote', 'c', { ...ASK, term: 2 });
-  a.hear('vote', 'c', { ...ASK, term: 2, handOver: false });
+  a.receive('pre-vote', 'c', { ...ASK, term: 2 });
+  a.receive('vote', 'c', { ...ASK, term: 2, leadershipTransfer: false });
   expect(a.raft.term).toBe(1);
   expect(a.take('pre-vote-reply')).toEqual([]);
   a.nowMs += 1;
-  a.hear('pre-vote', 'c', { ...ASK, term: 2 });
-  a.hear('vote', 'c', { ...ASK, term: 2, handOver: false });
+  a.receive('pre-vote', 'c', { ...ASK, term: 2 });
+  a.receive('vote', 'c', { ...ASK, term: 2, leadershipTransfer: false });
   a.sync();
   expect([a.raft.term, a.take('vote-reply')[0].granted]).toEqual([2, true]);
 });
@@ -120,26 +120,26 @@ test('an append causes the same promise not to vote as a heartbeat', () => {
   const a = new Solo();
   a.nowMs += TIMEOUT_MS;
   const nothing = { prevIndex: 5, prevTerm: 1, commit: 0, sentMs: 0, entries: [] };
-  a.hear('append', 'b', { ...nothing, term: 1 });
-  a.hear('vote', 'c', { ...ASK, term: 2, handOver: false });
+  a.receive('append', 'b', { ...nothing, term: 1 });
+  a.receive('vote', 'c', { ...ASK, term: 2, leadershipTransfer: false });
   expect([a.raft.term, a.raft.leaderId]).toEqual([1, 'b']);
 });
 
 test('a member that has just started grants no vote for an election timeout', () => {
   const a = new Solo();
   a.nowMs += TIMEOUT_MS - 1;
-  a.hear('pre-vote', 'b', { ...ASK, term: 1 });
-  a.hear('vote', 'b', { ...ASK, term: 1, handOver: false });
+  a.receive('pre-vote', 'b', { ...ASK, term: 1 });
+  a.receive('vote', 'b', { ...ASK, term: 1, leadershipTransfer: false });
   a.sync();
   expect([a.raft.term, a.take('pre-vote-reply')]).toEqual([0, []]);
 });
 
 test('§4.2.3 a removed member that requests votes does not depose the leader', () => {
   const a = leader();
-  a.hear('vote', 'z', { ...ASK, term: 99, handOver: false });
-  a.hear('pre-vote', 'z', { ...ASK, term: 99 });
-  a.hear('heartbeat-reply', 'z', { term: 99, sentMs: 0 });
-  a.hear('append-reply', 'z', {
+  a.receive('vote', 'z', { ...ASK, term: 99, leadershipTransfer: false });
+  a.receive('pre-vote', 'z', { ...ASK, term: 99 });
+  a.receive('heartbeat-reply', 'z', { term: 99, sentMs: 0 });
+  a.receive('append-reply', 'z', {
     term: 99,
     sentMs: 0,
     accepted: true,
@@ -161,8 +161,8 @@ test('§3.10 an up-to-date target is sent TimeoutNow immediately, which ends the
   expect(a.take('timeout-now')).toMatchObject([{ to: 'b', term: 1 }]);
   expect(a.raft.transferring).toBe(true);
   expect(a.propose(), 'nothing is proposed meanwhile').toBe(0);
-  a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
-  a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'b', { sentMs: a.nowMs });
+  a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   expect(a.raft.leaseValid(a.nowMs), 'no lease in this term any more').toBe(false);
 });
 
@@ -183,7 +183,7 @@ test('§3.10 the transfer is aborted and the leader continues if the target does
   a.raft.transferTo('b', a.nowMs);
   for (let i = 0; i < 11; i++) {
     a.pass(10);
-    a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+    a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   }
   expect([a.raft.role, a.raft.term, a.raft.transferring]).toEqual(['leader', 1, false]);
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
@@ -196,34 +196,37 @@ test('§3.10 a leader whose target does not win in time starts an election in a 
   a.act();
   for (let i = 0; i < 11; i++) {
     a.pass(10);
-    if (a.raft.role === 'leader') a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
+    if (a.raft.role === 'leader') a.receive('heartbeat-reply', 'c', { sentMs: a.nowMs });
   }
   expect([a.raft.role, a.raft.term]).toEqual(['candidate', 2]);
   a.sync();
   expect(a.take('vote')).toMatchObject([
-    { to: 'b', term: 2, handOver: true },
-    { to: 'c', term: 2, handOver: true },
+    { to: 'b', term: 2, leadershipTransfer: true },
+    { to: 'c', term: 2, leadershipTransfer: true },
   ]);
 });
 
 test('§3.10 TimeoutNow starts an election that bypasses all promises, unless it is from an earlier term', () => {
   const a = new Solo();
-  a.hear('heartbeat', 'b', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
-  a.hear('timeout-now', 'b', { term: 2 });
+  a.receive('heartbeat', 'b', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
+  a.receive('timeout-now', 'b', { term: 2 });
   expect(a.raft.role).toBe('follower');
-  a.hear('timeout-now', 'b', { term: 3 });
+  a.receive('timeout-now', 'b', { term: 3 });
   expect([a.raft.role, a.raft.term]).toEqual(['candidate', 4]);
   a.sync();
-  expect(a.take('vote')).toMatchObject([{ handOver: true }, { handOver: true }]);
+  expect(a.take('vote')).toMatchObject([
+    { leadershipTransfer: true },
+    { leadershipTransfer: true },
+  ]);
   a.pass(4 * TIMEOUT_MS);
   expect(a.raft.role, 'the next try is an ordinary one').toBe('pre-candidate');
   const b = new Solo();
-  b.hear('heartbeat', 'c', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
-  b.hear('vote', 'b', { ...ASK, term: 4, handOver: true });
+  b.receive('heartbeat', 'c', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
+  b.receive('vote', 'b', { ...ASK, term: 4, leadershipTransfer: true });
   b.sync();
   expect(b.take('vote-reply')).toMatchObject([{ term: 4, granted: true }]);
-  b.raft.setFreeToStand(false);
-  b.hear('timeout-now', 'b', {});
+  b.raft.setMayCampaign(false);
+  b.receive('timeout-now', 'b', {});
   expect(b.raft.role).toBe('follower');
 });
 

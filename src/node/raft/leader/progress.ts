@@ -26,11 +26,11 @@ export class Progress {
   /** The latest send time that the follower has acknowledged. */
   ackedSentMs = -Infinity;
   /** The latest send time that the follower's heartbeat thread has acknowledged. */
-  pulseSentMs = -Infinity;
+  threadHeartbeatSentMs = -Infinity;
   /** The free disk space that the follower last reported, or Infinity before its first report. */
   freeBytes = Infinity;
   /** The commit index last sent to the follower in an append or commit message. */
-  toldCommit = 0;
+  sentCommit = 0;
   /** Until this time the follower serves reads, so it is sent each new commit index immediately. */
   readersUntilMs = -Infinity;
   /** In the probe and snapshot states: an append or offer is in flight. Wait for its reply or a heartbeat reply. */
@@ -38,7 +38,7 @@ export class Progress {
   /** In the snapshot state, the index of the offered snapshot. Otherwise 0. */
   offeredIndex = 0;
   /** An empty append is due, to detect whether the appends in flight were lost. */
-  nudge = false;
+  emptyAppendDue = false;
   /** No append has carried the commit index by this tick, so it is due in a separate message. */
   commitDue = false;
   /** The follower rejected entries that it had acknowledged. For this term it gets no entries and its match is 0. */
@@ -75,7 +75,7 @@ export class Progress {
   /** Records that the follower needs compacted entries and was offered the snapshot that ends at `index`. */
   offered(index: number, nowMs: number): void {
     invariant(this.match < index, 'an offered snapshot must be ahead of the follower');
-    this.#leave('snapshot', this.next);
+    this.#enterState('snapshot', this.next);
     this.waiting = true;
     this.offeredIndex = index;
     this.#offeredMs = nowMs;
@@ -92,19 +92,19 @@ export class Progress {
   /** Records that the follower has the leader's log up to `index` on disk. Returns true if `match` increased. */
   accepted(index: number, nowMs: number): boolean {
     if (this.lostLog) return false;
-    const news = index > this.match;
-    if (news) {
+    const advanced = index > this.match;
+    if (advanced) {
       this.match = index;
       this.#matchKnownMs = nowMs;
     }
     if (this.state !== 'replicate') {
       // Even a stale reply shows that the logs match up to `match`.
-      this.#leave('replicate', this.match + 1);
+      this.#enterState('replicate', this.match + 1);
     } else if (this.next <= this.match) {
       this.next = this.match + 1;
     }
     this.#release();
-    return news;
+    return advanced;
   }
 
   /**
@@ -114,35 +114,35 @@ export class Progress {
   refused(prevIndex: number, agree: number, sentMs: number): void {
     if (prevIndex <= this.match) {
       // The append was sent after `match` was acknowledged, so a rejection means that the follower lost entries.
-      if (this.match > 0 && sentMs > this.#matchKnownMs) this.#lose();
+      if (this.match > 0 && sentMs > this.#matchKnownMs) this.#markLogLost();
       return;
     }
     if (this.state === 'snapshot') return;
     if (this.state === 'probe' && prevIndex !== this.next - 1) return;
-    this.#leave('probe', Math.max(Math.min(prevIndex, agree + 1), this.match + 1));
+    this.#enterState('probe', Math.max(Math.min(prevIndex, agree + 1), this.match + 1));
   }
 
   /** Records a reply to the heartbeat of `sentMs`. An append or offer that has no reply yet may have been lost. */
   heartbeatAnswered(sentMs: number): void {
     if (this.state === 'probe') this.waiting = false;
     else if (this.state === 'snapshot') this.waiting = sentMs <= this.#offeredMs;
-    else if (this.match < this.next - 1) this.nudge = true;
+    else if (this.match < this.next - 1) this.emptyAppendDue = true;
   }
 
-  #leave(state: 'probe' | 'replicate' | 'snapshot', next: number): void {
+  #enterState(state: 'probe' | 'replicate' | 'snapshot', next: number): void {
     this.state = state;
     this.next = next;
     this.waiting = false;
     this.offeredIndex = 0;
-    this.nudge = false;
+    this.emptyAppendDue = false;
     this.bytesInFlight = 0;
     this.#inFlight = [];
     this.#inFlightHead = 0;
   }
 
-  #lose(): void {
+  #markLogLost(): void {
     this.match = 0;
-    this.#leave('probe', this.next);
+    this.#enterState('probe', this.next);
     this.lostLog = true;
   }
 

@@ -16,14 +16,14 @@ import type { SimulatedDisk } from './simulated-disk.ts';
 const IN_FLIGHT_BYTES_MAX = 1024 + 256;
 
 /** The checker's view of a member. */
-export interface WatchedWhole extends Watched {
+export interface WatchedMember extends Watched {
   readonly disk: SimulatedDisk;
 }
 
 /** The checker's records for one process of a member. */
 interface Seen {
   readonly raft: Raft;
-  handedOut: number;
+  deliveredIndex: number;
   /** Each increase of the commit index, with the member's term at that time. */
   readonly commits: { readonly index: number; readonly term: number }[];
 }
@@ -31,11 +31,11 @@ interface Seen {
 export class Checker {
   /** How often a valid lease was seen. */
   leases = 0;
-  readonly #members: () => readonly WatchedWhole[];
+  readonly #members: () => readonly WatchedMember[];
   readonly #rules: RaftRules;
   readonly #seen = new Map<string, Seen>();
 
-  constructor(members: () => readonly WatchedWhole[]) {
+  constructor(members: () => readonly WatchedMember[]) {
     this.#members = members;
     this.#rules = new RaftRules(members);
   }
@@ -51,13 +51,13 @@ export class Checker {
   }
 
   /** A process starts; its state machine is restored from `snapshot`. */
-  started(member: WatchedWhole, raft: Raft, snapshot: SnapshotMeta | null): void {
+  started(member: WatchedMember, raft: Raft, snapshot: SnapshotMeta | null): void {
     const commits = [{ index: raft.commitIndex, term: raft.term }];
-    this.#seen.set(member.id, { raft, handedOut: snapshot?.index ?? 0, commits });
+    this.#seen.set(member.id, { raft, deliveredIndex: snapshot?.index ?? 0, commits });
   }
 
   /** Checks a snapshot that `member` publishes. `made` is true if it created the snapshot itself (R13). */
-  published(member: WatchedWhole, meta: SnapshotMeta, made: boolean): void {
+  published(member: WatchedMember, meta: SnapshotMeta, made: boolean): void {
     const { index, term, configIndex } = meta;
     const covers = this.#rules.committed[index - 1] === term;
     rule(covers, 'R13 a snapshot covers only committed entries', () => meta);
@@ -70,26 +70,26 @@ export class Checker {
   }
 
   /** Checks that `member` installed a snapshot and that its log continues from it. */
-  installed(member: WatchedWhole, raft: Raft, meta: SnapshotMeta): void {
-    const seen = this.#look(member, raft);
+  installed(member: WatchedMember, raft: Raft, meta: SnapshotMeta): void {
+    const seen = this.#seenOf(member, raft);
     const { index, term } = meta;
-    rule(index > seen.handedOut, 'R13 the applied index never decreases', () => meta);
+    rule(index > seen.deliveredIndex, 'R13 the applied index never decreases', () => meta);
     const there = raft.commitIndex === index && raft.termAt(index) === term;
     rule(there, 'R13 a log continues from its snapshot', () => meta);
-    seen.handedOut = index;
+    seen.deliveredIndex = index;
   }
 
   /** Checks a message that `member` sends (R7). */
-  leaving(member: WatchedWhole, message: Message): void {
-    this.#rules.leaving(member, message);
+  leaving(member: WatchedMember, message: Message): void {
+    this.#rules.onSend(member, message);
     if (message.type === 'append') for (const entry of message.entries) this.#rules.identify(entry);
   }
 
   /** Checks a Ready of `member` (R2 to R5). */
-  ready(member: WatchedWhole, raft: Raft, ready: Ready): void {
+  ready(member: WatchedMember, raft: Raft, ready: Ready): void {
     for (const entry of ready.persist?.entries ?? []) this.#rules.identify(entry);
-    const seen = this.#look(member, raft);
-    this.#rules.look(member, raft);
+    const seen = this.#seenOf(member, raft);
+    this.#rules.check(member, raft);
     if (ready.fetch !== null) {
       const known = member.disk.hardState.term >= raft.term;
       rule(
@@ -101,11 +101,11 @@ export class Checker {
     for (const entry of ready.committed) {
       const { index, term } = entry;
       rule(
-        index === seen.handedOut + 1,
+        index === seen.deliveredIndex + 1,
         'R5 committed entries are delivered once and in order',
         () => entry,
       );
-      seen.handedOut = index;
+      seen.deliveredIndex = index;
       this.#rules.identify(entry);
       rule(
         this.#rules.committed[index - 1] === term,
@@ -120,8 +120,8 @@ export class Checker {
     for (const member of this.#members()) {
       const { raft, disk, id } = member;
       if (raft === null) continue;
-      const seen = this.#look(member, raft);
-      this.#rules.look(member, raft);
+      const seen = this.#seenOf(member, raft);
+      this.#rules.check(member, raft);
       if (raft.commitIndex > (seen.commits.at(-1)?.index ?? 0)) {
         seen.commits.push({ index: raft.commitIndex, term: raft.term });
       }
@@ -187,13 +187,13 @@ export class Checker {
     this.#membership(config, raft.membership);
   }
 
-  #membership(config: Entry | undefined, said: Membership): void {
+  #membership(config: Entry | undefined, actual: Membership): void {
     if (config === undefined) return;
     const expected = JSON.stringify(decodeMembership(config.payload));
     rule(
-      expected === JSON.stringify(said),
+      expected === JSON.stringify(actual),
       'R13 a membership matches its config entry',
-      () => said,
+      () => actual,
     );
   }
 
@@ -208,7 +208,7 @@ export class Checker {
     return undefined;
   }
 
-  #look(member: WatchedWhole, raft: Raft): Seen {
+  #seenOf(member: WatchedMember, raft: Raft): Seen {
     const seen = this.#seen.get(member.id);
     invariant(seen?.raft === raft, 'a process was started');
     return seen;

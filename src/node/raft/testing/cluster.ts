@@ -8,16 +8,16 @@ import { Prng } from '#base/prng.ts';
 import { decodeMessage, encodeMessage, MemberIds } from '#node/raft/codec.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Message } from '#node/raft/message.ts';
-import { NO_PULSE, type RaftOptions } from '#node/raft/options.ts';
+import { NO_HEARTBEAT_THREAD, type RaftOptions } from '#node/raft/options.ts';
 import { Raft } from '#node/raft/raft.ts';
-import { Checker, type WatchedWhole } from './checker.ts';
+import { Checker, type WatchedMember } from './checker.ts';
 import { Schedule } from './schedule.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
-import { type PulseMessage, SimulatedPulse } from './simulated-heartbeat.ts';
+import { type ThreadHeartbeatMessage, SimulatedHeartbeatThread } from './simulated-heartbeat.ts';
 import { Snapshots } from './snapshots.ts';
 
 /** The fault rates and delays of the network and the disks. Probabilities are per message or per write. */
-export interface Weather {
+export interface FaultRates {
   loss: number;
   duplicate: number;
   /** Usual delay of a message: uniform up to this. */
@@ -32,7 +32,7 @@ export interface Weather {
   stallMs: number;
 }
 
-export const CALM: Weather = {
+export const NO_FAULTS: FaultRates = {
   loss: 0,
   duplicate: 0,
   delayMs: 4,
@@ -49,7 +49,7 @@ const TICK_MS = 20;
 /** Clocks differ in speed by at most 1.1 / 0.9, within the 1 / 0.8 that a lease allows. */
 const CLOCK_DRIFT = 0.1;
 
-export class SimulatedMember implements WatchedWhole {
+export class SimulatedMember implements WatchedMember {
   readonly id: string;
   readonly disk = new SimulatedDisk();
   readonly initial: Membership;
@@ -57,7 +57,7 @@ export class SimulatedMember implements WatchedWhole {
   readonly #schedule: Schedule;
   raft: Raft | null = null;
   /** Null if the member has no heartbeat thread. */
-  pulse: SimulatedPulse | null = null;
+  heartbeat: SimulatedHeartbeatThread | null = null;
   /** The last index that its state machine has applied. */
   appliedIndex = 0;
   /** The number of starts. Work scheduled for an earlier process is dropped. */
@@ -100,28 +100,28 @@ export class Cluster {
   readonly checker: Checker;
   readonly snapshots = new Snapshots(this);
   /** Whether members have heartbeat threads. */
-  readonly pulses: boolean;
-  weather: Weather = CALM;
+  readonly heartbeatThreads: boolean;
+  faultRates: FaultRates = NO_FAULTS;
   /** The "from>to" links that drop all messages. */
   readonly cut = new Set<string>();
   /** Whether all members serve reads, so that commit messages are sent. */
   readonly #readers: boolean;
   /** The probability that a follower reads its heartbeat thread's results before a call. */
-  readonly #looks: number;
-  readonly #pulseMs: number;
+  readonly #pollChance: number;
+  readonly #threadHeartbeatMs: number;
   /** The probability that a call's Ready is deferred and merged with later ones, at most until the next tick. */
-  readonly #gathers: number;
+  readonly #deferChance: number;
   readonly #ids = new MemberIds();
   readonly #writer = new ByteWriter();
 
-  constructor(seed: number, { pulses = seed % 3 !== 0 } = {}) {
+  constructor(seed: number, { heartbeatThreads = seed % 3 !== 0 } = {}) {
     this.random = new Prng(seed);
     this.checker = new Checker(() => this.members);
-    this.pulses = pulses;
+    this.heartbeatThreads = heartbeatThreads;
     this.#readers = seed % 2 === 0;
-    this.#looks = [0.5, 0.02, 0][this.random.below(3)];
-    this.#pulseMs = [30, 120][this.random.below(2)];
-    this.#gathers = [0, 0.3, 0.7][this.random.below(3)];
+    this.#pollChance = [0.5, 0.02, 0][this.random.below(3)];
+    this.#threadHeartbeatMs = [30, 120][this.random.below(2)];
+    this.#deferChance = [0, 0.3, 0.7][this.random.below(3)];
   }
 
   /** Adds a member with an empty disk and starts it. */
@@ -152,7 +152,7 @@ export class Cluster {
       maxCachedBytes: 512,
       reader: member.disk,
       freeBytes: () => 1 << 30,
-      votePort: this.#startPulse(member) ?? NO_PULSE,
+      votePort: this.#startHeartbeatThread(member) ?? NO_HEARTBEAT_THREAD,
     };
     const recovered = member.disk.recover(member.initial);
     member.raft = new Raft(options, recovered, member.localMs());
@@ -173,11 +173,11 @@ export class Cluster {
     if (raft === null) return null;
     const nowMs = member.localMs();
     // The command thread need not read the heartbeat results immediately. A follower may lag far behind.
-    const looks = this.random.chance(raft.role === 'leader' ? 0.5 : this.#looks);
-    if (looks) member.pulse?.tell(raft, nowMs);
+    const polls = this.random.chance(raft.role === 'leader' ? 0.5 : this.#pollChance);
+    if (polls) member.heartbeat?.reportTo(raft, nowMs);
     const result = work(raft, nowMs);
-    if (!this.random.chance(this.#gathers)) this.#drain(member, raft);
-    member.pulse?.publish(raft);
+    if (!this.random.chance(this.#deferChance)) this.#drain(member, raft);
+    member.heartbeat?.publish(raft);
     this.checker.step();
     return result;
   }
@@ -195,7 +195,7 @@ export class Cluster {
   #drain(member: SimulatedMember, raft: Raft): void {
     if (this.#readers) {
       for (const { id } of this.members) raft.readersAt(id, Infinity);
-      raft.tellReaders();
+      raft.sendCommitToReaders();
     }
     for (let ready = raft.takeReady(); ready !== null; ready = raft.takeReady()) {
       if (ready.persist !== null) {
@@ -211,7 +211,7 @@ export class Cluster {
   }
 
   #planSync(member: SimulatedMember): void {
-    const { syncMs, stall, stallMs } = this.weather;
+    const { syncMs, stall, stallMs } = this.faultRates;
     const takesMs = this.random.below(1 + (this.random.chance(stall) ? stallMs : syncMs));
     const { nowMs } = this.schedule;
     member.diskIdleAtMs = Math.max(member.diskIdleAtMs, nowMs + takesMs);
@@ -234,13 +234,13 @@ export class Cluster {
     { from, to }: { readonly from: string; readonly to: string },
     deliver: (receiver: SimulatedMember) => void,
   ): void {
-    const { random, weather } = this;
-    if (this.cut.has(`${from}>${to}`) || random.chance(weather.loss)) return;
+    const { random, faultRates } = this;
+    if (this.cut.has(`${from}>${to}`) || random.chance(faultRates.loss)) return;
     const receiver = this.members.find(({ id }) => id === to);
     if (receiver === undefined) return;
-    for (let copies = random.chance(weather.duplicate) ? 2 : 1; copies > 0; copies--) {
-      const late = random.chance(weather.late);
-      const delayMs = (random.below(1001) / 1000) * (late ? weather.lateMs : weather.delayMs);
+    for (let copies = random.chance(faultRates.duplicate) ? 2 : 1; copies > 0; copies--) {
+      const late = random.chance(faultRates.late);
+      const delayMs = (random.below(1001) / 1000) * (late ? faultRates.lateMs : faultRates.delayMs);
       // The message goes to whichever process runs on that member when it arrives.
       this.schedule.after(delayMs, () => deliver(receiver));
     }
@@ -263,44 +263,44 @@ export class Cluster {
     });
   }
 
-  #startPulse(member: SimulatedMember): SimulatedPulse | null {
-    member.pulse = null;
-    if (!this.pulses) return null;
-    const pulse = new SimulatedPulse(
+  #startHeartbeatThread(member: SimulatedMember): SimulatedHeartbeatThread | null {
+    member.heartbeat = null;
+    if (!this.heartbeatThreads) return null;
+    const heartbeat = new SimulatedHeartbeatThread(
       member.id,
       ELECTION_TIMEOUT_MS,
       this.random,
       () => member.localMs(),
-      (message) => this.#sendPulse(message),
-      () => this.#hearPulse(member, pulse),
+      (message) => this.#sendThreadHeartbeat(message),
+      () => this.#injectHeartbeat(member, heartbeat),
     );
-    member.pulse = pulse;
+    member.heartbeat = heartbeat;
     const beat = (): void => {
-      pulse.beat(this.members.map(({ id }) => id));
-      this.plan(member, this.#pulseMs, beat, 'pulse');
+      heartbeat.beat(this.members.map(({ id }) => id));
+      this.plan(member, this.#threadHeartbeatMs, beat, 'heartbeat');
     };
-    this.plan(member, this.#pulseMs, beat, 'pulse');
-    return pulse;
+    this.plan(member, this.#threadHeartbeatMs, beat, 'heartbeat');
+    return heartbeat;
   }
 
   /** Delivers a leader's thread heartbeat immediately, while the command thread of `member` evaluates a vote. */
-  #hearPulse(member: SimulatedMember, pulse: SimulatedPulse): void {
+  #injectHeartbeat(member: SimulatedMember, heartbeat: SimulatedHeartbeatThread): void {
     for (const other of this.members) {
       const { id, raft, pausedUntilMs } = other;
       if (raft === null || pausedUntilMs > this.schedule.nowMs) continue;
-      const message = other.pulse?.messageTo(member.id) ?? null;
-      if (message !== null && !this.cut.has(`${id}>${member.id}`)) pulse.receive(message);
+      const message = other.heartbeat?.messageTo(member.id) ?? null;
+      if (message !== null && !this.cut.has(`${id}>${member.id}`)) heartbeat.receive(message);
     }
   }
 
-  #sendPulse(message: PulseMessage): void {
+  #sendThreadHeartbeat(message: ThreadHeartbeatMessage): void {
     this.#carry(message, (receiver) => {
       // A message that arrives while the process is paused is delivered when it resumes.
-      this.plan(receiver, 0, () => receiver.pulse?.receive(message), 'pulse');
+      this.plan(receiver, 0, () => receiver.heartbeat?.receive(message), 'heartbeat');
       const longestMs = this.random.chance(0.5) ? 4 : 60;
       for (let steps = 0; steps < 2; steps++) {
         const delayMs = this.random.below(longestMs);
-        this.plan(receiver, delayMs, () => receiver.pulse?.work(), 'pulse');
+        this.plan(receiver, delayMs, () => receiver.heartbeat?.work(), 'heartbeat');
       }
     });
   }
@@ -310,12 +310,12 @@ export class Cluster {
     member: SimulatedMember,
     delayMs: number,
     run: () => void,
-    thread: 'command' | 'pulse' = 'command',
+    thread: 'command' | 'heartbeat' = 'command',
   ): void {
     const { incarnation } = member;
     const start = (): void => {
       if (member.raft === null || member.incarnation !== incarnation) return;
-      const untilMs = thread === 'pulse' ? member.pausedUntilMs : member.busyUntilMs;
+      const untilMs = thread === 'heartbeat' ? member.pausedUntilMs : member.busyUntilMs;
       const waitMs = untilMs - this.schedule.nowMs;
       if (waitMs > 0) this.schedule.after(waitMs, start);
       else run();

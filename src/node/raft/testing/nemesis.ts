@@ -1,17 +1,17 @@
 /** Injects faults, proposals and administrative operations into a simulated Raft cluster. */
 import { utf8 } from '#base/bytes.ts';
 import type { MembershipChange } from '#node/raft/membership.ts';
-import type { Cluster, SimulatedMember, Weather } from './cluster.ts';
+import type { Cluster, SimulatedMember, FaultRates } from './cluster.ts';
 
 const VOTERS_WANTED_MAX = 5;
 
 /** Counts of each action, used to check that a run covered them. */
-export interface Deeds {
+export interface ActionCounts {
   proposals: number;
   crashes: number;
   pauses: number;
   partitions: number;
-  handOvers: number;
+  transfers: number;
   changes: number;
   stalls: number;
   snapshots: number;
@@ -19,12 +19,12 @@ export interface Deeds {
 
 export class Nemesis {
   readonly #cluster: Cluster;
-  readonly deeds: Deeds = {
+  readonly counts: ActionCounts = {
     proposals: 0,
     crashes: 0,
     pauses: 0,
     partitions: 0,
-    handOvers: 0,
+    transfers: 0,
     changes: 0,
     stalls: 0,
     snapshots: 0,
@@ -36,7 +36,7 @@ export class Nemesis {
   /** The chance of a long wait between two proposals. */
   #quiet = 0;
   /** Whether to inject only leader stalls, which exercise the heartbeat threads. */
-  #gasping = false;
+  #stallsOnly = false;
   /** The longest interval between two snapshot actions. 0 disables snapshots. */
   #snapshotMs = 0;
 
@@ -45,12 +45,12 @@ export class Nemesis {
   }
 
   /** Forms a group of 1 to 5 voters with random fault rates, and starts injecting faults. */
-  begin({ gasping = false } = {}): void {
+  begin({ stallsOnly = false } = {}): void {
     const { random } = this.#cluster;
-    this.#gasping = gasping;
+    this.#stallsOnly = stallsOnly;
     const count = [1, 2, 3, 3, 3, 4, 5][random.below(7)];
     const voters = Array.from({ length: count }, () => this.#nextId());
-    this.#cluster.weather = this.#weather();
+    this.#cluster.faultRates = this.#randomFaultRates();
     this.#paceMs = [60, 200, 600][random.below(3)];
     this.#quiet = [0, 0.03, 0.5][random.below(3)];
     for (const id of voters) {
@@ -63,20 +63,20 @@ export class Nemesis {
   }
 
   /** Stops injecting faults and repairs all of them. */
-  end(calm: Weather): void {
+  end(calm: FaultRates): void {
     const { cut, members } = this.#cluster;
     this.#active = false;
-    this.#cluster.weather = calm;
+    this.#cluster.faultRates = calm;
     cut.clear();
     for (const member of members) {
       member.pausedUntilMs = 0;
       member.stalledUntilMs = 0;
       if (member.raft === null) this.#cluster.start(member);
-      member.raft?.setFreeToStand(true);
+      member.raft?.setMayCampaign(true);
     }
   }
 
-  #weather(): Weather {
+  #randomFaultRates(): FaultRates {
     const { random } = this.#cluster;
     return {
       loss: [0, 0.02, 0.1][random.below(3)],
@@ -99,7 +99,7 @@ export class Nemesis {
       for (const member of members) {
         if (member.raft?.role !== 'leader' || this.#isPaused(member)) continue;
         for (let count = 1 + random.below(3); count > 0; count--) {
-          const payload = utf8(`${member.id} ${this.deeds.proposals++}`.padEnd(random.below(60)));
+          const payload = utf8(`${member.id} ${this.counts.proposals++}`.padEnd(random.below(60)));
           this.#cluster.call(member, (raft, nowMs) => raft.propose(2, payload, nowMs));
         }
       }
@@ -114,7 +114,7 @@ export class Nemesis {
       const any = members[random.below(members.length)];
       const member = random.chance(0.5) ? this.#leaderOr(any) : any;
       if (member.raft !== null && !this.#isPaused(member)) {
-        this.deeds.snapshots++;
+        this.counts.snapshots++;
         const dice = random.below(20);
         if (dice < 13) snapshots.take(member);
         else if (dice < 19) snapshots.compact(member);
@@ -128,22 +128,22 @@ export class Nemesis {
     const { random, schedule, members } = this.#cluster;
     schedule.after(10 + random.below(this.#paceMs), () => {
       if (!this.#active) return;
-      const deed = this.#deeds[random.below(this.#deeds.length)];
-      if (this.#gasping) this.#gasp();
-      else deed(members[random.below(members.length)]);
+      const action = this.#actions[random.below(this.#actions.length)];
+      if (this.#stallsOnly) this.#stallAndIsolateLeader();
+      else action(members[random.below(members.length)]);
       this.#disturbOn();
     });
   }
 
-  readonly #deeds: readonly ((member: SimulatedMember) => void)[] = [
+  readonly #actions: readonly ((member: SimulatedMember) => void)[] = [
     (member) => this.#crash(member),
     (member) => this.#crash(this.#leaderOr(member)),
     (member) => this.#pause(member),
     (member) => this.#pause(this.#leaderOr(member)),
     (member) => this.#stall(this.#leaderOr(member)),
     () => this.#stallMost(),
-    () => this.#gasp(),
-    () => this.#gasp(),
+    () => this.#stallAndIsolateLeader(),
+    () => this.#stallAndIsolateLeader(),
     (member) => this.#partition(member),
     (member) => this.#partition(this.#leaderOr(member)),
     (member) => this.#sever(member),
@@ -153,21 +153,21 @@ export class Nemesis {
     () => this.#isolateLeader(),
     () => this.#cluster.cut.clear(),
     () => this.#cluster.cut.clear(),
-    () => this.#handOver(),
-    () => this.#handOver(),
-    () => this.#handOver(),
+    () => this.#transferLeadership(),
+    () => this.#transferLeadership(),
+    () => this.#transferLeadership(),
     () => this.#change(),
     () => this.#change(),
     () => this.#change(),
     () => this.#change(),
     () => this.#change(),
-    (member) => this.#doubt(member),
+    (member) => this.#minorFault(member),
   ];
 
   #crash(member: SimulatedMember, downMs = 1200): void {
     const { random, schedule } = this.#cluster;
     if (member.raft === null) return;
-    this.deeds.crashes++;
+    this.counts.crashes++;
     this.#cluster.crash(member);
     const quick = random.chance(0.5);
     schedule.after(random.below(quick ? 20 : downMs), () => {
@@ -176,16 +176,16 @@ export class Nemesis {
   }
 
   #pause(member: SimulatedMember): void {
-    this.deeds.pauses++;
+    this.counts.pauses++;
     const { random, schedule } = this.#cluster;
     member.pausedUntilMs = schedule.nowMs + 50 + random.below(900);
   }
 
   /** Stalls only the command thread, sometimes for longer than thread heartbeats continue. */
   #stall(member: SimulatedMember): void {
-    const { random, schedule, pulses } = this.#cluster;
-    if (!pulses) return;
-    this.deeds.stalls++;
+    const { random, schedule, heartbeatThreads } = this.#cluster;
+    if (!heartbeatThreads) return;
+    this.counts.stalls++;
     member.stalledUntilMs = schedule.nowMs + 50 + random.below(random.chance(0.3) ? 1500 : 500);
   }
 
@@ -199,11 +199,11 @@ export class Nemesis {
    * Stalls a leader's command thread and isolates it for about an election timeout. Its thread heartbeats then resume
    * and race with the elections that have started.
    */
-  #gasp(): void {
-    const { random, schedule, cut, members, pulses } = this.#cluster;
+  #stallAndIsolateLeader(): void {
+    const { random, schedule, cut, members, heartbeatThreads } = this.#cluster;
     const leader = this.#liveLeader();
-    if (leader === null || !pulses) return;
-    this.deeds.stalls++;
+    if (leader === null || !heartbeatThreads) return;
+    this.counts.stalls++;
     this.#isolateLeader();
     leader.stalledUntilMs = schedule.nowMs + 300 + random.below(500);
     schedule.after(200 + random.below(400), () => {
@@ -217,7 +217,7 @@ export class Nemesis {
   /** Cuts one member off, splits the group, or cuts single directions. */
   #partition(member: SimulatedMember): void {
     const { random, members, cut } = this.#cluster;
-    this.deeds.partitions++;
+    this.counts.partitions++;
     const kind = random.below(4);
     const side = new Set(members.filter(() => random.chance(0.5)).map(({ id }) => id));
     for (const { id: from } of members) {
@@ -239,7 +239,7 @@ export class Nemesis {
   #sever(member: SimulatedMember): void {
     const { random, cut } = this.#cluster;
     const leader = this.#leaderOr(member);
-    this.deeds.partitions++;
+    this.counts.partitions++;
     cut.add(`${leader.id}>${member.id}`);
     if (random.chance(0.5)) cut.add(`${member.id}>${leader.id}`);
   }
@@ -264,7 +264,7 @@ export class Nemesis {
     const { cut, members } = this.#cluster;
     const leader = this.#liveLeader();
     if (leader === null) return;
-    this.deeds.partitions++;
+    this.counts.partitions++;
     for (const { id } of members) {
       cut.add(`${leader.id}>${id}`);
       cut.add(`${id}>${leader.id}`);
@@ -272,7 +272,7 @@ export class Nemesis {
   }
 
   /** Starts a leadership transfer. Sometimes the target receives TimeoutNow much later. */
-  #handOver(): void {
+  #transferLeadership(): void {
     const { random } = this.#cluster;
     const leader = this.#liveLeader();
     if (leader === null || leader.raft === null) return;
@@ -280,7 +280,7 @@ export class Nemesis {
     const target = voters[random.below(voters.length)];
     const started = this.#cluster.call(leader, (raft, nowMs) => raft.transferTo(target, nowMs));
     if (started !== true) return;
-    this.deeds.handOvers++;
+    this.counts.transfers++;
     if (random.chance(0.3)) {
       const member = this.#cluster.members.find(({ id }) => id === target);
       if (member !== undefined) this.#pause(member);
@@ -298,7 +298,7 @@ export class Nemesis {
       raft.proposeMembership(change, raft.configIndex - stale, nowMs),
     );
     if (outcome === null || !('index' in outcome)) return;
-    this.deeds.changes++;
+    this.counts.changes++;
     if (change.kind === 'add-learner') {
       const initial = this.#cluster.members[0].initial;
       this.#cluster.add(change.id, initial);
@@ -318,7 +318,7 @@ export class Nemesis {
   }
 
   /** Injects a minor fault: an unreliable clock, a step-down or a stalled disk. */
-  #doubt(member: SimulatedMember): void {
+  #minorFault(member: SimulatedMember): void {
     const { random } = this.#cluster;
     const leader = this.#leaderOr(member);
     const kind = random.below(3);
@@ -327,7 +327,7 @@ export class Nemesis {
     } else if (kind === 1) {
       this.#cluster.call(leader, (raft, nowMs) => raft.stepDown(nowMs));
     } else {
-      member.raft?.setFreeToStand(random.chance(0.7));
+      member.raft?.setMayCampaign(random.chance(0.7));
     }
   }
 

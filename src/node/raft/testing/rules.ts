@@ -72,7 +72,7 @@ export class RaftRules {
   }
 
   /** Checks a message that `member` sends (R7). */
-  leaving({ disk, raft }: Watched, message: Message): void {
+  onSend({ disk, raft }: Watched, message: Message): void {
     const { term } = message;
     const { term: diskTerm, vote } = disk.hardState;
     if (message.type === 'vote' || (message.type === 'vote-reply' && message.granted)) {
@@ -111,7 +111,7 @@ export class RaftRules {
   }
 
   /** Checks `member` after it has run: values that must not decrease, elections, commits and leases. */
-  look(member: Watched, raft: Raft): void {
+  check(member: Watched, raft: Raft): void {
     const { id } = member;
     let seen = this.#seen.get(id);
     if (seen === undefined || seen.raft !== raft) {

@@ -10,7 +10,7 @@ import type { HardState } from '#node/raft/hard-state.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { LogReader, Recovered } from '#node/raft/options.ts';
 import type { Persist } from '#node/raft/ready.ts';
-import { logGoesOn, type SnapshotMeta } from '#node/raft/snapshot.ts';
+import { logContinuesFrom, type SnapshotMeta } from '#node/raft/snapshot.ts';
 
 export class SimulatedDisk implements LogReader {
   hardState: HardState = { term: 0, vote: '', commit: 0 };
@@ -42,36 +42,36 @@ export class SimulatedDisk implements LogReader {
     return index <= (this.newest?.index ?? 0) || this.termAt(index) === term;
   }
 
-  write(unit: Persist): void {
-    this.#writing.push(unit);
+  write(request: Persist): void {
+    this.#writing.push(request);
   }
 
   /** Completes the oldest write and returns its seq. */
   sync(): number {
-    const unit = this.#writing.shift();
-    invariant(unit !== undefined, 'a write must be pending');
-    if (unit.hardState !== null) this.hardState = unit.hardState;
-    this.#restart(unit.restart);
-    this.#truncate(unit.truncateFrom);
-    for (const entry of unit.entries) this.#append(entry);
-    return unit.seq;
+    const request = this.#writing.shift();
+    invariant(request !== undefined, 'a write must be pending');
+    if (request.hardState !== null) this.hardState = request.hardState;
+    this.#restart(request.restart);
+    this.#truncate(request.truncateFrom);
+    for (const entry of request.entries) this.#append(entry);
+    return request.seq;
   }
 
   /** Simulates a crash. A prefix of the write in progress survives (none without `random`); later writes are lost. */
   crash(random: Prng | null): void {
-    const unit = this.#writing[0];
+    const request = this.#writing[0];
     this.#writing.length = 0;
-    if (unit === undefined || random === null) return;
+    if (request === undefined || random === null) return;
     const step = random.below(5);
     if (step === 0) return;
-    if (unit.hardState !== null) this.hardState = unit.hardState;
+    if (request.hardState !== null) this.hardState = request.hardState;
     if (step === 1) return;
-    this.#restart(unit.restart);
+    this.#restart(request.restart);
     if (step === 2) return;
-    this.#truncate(unit.truncateFrom);
+    this.#truncate(request.truncateFrom);
     if (step === 3) return;
-    const count = random.below(unit.entries.length + 1);
-    for (let i = 0; i < count; i++) this.#append(unit.entries[i]);
+    const count = random.below(request.entries.length + 1);
+    for (let i = 0; i < count; i++) this.#append(request.entries[i]);
   }
 
   read(from: number, toExclusive: number, maxBytes: number): Entry[] {
@@ -109,7 +109,7 @@ export class SimulatedDisk implements LogReader {
   /** Returns the state at startup. A log that does not continue from the newest snapshot restarts after it. */
   recover(membership: Membership): Recovered {
     const snapshot = this.newest;
-    if (snapshot !== null && !logGoesOn(this.#outline(), snapshot)) this.#restart(snapshot);
+    if (snapshot !== null && !logContinuesFrom(this.#outline(), snapshot)) this.#restart(snapshot);
     return {
       hardState: this.hardState,
       ...this.#outline(),

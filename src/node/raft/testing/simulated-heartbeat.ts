@@ -8,7 +8,7 @@ import type { VotePort } from '#node/raft/options.ts';
 import type { Raft } from '#node/raft/raft.ts';
 
 /** A heartbeat between heartbeat threads, or its acknowledgment. */
-export interface PulseMessage {
+export interface ThreadHeartbeatMessage {
   readonly answer: boolean;
   readonly from: string;
   readonly to: string;
@@ -20,11 +20,11 @@ export interface PulseMessage {
 /** A leader sends no thread heartbeats once its command thread has not run for this long. */
 const STALL_MAX_MS = 1000;
 
-export class SimulatedPulse implements VotePort {
+export class SimulatedHeartbeatThread implements VotePort {
   readonly #id: string;
   readonly #random: Prng;
   readonly #localMs: () => number;
-  readonly #send: (message: PulseMessage) => void;
+  readonly #send: (message: ThreadHeartbeatMessage) => void;
   readonly #promiseMs: number;
   readonly #hear: () => void;
   // Shared memory written by the command thread.
@@ -36,7 +36,7 @@ export class SimulatedPulse implements VotePort {
   #heard = { term: 0, atMs: -Infinity };
   #acks = new Map<string, { term: number; sentMs: number }>();
   /** Received heartbeats. `begunMs` is set once the promise has been stored. */
-  readonly #inbox: { readonly message: PulseMessage; begunMs: number | null }[] = [];
+  readonly #inbox: { readonly message: ThreadHeartbeatMessage; begunMs: number | null }[] = [];
 
   /** @param hear called at points where a heartbeat may arrive. */
   constructor(
@@ -44,7 +44,7 @@ export class SimulatedPulse implements VotePort {
     promiseMs: number,
     random: Prng,
     localMs: () => number,
-    send: (message: PulseMessage) => void,
+    send: (message: ThreadHeartbeatMessage) => void,
     hear: () => void,
   ) {
     this.#id = id;
@@ -63,10 +63,10 @@ export class SimulatedPulse implements VotePort {
   }
 
   /** Passes the heartbeat thread's results to the Raft core. */
-  tell(raft: Raft, nowMs: number): void {
-    raft.heardPulse(this.#heard.term, this.#heard.atMs, nowMs);
+  reportTo(raft: Raft, nowMs: number): void {
+    raft.threadHeartbeatReceived(this.#heard.term, this.#heard.atMs, nowMs);
     for (const [id, { term, sentMs }] of this.#acks) {
-      if (term === raft.term) raft.pulseAcked(id, sentMs, nowMs);
+      if (term === raft.term) raft.threadHeartbeatAcked(id, sentMs, nowMs);
     }
   }
 
@@ -88,13 +88,13 @@ export class SimulatedPulse implements VotePort {
   }
 
   /** Returns the heartbeat that this member would send now. */
-  messageTo(to: string): PulseMessage | null {
+  messageTo(to: string): ThreadHeartbeatMessage | null {
     const sentMs = this.#localMs();
     if (to === this.#id || !this.#leads || sentMs - this.#turnMs > STALL_MAX_MS) return null;
     return { answer: false, from: this.#id, to, term: this.#term, sentMs };
   }
 
-  receive(message: PulseMessage): void {
+  receive(message: ThreadHeartbeatMessage): void {
     if (!message.answer) {
       this.#inbox.push({ message, begunMs: null });
       return;

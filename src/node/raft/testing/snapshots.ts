@@ -11,7 +11,7 @@ interface Known {
   /** The incarnation to which this state belongs. */
   readonly incarnation: number;
   /** The index of the newest snapshot reported to Raft, or 0. */
-  told: number;
+  reportedIndex: number;
   /** The index of the snapshot being fetched, or 0. */
   fetching: number;
 }
@@ -29,9 +29,9 @@ export class Snapshots {
   }
 
   started(member: SimulatedMember, snapshot: SnapshotMeta | null): void {
-    const told = snapshot?.index ?? 0;
-    member.appliedIndex = told;
-    this.#known.set(member, { incarnation: member.incarnation, told, fetching: 0 });
+    const reportedIndex = snapshot?.index ?? 0;
+    member.appliedIndex = reportedIndex;
+    this.#known.set(member, { incarnation: member.incarnation, reportedIndex, fetching: 0 });
   }
 
   /** Takes a snapshot of the applied state, and publishes it some time later. */
@@ -45,8 +45,8 @@ export class Snapshots {
   /** Compacts part, or sometimes all, of the log that a snapshot covers. */
   compact(member: SimulatedMember): void {
     const { random } = this.#cluster;
-    const { told } = this.#knownOf(member);
-    const index = random.chance(0.4) ? told : random.below(told + 1);
+    const { reportedIndex } = this.#knownOf(member);
+    const index = random.chance(0.4) ? reportedIndex : random.below(reportedIndex + 1);
     this.#cluster.call(member, (raft) => {
       if (index < raft.firstIndex) return;
       this.compactions++;
@@ -102,7 +102,7 @@ export class Snapshots {
     this.#cluster.plan(member, random.below(20), () => {
       this.#cluster.call(member, (raft) => raft.snapshotTaken(meta));
       const known = this.#knownOf(member);
-      known.told = Math.max(known.told, meta.index);
+      known.reportedIndex = Math.max(known.reportedIndex, meta.index);
       if (random.chance(0.7)) this.compact(member);
     });
   }
@@ -118,7 +118,7 @@ export class Snapshots {
       this.installs++;
       member.appliedIndex = meta.index;
       const known = this.#knownOf(member);
-      known.told = Math.max(known.told, meta.index);
+      known.reportedIndex = Math.max(known.reportedIndex, meta.index);
       this.#cluster.checker.installed(member, raft, meta);
     });
   }

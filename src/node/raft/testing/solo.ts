@@ -3,7 +3,7 @@ import { Prng } from '#base/prng.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Message } from '#node/raft/message.ts';
-import { NO_PULSE, type RaftOptions } from '#node/raft/options.ts';
+import { NO_HEARTBEAT_THREAD, type RaftOptions } from '#node/raft/options.ts';
 import { Raft } from '#node/raft/raft.ts';
 import type { SnapshotMeta, SnapshotOffer } from '#node/raft/snapshot.ts';
 import { kept } from './rules.ts';
@@ -15,7 +15,7 @@ export const TIMEOUT_MS = 100;
 type Kind = Message['type'];
 type Of<K extends Kind> = Extract<Message, { type: K }>;
 /** The message fields that a test supplies. `freeBytes` defaults to FREE_BYTES. */
-type Said<K extends Kind> = Omit<Of<K>, 'type' | 'from' | 'to' | 'term' | 'freeBytes'> & {
+type MessageFields<K extends Kind> = Omit<Of<K>, 'type' | 'from' | 'to' | 'term' | 'freeBytes'> & {
   term?: number;
   freeBytes?: number;
 };
@@ -74,7 +74,7 @@ export class Solo {
   }
 
   /** Delivers a message from `from`, by default in the current term. */
-  hear<K extends Kind>(type: K, from: string, fields: Said<K>): void {
+  receive<K extends Kind>(type: K, from: string, fields: MessageFields<K>): void {
     const reply = type === 'append-reply' || type === 'heartbeat-reply';
     const free = reply ? { freeBytes: FREE_BYTES } : {};
     const message = { term: this.raft.term, ...free, ...fields, type, from, to: 'a' };
@@ -118,10 +118,10 @@ export class Solo {
     this.sync();
     const others = this.membership.voters.filter((voter) => voter !== 'a');
     for (const from of others) {
-      this.hear('pre-vote-reply', from, { term: this.raft.term + 1, granted: true });
+      this.receive('pre-vote-reply', from, { term: this.raft.term + 1, granted: true });
       this.sync();
     }
-    for (const from of others) this.hear('vote-reply', from, { granted: true });
+    for (const from of others) this.receive('vote-reply', from, { granted: true });
     this.sync();
   }
 
@@ -145,7 +145,13 @@ export class Solo {
 
   /** `from` acknowledges everything, as of an append sent at `sentMs`. */
   ack(from: string, index = this.raft.lastIndex, sentMs = this.nowMs): void {
-    this.hear('append-reply', from, { sentMs, accepted: true, index, hintIndex: 0, hintTerm: 0 });
+    this.receive('append-reply', from, {
+      sentMs,
+      accepted: true,
+      index,
+      hintIndex: 0,
+      hintTerm: 0,
+    });
   }
 
   #start(): Raft {
@@ -161,7 +167,7 @@ export class Solo {
       maxCachedBytes: 10_000,
       reader: this.disk,
       freeBytes: () => FREE_BYTES,
-      votePort: NO_PULSE,
+      votePort: NO_HEARTBEAT_THREAD,
       ...this.#options,
     };
     return new Raft(options, this.disk.recover(this.membership), this.nowMs);

@@ -4,45 +4,45 @@
  * Keys are served in the order in which they changed, and each queue from its front, until no blocked command can
  * reply. Serving one command may change a key that another one waits for.
  */
-import { latin1, passingBytes } from '#base/bytes.ts';
+import { latin1, scratchLatin1 } from '#base/bytes.ts';
 import type { KeyChanges } from '#node/commands/blocked-command.ts';
 import type { Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { Session } from '#node/session/session.ts';
 
 /** The maximum number of sessions served at once. The rest are served in the next event-loop iteration (W9). */
-export const MOST_ANSWERED = 1000;
+export const MAX_SERVED_PER_TURN = 1000;
 
 interface Waiting {
   readonly session: Session;
   readonly type: KeyType;
-  readonly orLost: boolean;
+  readonly wakeOnDelete: boolean;
   /** Distinct key names as Latin-1 strings. */
   readonly keys: readonly string[];
 }
 
-interface Line {
+interface KeyQueue {
   /** In arrival order. */
   readonly waiting: Set<Waiting>;
   /** The number of waiters that must also be woken when the key is deleted or changes its type. */
-  orLost: number;
+  wakeOnDelete: number;
 }
 
 /** Looks up the key bytes[0, length). */
 type TypeOf = (bytes: Uint8Array, length: number) => KeyType;
 
-export class KeyLines {
+export class WaitQueues {
   readonly #keyspace: Keyspace;
   readonly #waiting = new Map<Session, Waiting>();
   /** The queue of each key. Empty queues are removed. */
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, KeyQueue>();
 
   constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace;
   }
 
   get keyCount(): number {
-    return this.#lines.size;
+    return this.#queues.size;
   }
 
   /** Returns the blocked sessions in the order in which they blocked. */
@@ -55,23 +55,23 @@ export class KeyLines {
    *
    * @param args the arguments, with keys named as they are stored in the keyspace.
    */
-  add(session: Session, { from, end, type, orLost }: KeyChanges, args: Arguments): void {
+  add(session: Session, { from, end, type, wakeOnDelete }: KeyChanges, args: Arguments): void {
     const keys: string[] = [];
-    const waiting = { session, type, orLost, keys };
+    const waiting = { session, type, wakeOnDelete: wakeOnDelete, keys };
     this.#waiting.set(session, waiting);
     for (let i = from; i < end; i++) {
       const key = latin1(args.bytes, args.start(i), args.end(i));
-      let line = this.#lines.get(key);
-      if (line === undefined) {
-        line = { waiting: new Set(), orLost: 0 };
-        this.#lines.set(key, line);
+      let queue = this.#queues.get(key);
+      if (queue === undefined) {
+        queue = { waiting: new Set(), wakeOnDelete: 0 };
+        this.#queues.set(key, queue);
         this.#keyspace.awaitChanges(key);
-      } else if (line.waiting.has(waiting)) {
+      } else if (queue.waiting.has(waiting)) {
         continue;
       }
       keys.push(key);
-      line.waiting.add(waiting);
-      if (orLost) line.orLost++;
+      queue.waiting.add(waiting);
+      if (wakeOnDelete) queue.wakeOnDelete++;
     }
   }
 
@@ -81,28 +81,28 @@ export class KeyLines {
     if (waiting === undefined) return;
     this.#waiting.delete(session);
     for (const key of waiting.keys) {
-      const line = this.#lines.get(key);
-      if (line === undefined) continue;
-      line.waiting.delete(waiting);
-      if (waiting.orLost) line.orLost--;
-      if (line.waiting.size > 0) continue;
-      this.#lines.delete(key);
+      const queue = this.#queues.get(key);
+      if (queue === undefined) continue;
+      queue.waiting.delete(waiting);
+      if (waiting.wakeOnDelete) queue.wakeOnDelete--;
+      if (queue.waiting.size > 0) continue;
+      this.#queues.delete(key);
       this.#keyspace.awaitNoMore(key);
     }
   }
 
   /**
-   * Retries the commands whose keys have changed. `ask` returns true if the command replied, which also removes it from
+   * Retries the commands whose keys have changed. `retry` returns true if the command replied, which also removes it from
    * the queues.
    */
-  serve(typeOf: TypeOf, ask: (session: Session) => boolean): void {
+  serve(typeOf: TypeOf, retry: (session: Session) => boolean): void {
     const keyspace = this.#keyspace;
-    let left = MOST_ANSWERED;
+    let left = MAX_SERVED_PER_TURN;
     for (;;) {
       const key = keyspace.firstChanged();
       if (key === undefined) return;
-      const line = this.#lines.get(key);
-      if (line !== undefined) left = this.#serveLine(line, key, left, typeOf, ask);
+      const queue = this.#queues.get(key);
+      if (queue !== undefined) left = this.#serveQueue(queue, key, left, typeOf, retry);
       if (left === 0) return;
       // This also clears changes made by the key's own queue, because the remaining waiters have seen them.
       keyspace.passChanged();
@@ -110,23 +110,23 @@ export class KeyLines {
   }
 
   /** Returns how many more sessions may be served. If that is 0, this queue may still have sessions to retry. */
-  #serveLine(
-    line: Line,
+  #serveQueue(
+    queue: KeyQueue,
     key: string,
     most: number,
     typeOf: TypeOf,
-    ask: (session: Session) => boolean,
+    retry: (session: Session) => boolean,
   ): number {
     let left = most;
-    let type = typeOf(passingBytes(key), key.length);
-    for (const waiting of line.waiting) {
-      if (type === 'none' && line.orLost === 0) break;
-      if (waiting.type !== type && !waiting.orLost) continue;
-      if (!ask(waiting.session)) continue;
+    let type = typeOf(scratchLatin1(key), key.length);
+    for (const waiting of queue.waiting) {
+      if (type === 'none' && queue.wakeOnDelete === 0) break;
+      if (waiting.type !== type && !waiting.wakeOnDelete) continue;
+      if (!retry(waiting.session)) continue;
       // One large stream entry may be copied into the reply of every reader.
       waiting.session.memory.measure();
       if (--left === 0 || waiting.session.clientMemoryIsOver) return 0;
-      type = typeOf(passingBytes(key), key.length);
+      type = typeOf(scratchLatin1(key), key.length);
     }
     return left;
   }

@@ -54,7 +54,7 @@ test('W4, W10: a woken command runs in the unit that woke it, and its reply wait
   writer.send('set', '{k}2', 'v');
   writer.send('exec');
   expect(host.units).toEqual([batch]);
-  expect([reader.session.lastWrite, reader.session.withheldIndex]).toEqual([batch, batch]);
+  expect([reader.session.lastWrite, reader.session.pendingBatch]).toEqual([batch, batch]);
   reader.session.release(batch - 1);
   expect(reader.connection.take()).toBe('');
   host.commit();
@@ -107,7 +107,7 @@ test('W2: a timeout reply waits for the commit of the write that emptied the key
   reader.send('blpop', 'k', 0.01);
   host.nowMs += 10;
   host.wake(0);
-  expect(reader.session.withheldIndex).toBe(batch);
+  expect(reader.session.pendingBatch).toBe(batch);
   host.commit();
   expect(reader.connection.take()).toBe('*-1\r\n');
 });

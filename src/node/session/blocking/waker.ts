@@ -13,48 +13,48 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { errorCode } from '#node/session/checks.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
-import type { Caches } from '#node/session/push/client-tracking.ts';
+import type { ClientTracking } from '#node/session/push/client-tracking.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
-import { KeyLines } from './wait-queues.ts';
+import { WaitQueues } from './wait-queues.ts';
 import { denialOf } from '#node/session/rejections.ts';
 import type { Session } from '#node/session/session.ts';
 import { withStoredNames } from '#node/session/stored-names.ts';
-import type { Unit } from '#node/session/execution-unit.ts';
+import type { ExecutionUnit } from '#node/session/execution-unit.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 
 export interface WakerHost
   extends Pick<ShardState, 'clock' | 'keyspace' | 'statistics' | 'waitsForCommit'>,
     Pick<Scheduler<Session>, 'awaitNoWake' | 'awaitTurn' | 'awaitWake' | 'resumeLater'>,
     Pick<UnitBoundaries, 'beginUnit' | 'endUnit'> {
-  readonly caches: Caches;
+  readonly clientTracking: ClientTracking;
   readonly pushes: Pushes;
 }
 
 /** The part of the runner that retries blocked commands. */
 interface WakerRunner extends CommandContext {
   readonly scripts: { readonly paused: boolean };
-  goTo(session: Session, args: Arguments): number;
-  ask(session: Session, command: BlockedCommand, entry: CommandEntry): boolean;
+  switchTo(session: Session, args: Arguments): number;
+  retry(session: Session, command: BlockedCommand, entry: CommandEntry): boolean;
   countIfError(entry: CommandEntry, from: number): void;
 }
 
 export class Waker {
   readonly #host: WakerHost;
   readonly #runner: WakerRunner;
-  readonly #unit: Unit;
-  readonly #keyLines: KeyLines;
+  readonly #unit: ExecutionUnit;
+  readonly #waitQueues: WaitQueues;
   readonly #interrupted = new Map<Session, string | null>();
 
-  constructor(host: WakerHost, runner: WakerRunner, unit: Unit) {
+  constructor(host: WakerHost, runner: WakerRunner, unit: ExecutionUnit) {
     this.#host = host;
     this.#runner = runner;
     this.#unit = unit;
-    this.#keyLines = new KeyLines(host.keyspace);
+    this.#waitQueues = new WaitQueues(host.keyspace);
   }
 
   /** The number of keys that commands are blocked on. */
   get awaitedKeys(): number {
-    return this.#keyLines.keyCount;
+    return this.#waitQueues.keyCount;
   }
 
   /** Registers the running command as blocked. Its connection runs nothing else until the command replies. */
@@ -65,17 +65,17 @@ export class Waker {
     this.#host.statistics.blocked(entry.id);
     this.#host.awaitWake(session, command);
     if ('type' in command.awaits) {
-      this.#keyLines.add(session, command.awaits, this.#storedArgs(session, entry));
+      this.#waitQueues.add(session, command.awaits, this.#storedArgs(session, entry));
     }
   }
 
   /** After SWAPDB, blocked commands may refer to different keys. Requeues them and marks those keys as changed. */
   databasesSwapped(): void {
-    for (const session of this.#keyLines.sessions()) {
+    for (const session of this.#waitQueues.sessions()) {
       const { blockedCommand: command, blockedEntry: entry } = session;
       if (command === null || entry === null || !('type' in command.awaits)) continue;
-      this.#keyLines.delete(session);
-      this.#keyLines.add(session, command.awaits, this.#storedArgs(session, entry));
+      this.#waitQueues.delete(session);
+      this.#waitQueues.add(session, command.awaits, this.#storedArgs(session, entry));
     }
     this.#host.keyspace.awaitedMayHaveChanged();
   }
@@ -87,7 +87,7 @@ export class Waker {
 
   /** Unregisters the blocked command of a session. */
   forget(session: Session): void {
-    this.#keyLines.delete(session);
+    this.#waitQueues.delete(session);
     this.#interrupted.delete(session);
     this.#host.awaitNoWake(session);
     session.unblocked();
@@ -106,19 +106,19 @@ export class Waker {
     if (awaitsKeys && !isDue) return false;
     const from = this.#begin(session, entry);
     if (awaitsKeys) this.#giveUp(session, command, entry, from);
-    else this.#ask(session, command, entry, from, isDue);
+    else this.#retry(session, command, entry, from, isDue);
     return this.#finish(session, entry, from, false);
   }
 
   /** Ends a blocked command with an error that does not depend on the keyspace. */
   unblock(session: Session, error: string): void {
     const { blockedEntry } = session;
-    const from = this.#runner.goTo(session, session.blockedArgs);
+    const from = this.#runner.switchTo(session, session.blockedArgs);
     this.#runner.reply.error(error);
     if (blockedEntry !== null) this.#count(blockedEntry, from);
     this.forget(session);
     session.output.finish(from, LEAVES_AT_ONCE);
-    this.#goOn(session);
+    this.#scheduleResume(session);
   }
 
   /**
@@ -165,7 +165,7 @@ export class Waker {
 
   /** Serves the commands whose keys the open unit has changed. */
   serveWithin(): void {
-    this.#keyLines.serve(
+    this.#waitQueues.serve(
       (key, length) => this.#typeOf(key, length),
       (session) => this.#answerWithin(session),
     );
@@ -188,7 +188,7 @@ export class Waker {
     const refusal = session.authRequired
       ? ERRORS.noAuth
       : denialOf(session, entry, session.blockedArgs);
-    if (refusal === null) this.#ask(session, command, entry, from, false);
+    if (refusal === null) this.#retry(session, command, entry, from, false);
     else this.#refuse(session, command, entry, from, refusal);
     if (!this.#finish(session, entry, from, true)) return false;
     if (entry.isWrite) session.acknowledges = true;
@@ -197,7 +197,7 @@ export class Waker {
 
   /** Switches the runner to this session and begins a unit, possibly nested. Returns the offset of the reply. */
   #begin(session: Session, entry: CommandEntry): number {
-    const from = this.#runner.goTo(session, session.blockedArgs);
+    const from = this.#runner.switchTo(session, session.blockedArgs);
     if (entry.touchesKeyspace) this.#unit.begin(entry);
     return from;
   }
@@ -207,18 +207,18 @@ export class Waker {
     const awaited = this.#unit.finishReply(session, entry, from);
     if (entry.touchesKeyspace && !within) this.#host.endUnit(awaited);
     if (session.blocked) return false;
-    this.#goOn(session);
+    this.#scheduleResume(session);
     return true;
   }
 
-  #goOn(session: Session): void {
+  #scheduleResume(session: Session): void {
     if (session.ended) return;
     this.#host.awaitTurn(session);
     this.#host.resumeLater(session);
   }
 
   /** Retries a command. It replies and stops blocking if its condition is met or if `isDue`. */
-  #ask(
+  #retry(
     session: Session,
     command: BlockedCommand,
     entry: CommandEntry,
@@ -226,16 +226,16 @@ export class Waker {
     isDue: boolean,
   ): void {
     const runner = this.#runner;
-    if (!runner.ask(session, command, entry)) {
+    if (!runner.retry(session, command, entry)) {
       if (!isDue) return;
-      command.giveUp(runner);
+      command.onTimeout(runner);
     }
     if (session.tracking !== null) {
-      this.#host.caches.ran(session, session.tracking, entry, runner.args);
+      this.#host.clientTracking.ran(session, session.tracking, entry, runner.args);
     }
     // Time spent blocked does not count for the slow log.
     const { slowCommands } = runner.node;
-    if (slowCommands.leastMs === 0) {
+    if (slowCommands.thresholdMs === 0) {
       slowCommands.note(entry, runner.args, session, 0, this.#host.clock.wallMs());
     }
     this.#count(entry, from);
@@ -245,8 +245,8 @@ export class Waker {
   /** Writes the timeout reply of a command. */
   #giveUp(session: Session, command: BlockedCommand, entry: CommandEntry, from: number): void {
     // A timeout reveals that the keys are empty, so it depends on the writes that emptied them (W2).
-    if ('type' in command.awaits) this.#see(session, entry, command.awaits);
-    command.giveUp(this.#runner);
+    if ('type' in command.awaits) this.#touchAwaitedKeys(session, entry, command.awaits);
+    command.onTimeout(this.#runner);
     this.#count(entry, from);
     this.forget(session);
   }
@@ -265,14 +265,14 @@ export class Waker {
     const { reply } = this.#runner;
     const { statistics } = this.#host;
     reply.error(error);
-    if ('type' in awaits) this.#see(session, entry, awaits);
+    if ('type' in awaits) this.#touchAwaitedKeys(session, entry, awaits);
     statistics.rejected[entry.id]++;
     statistics.countError(errorCode(reply.bytes, from));
     this.forget(session);
   }
 
   /** Touches the keys that the command is blocked on, so that its reply waits for their hazards. */
-  #see(session: Session, entry: CommandEntry, { from, end }: KeyChanges): void {
+  #touchAwaitedKeys(session: Session, entry: CommandEntry, { from, end }: KeyChanges): void {
     const { keyspace } = this.#host;
     const args = this.#storedArgs(session, entry);
     for (let i = from; i < end; i++) keyspace.peek(args.bytes, args.start(i), args.end(i));

@@ -87,7 +87,7 @@ test('connections may borrow unused maxmemory, which keys then cannot use', () =
   const host = smallHost();
   const { clientMemory } = host;
   const fill = (): void => {
-    while (clientMemory.hasRoomFor(6 * KIB)) host.connect();
+    while (clientMemory.hasCapacityFor(6 * KIB)) host.connect();
     clientMemory.refresh();
   };
   fill();

@@ -18,7 +18,7 @@ import type { ClientConnection } from './connection.ts';
 const KIB = 1024;
 
 /** Fixed costs of a connection, in bytes. Proxying adds a TLS connection between the two members. */
-const PLAIN_CONNECTION_BYTES = 6 * KIB;
+const PLAINTEXT_CONNECTION_BYTES = 6 * KIB;
 const TLS_CONNECTION_BYTES = 112 * KIB;
 export const PROXIED_CONNECTION_BYTES = 128 * KIB;
 
@@ -53,7 +53,7 @@ const BORROWED_SHARE = 3 / 4;
 const BORROWED_BUFFER_SHARE = 1 / 4;
 
 export function connectionBytes({ tls }: Pick<ClientConnection, 'tls'>): number {
-  return tls ? TLS_CONNECTION_BYTES : PLAIN_CONNECTION_BYTES;
+  return tls ? TLS_CONNECTION_BYTES : PLAINTEXT_CONNECTION_BYTES;
 }
 
 /** A connection, as the account sees it. */
@@ -196,12 +196,12 @@ export class ClientMemory {
   }
 
   /** Do more connections with these fixed costs fit? */
-  hasRoomFor(bytes: number): boolean {
+  hasCapacityFor(bytes: number): boolean {
     const { clientBytes, unusedBytes, sharedBytes } = this.#limits();
     const isOneOfMany = this.#fixedBytes + bytes > LEAST_BUFFER_BYTES;
     if (isOneOfMany && this.freeBytes - bytes < CONNECTION_RESERVE_BYTES) return false;
-    const room = clientBytes * FIXED_SHARE + unusedBytes * BORROWED_SHARE;
-    return this.#fixedBytes + sharedBytes + bytes <= room;
+    const freeSpace = clientBytes * FIXED_SHARE + unusedBytes * BORROWED_SHARE;
+    return this.#fixedBytes + sharedBytes + bytes <= freeSpace;
   }
 
   open(user: MemoryUser, fixedBytes: number): MemoryShare {

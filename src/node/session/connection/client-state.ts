@@ -101,7 +101,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   }
 
   /** Called when the connection's authentication state has changed. */
-  protected abstract standingChanged(): void;
+  protected abstract authChanged(): void;
   /** Closes the connection immediately and discards its output. */
   abstract abort(): void;
   /** Closes the connection immediately, or after the reply if its own command is running. */
@@ -146,17 +146,17 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   setProtocol(protocol: 2 | 3): void {
     if (protocol !== this.protocol && this.pushes !== null) this.orderPushes();
     this.output.protocol = protocol;
-    this.#judgeMode();
+    this.#updateSubscribedMode();
   }
 
   subscribe(kind: SubscriptionKind, name: string): void {
     this.host.publisher.subscriptions.subscribe(this, kind, name);
-    this.#judgeMode();
+    this.#updateSubscribedMode();
   }
 
   unsubscribe(kind: SubscriptionKind, name: string): void {
     this.host.publisher.subscriptions.unsubscribe(this, kind, name);
-    this.#judgeMode();
+    this.#updateSubscribedMode();
   }
 
   /** Unsubscribes from a shard channel whose slot has migrated to another shard, and notifies the client. */
@@ -166,7 +166,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.push(new Push(lostChannelOf(this.protocol, name, left), LEAVES_AT_ONCE));
   }
 
-  #judgeMode(): void {
+  #updateSubscribedMode(): void {
     this.inSubscribedMode = this.protocol === 2 && !this.subscribed.empty;
   }
 
@@ -236,7 +236,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
       this.logDenied('auth', args.text(0), args, userName);
       return false;
     }
-    this.#become(user);
+    this.#setUser(user);
     return true;
   }
 
@@ -244,7 +244,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   continueAs(userName: string): boolean {
     const user = this.host.users.find(userName);
     if (user === undefined || !user.on) return false;
-    this.#become(user);
+    this.#setUser(user);
     return true;
   }
 
@@ -252,11 +252,11 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     return this.#authenticated;
   }
 
-  #become(user: User): void {
+  #setUser(user: User): void {
     this.#user = user;
     this.#authenticated = true;
     this.authRequired = false;
-    this.standingChanged();
+    this.authChanged();
   }
 
   reset(): void {
@@ -266,7 +266,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.#user = this.host.users.default;
     this.#authenticated = false;
     this.authRequired = !this.host.users.isOpen;
-    this.standingChanged();
+    this.authChanged();
     this.clientName = '';
     this.database = 0;
     this.readOnly = false;
@@ -288,11 +288,11 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     if (this.#authenticated) {
       const user = users.find(before.name);
       if (user === undefined || !user.on) this.kill();
-      else this.#become(user);
+      else this.#setUser(user);
     } else {
       this.#user = users.default;
       this.authRequired = !users.isOpen;
-      this.standingChanged();
+      this.authChanged();
     }
     if (!mayKeepListening(this, before, this.host.node.commands)) this.kill();
   }

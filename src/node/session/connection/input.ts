@@ -38,11 +38,11 @@ export class Input {
     }
     this.stopped = true;
     this.decoder.hold();
-    this.readOn();
+    this.resumeReading();
   }
 
   /** Resumes reading from the socket. */
-  readOn(): void {
+  resumeReading(): void {
     if (!this.paused) return;
     this.paused = false;
     this.#connection.resume();

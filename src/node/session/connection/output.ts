@@ -14,13 +14,13 @@ import type { ReplyMode } from '#node/commands/session-port.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import type { ClientConnection } from './connection.ts';
 import type { PushQueue } from '#node/session/push/push-queue.ts';
-import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, WithheldRanges } from './pending-replies.ts';
+import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, PendingReplies } from './pending-replies.ts';
 
 /**
  * If the shared buffer holds more than this, a connection uses its private buffer, so that the largest reply still
  * fits.
  */
-const CROWDED_BYTES = 1024 * 1024;
+const MAX_SHARED_BYTES = 1024 * 1024;
 /** Output larger than this is given to the connection instead of being copied. */
 const GIVEN_BYTES = 8 * 1024 * 1024;
 
@@ -37,18 +37,18 @@ export class Output {
   #end = 0;
   #own: ReplyWriter | null = null;
   /** The pending ranges of the private buffer. */
-  readonly #withheld = new WithheldRanges();
+  readonly #pending = new PendingReplies();
   #mode: ReplyMode = 'on';
   /** CLIENT REPLY SKIP: 2 while that command runs, 1 while the next one does. */
   #skip = 0;
   /** Replies are dropped: the mode is not `on`, or one is skipped. */
   #silent = false;
   /** Set by {@link answerAlways}. */
-  #aloud = false;
+  #forceReply = false;
   /** Set if the current reply turns pushes on or off or changes their format. Later pushes wait in this queue. */
-  #turning: PushQueue | null = null;
+  #laterPushes: PushQueue | null = null;
   /** The newest batch awaited by the pushes that were written before that reply. */
-  #broughtUpTo = LEAVES_AT_ONCE;
+  #earlierPushesBatch = LEAVES_AT_ONCE;
 
   constructor(shared: ReplyWriter) {
     this.#shared = shared;
@@ -88,13 +88,13 @@ export class Output {
 
   /** Selects the buffer before this connection's commands run. */
   begin(): void {
-    if (!this.#withheld.empty) return;
+    if (!this.#pending.empty) return;
     const shared = this.#shared;
     if (this.#from === this.#end) {
       this.#from = shared.length;
       this.#onceEnd = shared.length;
       this.#end = shared.length;
-      if (shared.length > CROWDED_BYTES) {
+      if (shared.length > MAX_SHARED_BYTES) {
         this.#moveToOwn(this.#end);
         return;
       }
@@ -109,7 +109,7 @@ export class Output {
 
   /** The reply that is being written is sent whatever the mode. */
   answerAlways(): void {
-    this.#aloud = true;
+    this.#forceReply = true;
   }
 
   /** Writes all queued pushes before the reply of the running command. */
@@ -117,64 +117,64 @@ export class Output {
     pushes.after = LEAVES_AT_ONCE;
     for (let push = pushes.take(Infinity); push !== null; push = pushes.take(Infinity)) {
       this.writer.raw(push.bytes);
-      this.#broughtUpTo = Math.max(this.#broughtUpTo, push.awaited);
+      this.#earlierPushesBatch = Math.max(this.#earlierPushesBatch, push.awaited);
     }
   }
 
   /** Makes later pushes wait for the reply of the running command. */
   beforePushes(pushes: PushQueue): void {
-    this.#turning = pushes;
+    this.#laterPushes = pushes;
   }
 
   /** The reply that is being written changes which pushes the connection gets, and may include earlier ones. */
   get ordersPushes(): boolean {
-    return this.#turning !== null;
+    return this.#laterPushes !== null;
   }
 
   /**
-   * Completes the reply that starts at offset `from`. It waits for the batch number `index` (see pending-replies.ts).
+   * Completes the reply that starts at offset `from`. It waits for the batch number `batch` (see pending-replies.ts).
    */
-  finish(from: number, index: number): void {
-    if (this.#turning === null) {
-      this.#finish(from, index);
+  finish(from: number, batch: number): void {
+    if (this.#laterPushes === null) {
+      this.#finish(from, batch);
       return;
     }
-    this.#finish(from, Math.max(index, this.#broughtUpTo));
-    this.#broughtUpTo = LEAVES_AT_ONCE;
-    this.#turning.after = this.lastIndex;
-    this.#turning = null;
-    this.#aloud = false;
+    this.#finish(from, Math.max(batch, this.#earlierPushesBatch));
+    this.#earlierPushesBatch = LEAVES_AT_ONCE;
+    this.#laterPushes.after = this.lastBatch;
+    this.#laterPushes = null;
+    this.#forceReply = false;
   }
 
-  #finish(from: number, index: number): void {
+  #finish(from: number, batch: number): void {
     const { writer } = this;
     if (this.#silent) this.#drop(from);
     const { length } = writer;
     if (length === from) return;
     if (writer !== this.#shared) {
-      this.#withheld.add(length, index);
+      this.#pending.add(length, batch);
       return;
     }
-    if (index > WAITS_FOR_LEASE) {
+    if (batch > WAITS_FOR_LEASE) {
       this.#moveToOwn(this.#from);
       const own = this.writer;
       own.raw(writer.bytes, from, length);
-      this.#withheld.add(own.length, index);
+      this.#pending.add(own.length, batch);
       writer.truncate(from);
       return;
     }
-    if (index === LEAVES_AT_ONCE && this.#onceEnd === from) this.#onceEnd = length;
+    if (batch === LEAVES_AT_ONCE && this.#onceEnd === from) this.#onceEnd = length;
     this.#end = length;
   }
 
   /**
-   * Sends the leading replies that wait for batch `index` or an earlier one, and returns the number of bytes sent.
+   * Sends the leading replies that wait for batch `batch` or an earlier one, and returns the number of bytes sent.
    * Leaves nothing in the shared buffer.
    */
-  release(index: number, connection: ClientConnection): number {
+  release(batch: number, connection: ClientConnection): number {
     const from = this.#from;
     if (from < this.#end) {
-      const upTo = index >= WAITS_FOR_LEASE ? this.#end : this.#onceEnd;
+      const upTo = batch >= WAITS_FOR_LEASE ? this.#end : this.#onceEnd;
       if (upTo > from && !giveTail(this.#shared, from, upTo, connection)) {
         connection.send(this.#shared.bytes, from, upTo);
       }
@@ -188,7 +188,7 @@ export class Output {
     }
     const own = this.#own;
     if (own === null) return 0;
-    const end = this.#withheld.take(index);
+    const end = this.#pending.take(batch);
     if (end <= 0) {
       // A discarded reply may have enlarged the buffer.
       if (own.length === 0) own.clear();
@@ -198,29 +198,29 @@ export class Output {
       connection.send(own.bytes, 0, end);
       own.discardFront(end);
     }
-    this.#withheld.shift(end);
+    this.#pending.shift(end);
     return end;
   }
 
   /** All replies have been sent. */
   get empty(): boolean {
-    return this.#from === this.#end && this.#withheld.empty;
+    return this.#from === this.#end && this.#pending.empty;
   }
 
-  /** Whether replies that wait for at most batch `index` are still held back (async durability; see `LossBound`). */
-  holdsBack(index: number): boolean {
-    return this.#withheld.isDue(index);
+  /** Whether replies that wait for at most batch `batch` are still held back (async durability; see `LossBound`). */
+  holdsBack(batch: number): boolean {
+    return this.#pending.isDue(batch);
   }
 
   /** Some reply waits for a commit or for the lease. */
-  get withholding(): boolean {
-    return this.#onceEnd < this.#end || !this.#withheld.empty;
+  get hasPending(): boolean {
+    return this.#onceEnd < this.#end || !this.#pending.empty;
   }
 
   /** The newest batch that a reply waits for; {@link LEAVES_AT_ONCE} if none waits. */
-  get lastIndex(): number {
+  get lastBatch(): number {
     if (this.#onceEnd < this.#end) return WAITS_FOR_LEASE;
-    return this.#withheld.lastIndex;
+    return this.#pending.lastBatch;
   }
 
   /** The number of unsent bytes. */
@@ -249,13 +249,13 @@ export class Output {
     this.#from = this.#end;
     this.#onceEnd = this.#end;
     this.#own?.clear();
-    this.#withheld.clear();
+    this.#pending.clear();
   }
 
   /** Drops a reply that the client does not want. */
   #drop(from: number): void {
-    if (!this.#aloud) this.writer.truncate(from);
-    this.#aloud = false;
+    if (!this.#forceReply) this.writer.truncate(from);
+    this.#forceReply = false;
     if (this.#skip > 0) this.#skip--;
     this.#silent = this.#mode !== 'on' || this.#skip > 0;
   }
@@ -266,10 +266,10 @@ export class Output {
     const own = (this.#own ??= new ReplyWriter());
     own.protocol = this.#protocol;
     // The limit may have been lowered since the shared buffer was written.
-    own.mostBytes = Math.max(shared.mostBytes, shared.length);
+    own.maxBytes = Math.max(shared.maxBytes, shared.length);
     own.raw(shared.bytes, start, this.#end);
-    if (this.#onceEnd > start) this.#withheld.add(this.#onceEnd - start, LEAVES_AT_ONCE);
-    if (this.#end > this.#onceEnd) this.#withheld.add(this.#end - start, WAITS_FOR_LEASE);
+    if (this.#onceEnd > start) this.#pending.add(this.#onceEnd - start, LEAVES_AT_ONCE);
+    if (this.#end > this.#onceEnd) this.#pending.add(this.#end - start, WAITS_FOR_LEASE);
     this.#from = this.#end;
     this.#onceEnd = this.#end;
     this.writer = own;

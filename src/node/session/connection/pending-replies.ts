@@ -12,55 +12,55 @@ export const LEAVES_AT_ONCE = -1;
 export const WAITS_FOR_LEASE = 0;
 
 /** The arrays are compacted when more than this many ranges have been sent. */
-const MOST_PASSED = 64;
+const COMPACT_THRESHOLD = 64;
 
-export class WithheldRanges {
+export class PendingReplies {
   /**
    * Parallel arrays of end offsets and batch numbers, valid in [#first, #count). They are not truncated when the queue
    * empties, because the next reply would allocate them again.
    */
   readonly #ends: number[] = [];
-  readonly #indices: number[] = [];
+  readonly #batches: number[] = [];
   #first = 0;
   #count = 0;
 
-  /** Whether an unsent range waits for batch `index` or an earlier one. */
-  isDue(index: number): boolean {
-    return this.#first < this.#count && this.#indices[this.#first] <= index;
+  /** Whether an unsent range waits for batch `batch` or an earlier one. */
+  isDue(batch: number): boolean {
+    return this.#first < this.#count && this.#batches[this.#first] <= batch;
   }
 
   /** The batch that the last range waits for; {@link LEAVES_AT_ONCE} if there is no range. */
-  get lastIndex(): number {
-    return this.#first === this.#count ? LEAVES_AT_ONCE : this.#indices[this.#count - 1];
+  get lastBatch(): number {
+    return this.#first === this.#count ? LEAVES_AT_ONCE : this.#batches[this.#count - 1];
   }
 
   get empty(): boolean {
     return this.#first === this.#count;
   }
 
-  /** Appends a range that ends at offset `end` and waits for batch `index`. */
-  add(end: number, index: number): void {
+  /** Appends a range that ends at offset `end` and waits for batch `batch`. */
+  add(end: number, batch: number): void {
     const last = this.#count - 1;
-    if (last >= this.#first && index <= this.#indices[last]) {
+    if (last >= this.#first && batch <= this.#batches[last]) {
       this.#ends[last] = end;
       return;
     }
     this.#ends[this.#count] = end;
-    this.#indices[this.#count++] = index;
+    this.#batches[this.#count++] = batch;
   }
 
   /**
-   * Removes the ranges that wait for at most batch `index`. Returns the end offset of the last one, or -1 if there is
+   * Removes the ranges that wait for at most batch `batch`. Returns the end offset of the last one, or -1 if there is
    * none.
    */
-  take(index: number): number {
+  take(batch: number): number {
     let end = -1;
     const count = this.#count;
-    while (this.#first < count && this.#indices[this.#first] <= index) {
+    while (this.#first < count && this.#batches[this.#first] <= batch) {
       end = this.#ends[this.#first++];
     }
     if (this.#first === count) this.clear();
-    else if (this.#first > MOST_PASSED && this.#first * 2 > count) this.#compact();
+    else if (this.#first > COMPACT_THRESHOLD && this.#first * 2 > count) this.#compact();
     return end;
   }
 
@@ -77,9 +77,9 @@ export class WithheldRanges {
   #compact(): void {
     const left = this.#count - this.#first;
     this.#ends.copyWithin(0, this.#first, this.#count);
-    this.#indices.copyWithin(0, this.#first, this.#count);
+    this.#batches.copyWithin(0, this.#first, this.#count);
     this.#ends.length = left;
-    this.#indices.length = left;
+    this.#batches.length = left;
     this.#first = 0;
     this.#count = left;
   }

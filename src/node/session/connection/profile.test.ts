@@ -4,15 +4,15 @@ import { latin1, utf8 } from '#base/bytes.ts';
 import { continueAs, profileOf } from './profile.ts';
 import { request, TestHost } from '#node/session/testing/host.ts';
 
-function plainHost(): TestHost {
+function standaloneHost(): TestHost {
   const host = new TestHost();
   host.clusterMode = false;
   return host;
 }
 
 test('a command for the primary and all later input are forwarded once and in order', () => {
-  const host = plainHost();
-  host.leading = { kind: 'park' };
+  const host = standaloneHost();
+  host.primaryRefusal = { kind: 'park' };
   const client = host.connect();
   const behind = 'PING\r\n*2\r\n$3\r\nGET\r\n$1\r\n';
   client.raw(utf8(`ECHO a\r\nSET k "v w"\r\n${behind}`));
@@ -30,20 +30,20 @@ test('a command for the primary and all later input are forwarded once and in or
 });
 
 test('a client that half-closes gets the replies to its buffered commands before the connection closes', () => {
-  const host = plainHost();
-  host.leading = { kind: 'park' };
+  const host = standaloneHost();
+  host.primaryRefusal = { kind: 'park' };
   const client = host.connect();
   client.raw(utf8('SET k v\r\nGET k\r\n'));
   client.session.endInput();
   expect(client.connection.state).toBe('open');
-  host.leading = null;
+  host.primaryRefusal = null;
   client.session.resume();
   expect(client.connection.take()).toBe('+OK\r\n$1\r\nv\r\n');
   expect(client.connection.state).toBe('closed');
 });
 
 test('a session continues from a profile unless its user no longer exists', () => {
-  const host = plainHost();
+  const host = standaloneHost();
   const former = host.connect();
   for (const line of ['HELLO 3 SETNAME till', 'CLIENT NO-TOUCH on', 'CLIENT SETINFO lib-name x']) {
     former.send(...line.split(' '));
@@ -51,11 +51,11 @@ test('a session continues from a profile unless its user no longer exists', () =
   former.send('client', 'reply', 'skip');
   host.nowMs += 5000;
   const profile: unknown = JSON.parse(JSON.stringify(profileOf(former.session, host.nowMs)));
-  const next = plainHost().connect();
+  const next = standaloneHost().connect();
   expect(continueAs(next.session, profile)).toBe(true);
   expect(next.session.describe()).toMatch(/name=till age=5 .*flags=T .*resp=3 lib-name=x /);
   expect(next.send('echo', 'a')).toBe('');
   expect(next.send('echo', 'b')).toBe('$1\r\nb\r\n');
-  const other = plainHost().connect();
+  const other = standaloneHost().connect();
   expect(continueAs(other.session, { ...(profile as object), user: 'nobody' })).toBe(false);
 });

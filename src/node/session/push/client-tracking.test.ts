@@ -11,7 +11,7 @@ function start(): { host: TestHost; reader: TestClient; writer: TestClient } {
   return { host, reader, writer };
 }
 
-const outdated = (key: string): string =>
+const invalidation = (key: string): string =>
   `>2\r\n$10\r\ninvalidate\r\n*1\r\n$${key.length}\r\n${key}\r\n`;
 const EVERYTHING = '>2\r\n$10\r\ninvalidate\r\n_\r\n';
 
@@ -23,7 +23,7 @@ test('W10: an invalidation is sent when the change is committed', () => {
   writer.send('SET', 'k', 'v');
   expect(reader.connection.take()).toBe('');
   host.commit();
-  expect(reader.connection.take()).toBe(outdated('k'));
+  expect(reader.connection.take()).toBe(invalidation('k'));
 });
 
 test('an old value never arrives after its invalidation', () => {
@@ -34,7 +34,7 @@ test('an old value never arrives after its invalidation', () => {
   reader.send('GET', 'k');
   writer.send('SET', 'k', 'new');
   host.commit();
-  expect(reader.connection.take()).toBe(`+OK\r\n$3\r\nold\r\n${outdated('k')}`);
+  expect(reader.connection.take()).toBe(`+OK\r\n$3\r\nold\r\n${invalidation('k')}`);
 });
 
 test('expiry and FLUSHALL also send invalidations', () => {
@@ -47,7 +47,7 @@ test('expiry and FLUSHALL also send invalidations', () => {
   keyspace.nowMs += 100;
   keyspace.expireSlice(10);
   host.commit();
-  expect(reader.connection.take()).toBe(outdated('k'));
+  expect(reader.connection.take()).toBe(invalidation('k'));
   reader.send('GET', 'k');
   writer.send('SET', 'elsewhere', 'v');
   writer.send('FLUSHALL');
@@ -57,16 +57,16 @@ test('expiry and FLUSHALL also send invalidations', () => {
 test('above tracking-table-max-keys, a key is evicted with an invalidation that follows its value', () => {
   const { host, reader } = start();
   host.durable = false;
-  host.caches.keys.limit = 2;
+  host.clientTracking.keys.limit = 2;
   expect(reader.send('MGET', '{t}a', '{t}b')).toBe('*2\r\n_\r\n_\r\n');
-  expect(reader.send('GET', '{t}c')).toBe(`_\r\n${outdated('{t}a')}`);
+  expect(reader.send('GET', '{t}c')).toBe(`_\r\n${invalidation('{t}a')}`);
   expect(reader.send('MGET', '{t}d', '{t}e', '{t}f')).toMatch(/^\*3\r\n_\r\n_\r\n_\r\n(>2.*){3}$/s);
-  expect(host.caches.keys.size).toBe(2);
-  host.caches.keys.limit = 1;
-  host.caches.keepWithinLimit();
+  expect(host.clientTracking.keys.size).toBe(2);
+  host.clientTracking.keys.limit = 1;
+  host.clientTracking.keepWithinLimit();
   host.commit();
   expect(reader.connection.take()).toMatch(/^>2.*\{t\}[a-f]\r\n$/s);
-  expect(host.caches.keys.size).toBe(1);
+  expect(host.clientTracking.keys.size).toBe(1);
 });
 
 test('W6: a full invalidation is sent without waiting for a commit, and later reads are tracked', () => {
@@ -76,7 +76,7 @@ test('W6: a full invalidation is sent without waiting for a commit, and later re
   reader.connection.take();
   writer.send('SET', 'k', 'v');
   host.pushes.discard();
-  host.caches.forgetAll(0);
+  host.clientTracking.invalidateAll(0);
   expect(reader.connection.take()).toBe(EVERYTHING);
   host.commit();
   reader.send('GET', 'k');
@@ -84,7 +84,7 @@ test('W6: a full invalidation is sent without waiting for a commit, and later re
   expect(reader.connection.take()).toBe('$1\r\nv\r\n');
   writer.send('SET', 'k', 'w');
   host.commit();
-  expect(reader.connection.take()).toBe(outdated('k'));
+  expect(reader.connection.take()).toBe(invalidation('k'));
 });
 
 test('W6: keys changed before a step-down are not reported to BCAST clients', () => {
@@ -94,7 +94,7 @@ test('W6: keys changed before a step-down are not reported to BCAST clients', ()
   writer.send('SET', 'told', 'v');
   host.keyspace.setString(new Uint8Array(1), 0, 1, new Uint8Array(1), 0, 1, 0);
   host.pushes.discard();
-  host.caches.forgetAll(0);
+  host.clientTracking.invalidateAll(0);
   expect(reader.connection.take()).toBe(EVERYTHING);
   host.commit();
   expect(reader.connection.take()).toBe('');
@@ -102,13 +102,13 @@ test('W6: keys changed before a step-down are not reported to BCAST clients', ()
 
 test('a tracking client is closed if its REDIRECT target cannot receive a full invalidation', () => {
   const { host, reader, writer } = start();
-  const told = host.connect();
-  told.send('HELLO', 3);
-  reader.send('CLIENT', 'TRACKING', 'ON', 'REDIRECT', told.session.id);
-  told.session.closed();
+  const redirectTarget = host.connect();
+  redirectTarget.send('HELLO', 3);
+  reader.send('CLIENT', 'TRACKING', 'ON', 'REDIRECT', redirectTarget.session.id);
+  redirectTarget.session.closed();
   writer.send('SET', 'k', 'v');
-  host.caches.forgetAll(0);
+  host.clientTracking.invalidateAll(0);
   expect(reader.session.ended).toBe(true);
   expect(writer.session.ended).toBe(false);
-  expect(host.caches.size).toBe(0);
+  expect(host.clientTracking.size).toBe(0);
 });

@@ -7,9 +7,9 @@
  * - An invalidation is sent when the change is committed, after the replies of that commit (W10). It therefore never
  *   overtakes the value that it invalidates.
  * - A connection is sent only the names of keys that its user may read.
- * - {@link Caches.forgetAll} replaces the invalidations that are lost when this member steps down or loses its lease.
+ * - {@link ClientTracking.invalidateAll} replaces the invalidations that are lost when this member steps down or loses its lease.
  */
-import { fromLatin1, latin1, passingBytes } from '#base/bytes.ts';
+import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { KEY_READ } from '#node/acl/selector.ts';
 import type { User } from '#node/acl/users.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -42,7 +42,7 @@ interface TrackingClient extends PushTarget {
   readonly user: User;
   readonly subscribed: Subscribed;
   readonly transaction: Transaction;
-  readonly withholding: boolean;
+  readonly hasPending: boolean;
   tracking: Tracking | null;
   acceptsPush(): boolean;
   push(push: Push): void;
@@ -84,7 +84,7 @@ interface Prefix {
 const keyPositions = new KeyPositions();
 const message = new ReplyWriter();
 
-export class Caches implements ChangeListener {
+export class ClientTracking implements ChangeListener {
   readonly keys = new TrackedKeys();
   readonly #host: TrackingHost;
   readonly #sessions = new Set<TrackingClient>();
@@ -152,12 +152,12 @@ export class Caches implements ChangeListener {
     const keyPatterns = keyPatternsOf(session);
     if (keyPatterns === tracking.keyPatterns) return;
     tracking.keyPatterns = keyPatterns;
-    if (!readsAnyKey(session)) this.#tell(session, null, this.#afterReplies(session));
+    if (!readsAnyKey(session)) this.#invalidate(session, null, this.#afterReplies(session));
   }
 
   /** Records the keys that a tracking connection's command has read. */
   ran(session: TrackingClient, tracking: Tracking, entry: CommandEntry, args: Arguments): void {
-    if (entry.isReadOnly && entry.hasKeys && remembers(tracking)) {
+    if (entry.isReadOnly && entry.hasKeys && tracksReads(tracking)) {
       extractKeys(entry.spec, args, keyPositions);
       for (let k = 0; k < keyPositions.count; k++) {
         const at = keyPositions.positions[k];
@@ -183,7 +183,7 @@ export class Caches implements ChangeListener {
         const mode = session?.tracking?.mode;
         if (session === undefined || mode === undefined || mode.prefixes !== null) continue;
         if (mode.noLoop && session === runner.writer) continue;
-        this.#tell(session, [key], this.#changeAwaits);
+        this.#invalidate(session, [key], this.#changeAwaits);
       }
     }
     for (const [prefix, state] of this.#prefixes) {
@@ -199,7 +199,7 @@ export class Caches implements ChangeListener {
 
   allChanged(): void {
     this.keys.clear();
-    for (const session of this.#sessions) this.#tell(session, null, this.#changeAwaits);
+    for (const session of this.#sessions) this.#invalidate(session, null, this.#changeAwaits);
   }
 
   /** Queues the invalidations for BCAST clients. Call it once per event-loop iteration, before pushes are released. */
@@ -213,9 +213,10 @@ export class Caches implements ChangeListener {
       const keys = [...changed.keys()].toSorted((one, other) => (one < other ? -1 : 1));
       for (const session of followers) {
         const noLoop = session.tracking?.mode.noLoop ?? false;
-        const told = noLoop ? keys.filter((key) => changed.get(key) !== session) : keys;
-        if (overflowed) this.#tell(session, null, this.#broadcastAfter);
-        else if (told.length > 0) this.#tell(session, told, this.#broadcastAfter);
+        const invalidated = noLoop ? keys.filter((key) => changed.get(key) !== session) : keys;
+        if (overflowed) this.#invalidate(session, null, this.#broadcastAfter);
+        else if (invalidated.length > 0)
+          this.#invalidate(session, invalidated, this.#broadcastAfter);
       }
       changed.clear();
       prefix.overflowed = false;
@@ -229,7 +230,7 @@ export class Caches implements ChangeListener {
    *
    * @param committed the newest committed batch. Replies that wait for a later batch have not been sent.
    */
-  forgetAll(committed: number): void {
+  invalidateAll(committed: number): void {
     // After a step-down, these changes must not be revealed.
     for (const prefix of this.#prefixes.values()) {
       prefix.changed.clear();
@@ -246,7 +247,7 @@ export class Caches implements ChangeListener {
         continue;
       }
       const after = target.pushes?.after ?? LEAVES_AT_ONCE;
-      if (target.withholding && (after === WAITS_FOR_LEASE || after > committed)) {
+      if (target.hasPending && (after === WAITS_FOR_LEASE || after > committed)) {
         // The reply that enables pushes is still pending, so the client does not expect an invalidation yet.
         target.abort();
         session.abort();
@@ -270,7 +271,7 @@ export class Caches implements ChangeListener {
       for (const id of this.keys.take(key) ?? []) {
         const session = sessions.get(id);
         if (session === undefined || session.tracking === null) continue;
-        this.#tell(session, [key], this.#afterReplies(session));
+        this.#invalidate(session, [key], this.#afterReplies(session));
       }
     }
   }
@@ -279,11 +280,11 @@ export class Caches implements ChangeListener {
   #afterReplies({ output }: TrackingClient): number {
     const { keyspace, newestBatch, waitsForCommit } = this.#host;
     if (!waitsForCommit) return WAITS_FOR_LEASE;
-    return Math.max(WAITS_FOR_LEASE, newestBatch, keyspace.awaitedBatch, output.lastIndex);
+    return Math.max(WAITS_FOR_LEASE, newestBatch, keyspace.awaitedBatch, output.lastBatch);
   }
 
   /** Queues an invalidation of `keys` (null for all keys) for a connection or its redirect target. */
-  #tell(session: TrackingClient, keys: readonly string[] | null, awaited: number): void {
+  #invalidate(session: TrackingClient, keys: readonly string[] | null, awaited: number): void {
     const readable = keys === null ? null : readableKeys(session, keys);
     if (readable?.length === 0) return;
     const target = this.#targetOf(session);
@@ -323,7 +324,7 @@ function readableKeys(session: TrackingClient, keys: readonly string[]): readonl
   if (readsAnyKey(session)) return keys;
   if (session.authRequired) return [];
   return keys.filter((key) => {
-    const bytes = passingBytes(key);
+    const bytes = scratchLatin1(key);
     return session.user.selectors.some((one) => one.allowsKey(bytes, 0, key.length, KEY_READ));
   });
 }
@@ -333,7 +334,7 @@ function keyPatternsOf({ authRequired, user }: TrackingClient): string {
 }
 
 /** Whether the keys read by the current command are tracked. */
-function remembers({ mode, caching }: Tracking): boolean {
+function tracksReads({ mode, caching }: Tracking): boolean {
   if (mode.prefixes !== null) return false;
   return mode.reads === 'all' || caching === (mode.reads === 'optin');
 }

@@ -36,7 +36,7 @@ export class Publisher {
     this.#mostBytes = mostBytes;
   }
 
-  hasRoom(count: number, nameBytes: number): boolean {
+  hasCapacity(count: number, nameBytes: number): boolean {
     return this.subscriptions.bytes + Subscriptions.bytesOf(count, nameBytes) <= this.#mostBytes;
   }
 

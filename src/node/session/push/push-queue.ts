@@ -25,7 +25,7 @@ const OVERHEAD_BYTES = 16;
 /** Heap memory of a push and its byte array, without the bytes. */
 export const PUSH_OBJECT_BYTES = 512;
 /** The array is compacted when at least this many pushes have been sent. */
-const MOST_PASSED = 1024;
+const COMPACT_THRESHOLD = 1024;
 
 /** One push, shared by any number of connections that use the same protocol version. */
 export class Push {
@@ -84,17 +84,17 @@ export class PushQueue {
     this.overflowed = true;
   }
 
-  /** Removes and returns the first push if it waits for at most batch `index`. */
-  take(index: number): Push | null {
-    let push = this.#takeFirst(index);
-    while (push?.isVoid === true) push = this.#takeFirst(index);
+  /** Removes and returns the first push if it waits for at most batch `batch`. */
+  take(batch: number): Push | null {
+    let push = this.#takeFirst(batch);
+    while (push?.isVoid === true) push = this.#takeFirst(batch);
     return push;
   }
 
-  #takeFirst(index: number): Push | null {
-    if (this.#first === this.#pushes.length || index < this.after) return null;
+  #takeFirst(batch: number): Push | null {
+    if (this.#first === this.#pushes.length || batch < this.after) return null;
     const push = this.#pushes[this.#first];
-    if (push.awaited > index) return null;
+    if (push.awaited > batch) return null;
     this.bytes -= push.bytes.length + OVERHEAD_BYTES;
     this.ownBytes -= this.#ownBytesOf(push);
     this.#first++;
@@ -104,7 +104,7 @@ export class PushQueue {
       this.#first = 0;
     } else if (this.#first === this.#pushes.length) {
       this.clear();
-    } else if (this.#first >= MOST_PASSED && this.#first * 2 > this.#pushes.length) {
+    } else if (this.#first >= COMPACT_THRESHOLD && this.#first * 2 > this.#pushes.length) {
       this.#pushes.splice(0, this.#first);
       this.#first = 0;
     }

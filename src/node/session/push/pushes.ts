@@ -56,7 +56,7 @@ export class Pushes {
   readonly #above = new Set<PushTarget>();
   #undecided: Push[] = [];
   /** Something was added since the last release. */
-  #news = false;
+  #hasNew = false;
   #releasedUpTo = LEAVES_AT_ONCE;
   readonly #joined = new ReplyWriter();
 
@@ -85,9 +85,9 @@ export class Pushes {
     return this.#undecided.length > 0;
   }
 
-  /** Called at the end of a unit: makes its pushes wait for batch `index`. */
-  decide(index: number): void {
-    for (const push of this.#undecided) push.awaited = index;
+  /** Called at the end of a unit: makes its pushes wait for batch `batch`. */
+  decide(batch: number): void {
+    for (const push of this.#undecided) push.awaited = batch;
     this.#undecided.length = 0;
   }
 
@@ -104,16 +104,16 @@ export class Pushes {
   }
 
   /**
-   * Detaches the pushes of a paused unit, so that other commands decide only their own. Pass them to {@link takeBack}
+   * Detaches the pushes of a paused unit, so that other commands decide only their own. Pass them to {@link reattachUndecided}
    * before the unit resumes.
    */
-  setAside(): readonly Push[] {
+  detachUndecided(): readonly Push[] {
     const pushes = this.#undecided;
     this.#undecided = [];
     return pushes;
   }
 
-  takeBack(pushes: readonly Push[]): void {
+  reattachUndecided(pushes: readonly Push[]): void {
     this.#undecided = pushes.concat(this.#undecided);
   }
 
@@ -135,12 +135,12 @@ export class Pushes {
     const queue = session.pushes;
     queue.add(push);
     if (queue.ownBytes > UNCOUNTED_BYTES) session.memory.measure();
-    this.#news = true;
+    this.#hasNew = true;
     if (!queue.awaited) {
       queue.awaited = true;
       this.#waiting.push(session);
     }
-    this.#judge(session, queue);
+    this.#enforceLimits(session, queue);
   }
 
   /** Some push has not been sent. */
@@ -148,17 +148,17 @@ export class Pushes {
     return this.#waiting.length > 0;
   }
 
-  /** Sends the pushes that wait for at most batch `index`. Call it after the replies for that batch have been sent. */
-  release(index: number): void {
-    if (!this.#news && index === this.#releasedUpTo) return;
-    this.#news = false;
-    this.#releasedUpTo = index;
+  /** Sends the pushes that wait for at most batch `batch`. Call it after the replies for that batch have been sent. */
+  release(batch: number): void {
+    if (!this.#hasNew && batch === this.#releasedUpTo) return;
+    this.#hasNew = false;
+    this.#releasedUpTo = batch;
     const waiting = this.#waiting;
     let kept = 0;
     for (const session of waiting) {
       const queue = session.pushes;
       if (queue === null) continue;
-      this.#send(session, queue, index);
+      this.#send(session, queue, batch);
       if (!queue.empty && !session.ended) waiting[kept++] = session;
       else queue.awaited = false;
     }
@@ -191,23 +191,23 @@ export class Pushes {
     this.#waiting = this.#waiting.filter(({ pushes }) => pushes?.awaited);
   }
 
-  #send(session: PushTarget, queue: PushQueue, index: number): void {
+  #send(session: PushTarget, queue: PushQueue, batch: number): void {
     if (queue.overflowed) {
       this.#cut(session);
       return;
     }
     // A push must not overtake a reply that it may refer to.
-    const mustWait = session.output.holdsBack(index);
+    const mustWait = session.output.holdsBack(batch);
     // Sending uses more memory, because each socket copies a push that the queues share.
     if (mustWait || (this.#host.clientMemory.isOver && queue.bytes > UNCOUNTED_BYTES)) {
-      this.#news = true;
+      this.#hasNew = true;
       return;
     }
-    let push = queue.take(index);
+    let push = queue.take(batch);
     if (push === null || session.ended) return;
     const { connection } = session;
     const joined = this.#joined;
-    for (let next = queue.take(index); next !== null; next = queue.take(index)) {
+    for (let next = queue.take(batch); next !== null; next = queue.take(batch)) {
       joined.raw(push.bytes);
       push = next;
       if (joined.length + push.bytes.length <= JOINED_BYTES) continue;
@@ -222,7 +222,7 @@ export class Pushes {
       this.#sendJoined(session);
     }
     session.memory.measure();
-    this.#judge(session, queue);
+    this.#enforceLimits(session, queue);
     if (queue.overflowed) this.#cut(session);
   }
 
@@ -233,7 +233,7 @@ export class Pushes {
     joined.clear();
   }
 
-  #judge(session: PushTarget, queue: PushQueue): void {
+  #enforceLimits(session: PushTarget, queue: PushQueue): void {
     const { hardBytes, softBytes } = this.#host.limits.pushes;
     const bytes = backlog(session, queue);
     if (hardBytes > 0 && bytes > hardBytes) {
@@ -247,7 +247,7 @@ export class Pushes {
   /** The connection is closed at the next release, because the caller may be iterating over connections. */
   #overflow(session: PushTarget, queue: PushQueue): void {
     queue.overflow();
-    this.#news = true;
+    this.#hasNew = true;
     if (queue.awaited) return;
     queue.awaited = true;
     this.#waiting.push(session);

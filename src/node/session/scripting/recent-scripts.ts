@@ -5,7 +5,7 @@
 import { sameBytes, viewOf } from '#base/copy.ts';
 
 /** The number of buckets; a power of two. */
-const PLACES = 256;
+const BUCKETS = 256;
 const FIRST_SHIFT = 24;
 
 interface Named<T> {
@@ -14,12 +14,12 @@ interface Named<T> {
 }
 
 export class RecentScripts<T> {
-  readonly #places: (Named<T> | null)[] = Array.from({ length: PLACES }, () => null);
+  readonly #buckets: (Named<T> | null)[] = Array.from({ length: BUCKETS }, () => null);
 
   /** Returns the value for bytes[start, end); null if there is none or another entry has replaced it. */
   find(bytes: Uint8Array, start: number, end: number): T | null {
     const view = viewOf(bytes);
-    const found = this.#places[placeOf(view, start, end)];
+    const found = this.#buckets[bucketOf(view, start, end)];
     if (found === null || found.name.byteLength !== end - start) return null;
     return sameBytes(found.name, 0, view, start, end - start) ? found.value : null;
   }
@@ -27,21 +27,21 @@ export class RecentScripts<T> {
   /** `name` is kept, and must not change. */
   remember(name: Uint8Array, value: T): void {
     const view = new DataView(name.buffer, name.byteOffset, name.byteLength);
-    this.#places[placeOf(view, 0, name.length)] = { name: view, value };
+    this.#buckets[bucketOf(view, 0, name.length)] = { name: view, value };
   }
 
   forget(value: T): void {
-    for (let at = 0; at < PLACES; at++)
-      if (this.#places[at]?.value === value) this.#places[at] = null;
+    for (let at = 0; at < BUCKETS; at++)
+      if (this.#buckets[at]?.value === value) this.#buckets[at] = null;
   }
 
   clear(): void {
-    this.#places.fill(null);
+    this.#buckets.fill(null);
   }
 }
 
 /** Hashes the length and the middle and last four bytes, because scripts often begin and end alike. */
-function placeOf(view: DataView, start: number, end: number): number {
+function bucketOf(view: DataView, start: number, end: number): number {
   const length = end - start;
   if (length < 4) return length;
   const middle = view.getInt32(start + ((length - 4) >> 1), true);

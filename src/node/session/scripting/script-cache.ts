@@ -12,19 +12,19 @@ import type { ShardState } from '#node/session/host.ts';
 import { RecentScripts } from './recent-scripts.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { ScriptCall } from './script-runner.ts';
-import { type Declared, declaredBy } from './shebang.ts';
+import { type Shebang, parseShebang } from './shebang.ts';
 
 type CacheHost = Pick<ShardState, 'limits' | 'lua'>;
 
 /** The limit on scripts cached only by EVAL (as in Redis 7.4), and the limit on all scripts. */
-const MOST_PASSING = 500;
+const MAX_EVAL_SCRIPTS = 500;
 const MOST_SCRIPTS = 10_000;
 
-interface Script extends Declared {
+interface Script extends Shebang {
   readonly sha1: string;
   readonly source: Uint8Array;
   /** The script was loaded with SCRIPT LOAD. */
-  asked: boolean;
+  isLoaded: boolean;
   /** The script as compiled in the current interpreter; null if it is not compiled yet. */
   call: ScriptCall | null;
   /** The value of the use counter at the last use, for LRU eviction. */
@@ -42,7 +42,7 @@ export class ScriptCache implements ScriptsPort {
   readonly #names = new RecentScripts<Script>();
   #engine: LuaEngine | null = null;
   #uses = 0;
-  #passing = 0;
+  #evalOnlyCount = 0;
 
   constructor(host: CacheHost, runner: Runner) {
     this.#host = host;
@@ -92,7 +92,7 @@ export class ScriptCache implements ScriptsPort {
    * Returns the script with this text, and compiles and caches it if it is new. On failure, writes an error reply and
    * returns null.
    */
-  #keep(source: Uint8Array, asked: boolean, reply: ReplyWriter): Script | null {
+  #keep(source: Uint8Array, isLoaded: boolean, reply: ReplyWriter): Script | null {
     const { lua } = this.#host;
     if (lua.program === null) {
       reply.error(ERRORS.noLua);
@@ -105,25 +105,25 @@ export class ScriptCache implements ScriptsPort {
     const sha1 = lua.sha1(source);
     const known = this.#scripts.get(sha1);
     if (known !== undefined) {
-      if (asked && !known.asked) {
-        known.asked = true;
-        this.#passing--;
+      if (isLoaded && !known.isLoaded) {
+        known.isLoaded = true;
+        this.#evalOnlyCount--;
       }
       this.#texts.remember(known.source, known);
       return known;
     }
-    const declared = declaredBy(source);
+    const declared = parseShebang(source);
     if (typeof declared === 'string') {
       reply.error(declared);
       return null;
     }
-    const kept = { sha1, source: source.slice(), asked, usedAt: ++this.#uses };
+    const kept = { sha1, source: source.slice(), isLoaded, usedAt: ++this.#uses };
     const script: Script = { ...declared, ...kept, call: null };
     if (this.#compile(script, reply) === null) return null;
     this.#scripts.set(sha1, script);
     this.#texts.remember(script.source, script);
-    if (!asked) this.#passing++;
-    if (this.#passing > MOST_PASSING) this.#forgetOldest(true);
+    if (!isLoaded) this.#evalOnlyCount++;
+    if (this.#evalOnlyCount > MAX_EVAL_SCRIPTS) this.#forgetOldest(true);
     else if (this.#scripts.size > MOST_SCRIPTS) this.#forgetOldest(false);
     this.textBytes += source.length;
     while (this.textBytes > this.#runner.scripts.limitBytes) this.#forgetOldest(false);
@@ -151,7 +151,7 @@ export class ScriptCache implements ScriptsPort {
     this.#scripts.clear();
     this.#texts.clear();
     this.#names.clear();
-    this.#passing = 0;
+    this.#evalOnlyCount = 0;
     this.textBytes = 0;
     this.#drop();
   }
@@ -191,12 +191,12 @@ export class ScriptCache implements ScriptsPort {
   /**
    * Evicts the least recently used script.
    *
-   * @param passing consider only scripts that were cached by EVAL.
+   * @param evalOnly consider only scripts that were cached by EVAL.
    */
-  #forgetOldest(passing: boolean): void {
+  #forgetOldest(evalOnly: boolean): void {
     let oldest: Script | null = null;
     for (const script of this.#scripts.values()) {
-      if (passing && script.asked) continue;
+      if (evalOnly && script.isLoaded) continue;
       if (oldest === null || script.usedAt < oldest.usedAt) oldest = script;
     }
     if (oldest === null) return;
@@ -204,7 +204,7 @@ export class ScriptCache implements ScriptsPort {
     this.textBytes -= oldest.source.length;
     this.#texts.forget(oldest);
     this.#names.forget(oldest);
-    if (!oldest.asked) this.#passing--;
+    if (!oldest.isLoaded) this.#evalOnlyCount--;
     if (oldest.call !== null) this.#engine?.forget(oldest.call.handle);
   }
 }

@@ -13,7 +13,7 @@
 import { compareBytes, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import { checkRights, type DeniedAt } from '#node/commands/permissions.ts';
+import { checkPermissions, type DeniedAt } from '#node/commands/permissions.ts';
 import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#node/lua/engine.ts';
 import { Arguments } from '#node/resp/arguments.ts';
@@ -23,7 +23,7 @@ import {
   CROSS_SLOT,
   errorCode,
   growsLongKey,
-  namesKeptKey,
+  namesReservedKey,
   NO_SLOT,
   slotOf,
 } from '#node/session/checks.ts';
@@ -226,7 +226,7 @@ export class ScriptRunner implements LuaHost {
     this.#engineBytesAtStart = call.engine.bytes.length;
     this.#budget.start();
     keyspace.setSavepoint();
-    this.#go(call, args, firstKey, keys);
+    this.#execute(call, args, firstKey, keys);
   }
 
   /**
@@ -245,7 +245,7 @@ export class ScriptRunner implements LuaHost {
     const { nowMs } = keyspace;
     keyspace.nowMs = before.nowMs;
     this.#budget.resume();
-    this.#go(call, null, 0, 0);
+    this.#execute(call, null, 0, 0);
     keyspace.nowMs = nowMs;
   }
 
@@ -257,13 +257,13 @@ export class ScriptRunner implements LuaHost {
   /** Ends the paused script without a reply. The caller undoes its effects. */
   abandon(): void {
     if (this.paused) this.#call?.engine.abandon();
-    this.#over();
+    this.#cleanUp();
   }
 
   /** The error that other commands get while {@link isLong} is true. */
   get busyError(): string {
     const called = this.#call?.called ?? null;
-    return called === null ? ERRORS.scriptIsLong : ERRORS.functionIsLong;
+    return called === null ? ERRORS.busyScript : ERRORS.busyFunction;
   }
 
   /** The running or paused script; null if there is none. */
@@ -282,7 +282,7 @@ export class ScriptRunner implements LuaHost {
   }
 
   /** Starts the script with the client's arguments, or resumes it if `args` is null. */
-  #go(call: ScriptCall, args: Arguments | null, firstKey: number, keys: number): void {
+  #execute(call: ScriptCall, args: Arguments | null, firstKey: number, keys: number): void {
     const { reply } = this.#runner;
     const { engine, handle } = call;
     let outcome: LuaOutcome;
@@ -324,7 +324,7 @@ export class ScriptRunner implements LuaHost {
     if (this.#repeatsError(engine)) {
       this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
     }
-    this.#over();
+    this.#cleanUp();
     reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
   }
 
@@ -352,11 +352,11 @@ export class ScriptRunner implements LuaHost {
     if (keyspace.mayGoBack) keyspace.goBack();
     else this.failedRollback ??= error;
     pushes.cancel(this.#pushesBefore);
-    this.#over();
+    this.#cleanUp();
     this.#runner.reply.error(error);
   }
 
-  #over(): void {
+  #cleanUp(): void {
     this.#host.keyspace.forgetSavepoint();
     const memory = this.#call?.called?.memory;
     if (memory !== undefined) memory.seenBatch = this.#runner.seenBatch;
@@ -439,7 +439,7 @@ export class ScriptRunner implements LuaHost {
     const args = this.#argumentsOf(memory, ranges, at, count);
     const entry = this.#find(args);
     if (typeof entry === 'string' || this.#session === null) return 'unknown';
-    return checkRights(this.#session.user, entry, args, deniedAt) === null ? 'yes' : 'no';
+    return checkPermissions(this.#session.user, entry, args, deniedAt) === null ? 'yes' : 'no';
   }
 
   /** Limits the compilation, or the loading of a library, that follows. */
@@ -502,7 +502,7 @@ export class ScriptRunner implements LuaHost {
     if (tooLarge !== null) return tooLarge;
     const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;
     if (refusal !== null || !entry.hasKeys) return refusal;
-    if (namesKeptKey(entry, args)) return ERRORS.keptName;
+    if (namesReservedKey(entry, args)) return ERRORS.reservedKeyPrefix;
     if (!this.#host.clusterMode) return null;
     return this.#refusalOfSlot(slotOf(entry, args, this.#host.keyspace));
   }

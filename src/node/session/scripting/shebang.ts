@@ -8,7 +8,7 @@ const FLAGS = 'flags=';
 /** The maximum length of a shebang line. */
 const MOST_BYTES = 4096;
 
-export interface Declared {
+export interface Shebang {
   /** Bits of {@link SCRIPT_FLAGS}; null if there is no shebang line. */
   readonly flags: number | null;
   /** The offset of the script's code: the newline that ends the shebang, so that line numbers are preserved. */
@@ -16,7 +16,7 @@ export interface Declared {
 }
 
 /** Returns an error line if the shebang is present but invalid. */
-export function declaredBy(source: Uint8Array): Declared | string {
+export function parseShebang(source: Uint8Array): Shebang | string {
   if (source[0] !== 0x23 || source[1] !== 0x21) return { flags: null, from: 0 };
   const from = source.indexOf(LF);
   if (from < 0 || from > MOST_BYTES) return ERRORS.invalidShebang;

@@ -21,7 +21,7 @@ import { infoData } from '#node/commands/testing/info-data.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import { Caches } from '#node/session/push/client-tracking.ts';
+import { ClientTracking } from '#node/session/push/client-tracking.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import { isOfType } from '#node/session/connection/client-info.ts';
@@ -164,7 +164,7 @@ export class TestHost implements SessionHost, RunnerHost {
     writeBytes: 1 << 30,
     overshootBytes: Number.POSITIVE_INFINITY,
     unauthenticatedQueryBufferBytes: 1 << 16,
-    withheldReplyBytes: 1 << 20,
+    pendingReplyBytes: 1 << 20,
     pushes: PUSH_LIMITS,
     mostUnreadBytes: Number.POSITIVE_INFINITY,
     subscriptionBytes: 1 << 20,
@@ -187,7 +187,7 @@ export class TestHost implements SessionHost, RunnerHost {
   readonly clientMemory = new ClientMemory(() => this.clientLimits);
   readonly pushes = new Pushes(this);
   readonly publisher = new Publisher(this.pushes, () => undefined, 1 << 20);
-  readonly caches = new Caches(this);
+  readonly clientTracking = new ClientTracking(this);
   readonly monitors = new Monitors(this);
   readonly lua = luaParts((level, text) => this.logged.push(`${level} ${text}`));
   /** The messages that scripts have logged. */
@@ -197,8 +197,8 @@ export class TestHost implements SessionHost, RunnerHost {
   durable = false;
   /** The result of {@link route} for each slot. Commands for other slots run. */
   refusals = new Map<number, Refusal>();
-  /** The result of {@link leadOn}. */
-  leading: Refusal | null = null;
+  /** The result of {@link routeToPrimary}. */
+  primaryRefusal: Refusal | null = null;
   shards: ClusterShard[];
   readonly ended = (session: Session): void => {
     this.sessions.delete(session.id);
@@ -250,8 +250,8 @@ export class TestHost implements SessionHost, RunnerHost {
     return this.refusals.get(slot) ?? null;
   }
 
-  leadOn(): Refusal | null {
-    return this.leading;
+  routeToPrimary(): Refusal | null {
+    return this.primaryRefusal;
   }
 
   holdsWrites(): boolean {
@@ -304,12 +304,12 @@ export class TestHost implements SessionHost, RunnerHost {
   }
 
   #endTurn(): void {
-    const index = this.durable ? LEAVES_AT_ONCE : this.keyspace.openBatch;
-    for (const one of this.#answered.splice(0)) one.release(index);
+    const batch = this.durable ? LEAVES_AT_ONCE : this.keyspace.openBatch;
+    for (const one of this.#answered.splice(0)) one.release(batch);
     this.replies.clear();
     this.runner.scripts.ticked();
-    this.caches.broadcast();
-    this.pushes.release(index);
+    this.clientTracking.broadcast();
+    this.pushes.release(batch);
   }
 
   awaitWake(session: Session): void {
@@ -338,19 +338,19 @@ export class TestHost implements SessionHost, RunnerHost {
 
   /** Commits the open batch with a valid lease, which sends all replies and pushes. */
   commit(): void {
-    const index = this.#commitBatch();
-    for (const session of this.sessions.values()) session.release(index);
-    this.caches.broadcast();
-    this.pushes.release(index);
+    const batch = this.#commitBatch();
+    for (const session of this.sessions.values()) session.release(batch);
+    this.clientTracking.broadcast();
+    this.pushes.release(batch);
   }
 
   /** Returns the number of the batch that was open. */
   #commitBatch(): number {
-    const index = this.keyspace.openBatch;
+    const batch = this.keyspace.openBatch;
     this.keyspace.effects.clear();
-    this.keyspace.openBatch = index + 1;
-    this.keyspace.committed(index);
-    return index;
+    this.keyspace.openBatch = batch + 1;
+    this.keyspace.committed(batch);
+    return batch;
   }
 
   setUsers(definitions: readonly UserDefinition[]): void {
@@ -427,18 +427,18 @@ class TestNode implements NodePort {
   }
 
   info(sections: readonly string[]): string {
-    return renderInfo(this.facts(), this.commands, sections);
+    return renderInfo(this.infoData(), this.commands, sections);
   }
 
   get replication(): InfoData['replication'] {
-    return this.facts().replication;
+    return this.infoData().replication;
   }
 
   get lastSnapshotSeconds(): number {
-    return this.facts().persistence.lastSnapshotSeconds;
+    return this.infoData().persistence.lastSnapshotSeconds;
   }
 
-  facts(): InfoData {
+  infoData(): InfoData {
     const data = infoData(this.statistics);
     const databases = this.#host.keyspace.databases();
     const keyspace = { ...data.keyspace, databases };
@@ -496,7 +496,7 @@ function testPort(host: TestHost): TestPort {
     activeExpire: true,
     scriptsMayDebug: false,
     settingsChanged: () => {
-      const bulkBytes = host.node.settings.longestStringBytes;
+      const bulkBytes = host.node.settings.maxStringBytes;
       host.limits = { ...host.limits, bulkBytes };
       host.node.slowCommands.settingsChanged(host.node.settings);
       host.keyspace.events.flags = host.node.settings.eventClasses;

@@ -3,11 +3,11 @@ import { hash } from 'node:crypto';
 import { program } from '#node/lua/testing/program.ts';
 import type { LuaParts } from '#node/session/host.ts';
 
-export function luaParts(said: (level: number, text: string) => void): LuaParts {
+export function luaParts(onLog: (level: number, text: string) => void): LuaParts {
   return {
     program,
     collectGarbage: () => undefined,
     sha1: (bytes) => hash('sha1', bytes),
-    log: said,
+    log: onLog,
   };
 }

@@ -4,7 +4,7 @@ import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { BlockedSessions } from './blocked.ts';
 
 /** A host whose replicas have each stored the batches up to some number. It records which batches were queried. */
-class Setting {
+class Fixture {
   readonly host = new TestHost();
   readonly blocked = new BlockedSessions(this.host);
   /** For each replica, the newest batch on its disk. */
@@ -32,58 +32,58 @@ class Setting {
     return client;
   }
 
-  look(held: number[]): void {
+  poll(held: number[]): void {
     this.held = held;
     this.asked = [];
-    this.blocked.news = true;
-    this.blocked.look(this.host.nowMs);
+    this.blocked.hasProgress = true;
+    this.blocked.poll(this.host.nowMs);
   }
 }
 
 test('replica progress retries the first WAIT of each queue, and the next only if the first replied', () => {
-  const setting = new Setting();
-  const clients = Array.from({ length: 100 }, () => setting.writer());
+  const fixture = new Fixture();
+  const clients = Array.from({ length: 100 }, () => fixture.writer());
   const writes = clients.map(({ session }) => session.lastWrite);
   for (const client of clients.toReversed()) expect(client.send('wait', 1, 0)).toBe('');
-  for (let i = 0; i < 100; i++) expect(setting.writer().send('wait', 2 + i, 0)).toBe('');
-  setting.look([writes[2]]);
+  for (let i = 0; i < 100; i++) expect(fixture.writer().send('wait', 2 + i, 0)).toBe('');
+  fixture.poll([writes[2]]);
   expect(clients.map(({ connection }) => connection.take())).toEqual([
     ...Array<string>(3).fill(':1\r\n'),
     ...Array<string>(97).fill(''),
   ]);
-  expect(setting.asked).toEqual([0, ...writes.slice(0, 4)]);
-  expect(setting.blocked.count).toBe(197);
+  expect(fixture.asked).toEqual([0, ...writes.slice(0, 4)]);
+  expect(fixture.blocked.count).toBe(197);
 });
 
 test('without replica progress, only commands that have timed out are retried', () => {
-  const setting = new Setting();
-  const [slow, quick, gone, patient] = Array.from({ length: 4 }, () => setting.writer());
+  const fixture = new Fixture();
+  const [slow, quick, gone, patient] = Array.from({ length: 4 }, () => fixture.writer());
   slow.send('wait', 1, 20);
   quick.send('wait', 1, 10);
   gone.send('wait', 1, 5);
   patient.send('wait', 1, 0);
   gone.session.closed();
-  setting.asked = [];
-  setting.host.nowMs += 9;
-  setting.blocked.look(setting.host.nowMs);
-  expect(setting.asked).toEqual([]);
-  setting.host.nowMs += 1;
-  setting.blocked.look(setting.host.nowMs);
+  fixture.asked = [];
+  fixture.host.nowMs += 9;
+  fixture.blocked.poll(fixture.host.nowMs);
+  expect(fixture.asked).toEqual([]);
+  fixture.host.nowMs += 1;
+  fixture.blocked.poll(fixture.host.nowMs);
   expect(quick.connection.take()).toBe(':0\r\n');
-  expect(new Set(setting.asked)).toEqual(new Set([quick.session.lastWrite]));
-  setting.host.nowMs += 1e9;
-  setting.blocked.look(setting.host.nowMs);
+  expect(new Set(fixture.asked)).toEqual(new Set([quick.session.lastWrite]));
+  fixture.host.nowMs += 1e9;
+  fixture.blocked.poll(fixture.host.nowMs);
   expect(slow.connection.take()).toBe(':0\r\n');
-  expect([patient.connection.take(), setting.blocked.count]).toEqual(['', 1]);
+  expect([patient.connection.take(), fixture.blocked.count]).toEqual(['', 1]);
 });
 
 test('exactly the commands that can reply do, with random clients, replica progress and deadlines', () => {
   const seed = 71;
   const random = new Prng(seed);
-  const setting = new Setting();
-  const { host } = setting;
+  const fixture = new Fixture();
+  const { host } = fixture;
   const waiting = new Map<TestClient, { write: number; replicas: number; untilMs: number }>();
-  const writers = Array.from({ length: 60 }, () => setting.writer());
+  const writers = Array.from({ length: 60 }, () => fixture.writer());
   let held = [0, 0, 0];
   for (let step = 0; step < 1000; step++) {
     const client = writers[random.below(writers.length)];
@@ -100,21 +100,21 @@ test('exactly the commands that can reply do, with random clients, replica progr
     if (random.chance(0.3)) {
       const newest = host.keyspace.openBatch;
       held = held.map((batch) => batch + random.below(newest - batch));
-      setting.look(held);
+      fixture.poll(held);
     } else {
-      setting.blocked.look(host.nowMs);
+      fixture.blocked.poll(host.nowMs);
     }
     for (const [one, { write, replicas, untilMs }] of waiting) {
       const copies = held.filter((batch) => batch >= write).length;
       const due = copies >= replicas || untilMs <= host.nowMs;
-      const told = { seed, step, write, replicas, held };
-      expect({ ...told, reply: one.connection.take() }).toEqual({
-        ...told,
+      const context = { seed, step, write, replicas, held };
+      expect({ ...context, reply: one.connection.take() }).toEqual({
+        ...context,
         reply: due ? `:${copies}\r\n` : '',
       });
       if (due) waiting.delete(one);
     }
-    expect(setting.blocked.count).toBe(waiting.size);
+    expect(fixture.blocked.count).toBe(waiting.size);
     for (const session of host.later) session.resume();
     host.later.clear();
   }

@@ -6,32 +6,32 @@
  * Commands that need the same number of copies share one queue, ordered by the batch of their write. A log has no gaps,
  * so if the first command cannot reply, no later one can.
  */
-import type { BlockedCommand, Copies } from '#node/commands/blocked-command.ts';
+import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { slotOf } from '#node/session/checks.ts';
 import type { Refusal, ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { Session } from '#node/session/session.ts';
-import { WaitingLine } from './wait-queue.ts';
+import { WaitQueue } from './wait-queue.ts';
 
 interface BlockingHost extends Pick<ShardState, 'keyspace' | 'node'> {
   readonly runner: Pick<Runner, 'waker'>;
 }
 
 /** Returns the ID of the queue for this number of copies. */
-function lineOf({ replicas, locals }: Copies): number {
+function queueIdOf({ replicas, locals }: DurabilityTarget): number {
   return 2 * replicas + locals;
 }
 
 export class BlockedSessions {
   /** The durable log of some member, possibly this one, has advanced since the last poll. */
-  news = false;
+  hasProgress = false;
   readonly #host: BlockingHost;
   readonly #awaited = new Map<Session, BlockedCommand['awaits']>();
-  /** Keyed by {@link lineOf}. Empty queues are removed. */
-  readonly #lines = new Map<number, WaitingLine>();
+  /** Keyed by {@link queueIdOf}. Empty queues are removed. */
+  readonly #queues = new Map<number, WaitQueue>();
   /** The sessions that have a timeout. */
-  readonly #byDeadline = new WaitingLine();
+  readonly #byDeadline = new WaitQueue();
 
   constructor(host: BlockingHost) {
     this.#host = host;
@@ -48,24 +48,24 @@ export class BlockedSessions {
 
   /** Some command waits for a write to reach other members' disks. */
   get awaitsCopies(): boolean {
-    return this.#lines.size > 0;
+    return this.#queues.size > 0;
   }
 
   /** Registers a command that has just blocked. */
   add(session: Session, { awaits }: BlockedCommand): void {
     this.#awaited.set(session, awaits);
     if (session.blockedUntilMs < Infinity) this.#byDeadline.add(session.blockedUntilMs, session);
-    if (!('type' in awaits)) this.#addToLine(session, awaits);
+    if (!('type' in awaits)) this.#enqueue(session, awaits);
   }
 
-  #addToLine(session: Session, copies: Copies): void {
-    if (this.#lines.size === 0) this.news = false;
-    let line = this.#lines.get(lineOf(copies));
-    if (line === undefined) {
-      line = new WaitingLine();
-      this.#lines.set(lineOf(copies), line);
+  #enqueue(session: Session, copies: DurabilityTarget): void {
+    if (this.#queues.size === 0) this.hasProgress = false;
+    let queue = this.#queues.get(queueIdOf(copies));
+    if (queue === undefined) {
+      queue = new WaitQueue();
+      this.#queues.set(queueIdOf(copies), queue);
     }
-    line.add(copies.write, session);
+    queue.add(copies.write, session);
   }
 
   /** Unregisters a session whose command has replied or whose connection has ended. */
@@ -75,18 +75,18 @@ export class BlockedSessions {
     this.#awaited.delete(session);
     if (session.blockedUntilMs < Infinity) this.#byDeadline.delete(session.blockedUntilMs, session);
     if ('type' in copies) return;
-    const line = this.#lines.get(lineOf(copies));
-    line?.delete(copies.write, session);
-    if (line?.first === null) this.#lines.delete(lineOf(copies));
+    const queue = this.#queues.get(queueIdOf(copies));
+    queue?.delete(copies.write, session);
+    if (queue?.first === null) this.#queues.delete(queueIdOf(copies));
   }
 
   /**
    * Retries the commands that replica progress may have satisfied, and those that have timed out. Their replies are
    * released in this event-loop iteration.
    */
-  look(nowMs: number): void {
-    if (this.news && this.#lines.size > 0) this.#tell(nowMs);
-    this.news = false;
+  poll(nowMs: number): void {
+    if (this.hasProgress && this.#queues.size > 0) this.#wakeSatisfied(nowMs);
+    this.hasProgress = false;
     for (;;) {
       const { first } = this.#byDeadline;
       if (first === null || nowMs < first.blockedUntilMs) return;
@@ -102,7 +102,7 @@ export class BlockedSessions {
   }
 
   /** Redirects each command blocked on keys for whose slot `elsewhere` returns a refusal. */
-  sendOn(elsewhere: (slot: number, session: Session) => Refusal | null): void {
+  redirect(elsewhere: (slot: number, session: Session) => Refusal | null): void {
     for (const [session, awaits] of this.#awaited) {
       const { blockedEntry, blockedArgs } = session;
       if (!('type' in awaits) || blockedEntry === null) continue;
@@ -115,18 +115,18 @@ export class BlockedSessions {
     }
   }
 
-  #tell(nowMs: number): void {
+  #wakeSatisfied(nowMs: number): void {
     // Commands that need more copies than there are replicas keep waiting.
     const replicas = this.#host.node.replicasHolding(0);
     const { waker } = this.#host.runner;
-    const last = lineOf({ write: 0, replicas, locals: 1 });
+    const last = queueIdOf({ write: 0, replicas, locals: 1 });
     for (let number = 0; number <= last; number++) {
       let first = this.#firstOf(number);
       while (first !== null && waker.wake(first, nowMs)) first = this.#firstOf(number);
     }
   }
 
-  #firstOf(line: number): Session | null {
-    return this.#lines.get(line)?.first ?? null;
+  #firstOf(queue: number): Session | null {
+    return this.#queues.get(queue)?.first ?? null;
   }
 }

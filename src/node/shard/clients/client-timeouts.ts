@@ -7,18 +7,18 @@ import type { Session } from '#node/session/session.ts';
 
 const EVERY_MS = 1000;
 
-export class ClientWatch {
+export class ClientTimeouts {
   /** 0 disables the idle timeout. */
   timeoutMs = 0;
   limit: OutputBufferLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
   /** The time at which each client exceeded the soft limit. */
   #above = new Map<Session, number>();
-  #lookedAtMs = 0;
+  #checkedAtMs = 0;
 
   /** Checks all sessions once per second. Call it often. */
-  look(nowMs: number, sessions: Iterable<Session>): void {
-    if (nowMs - this.#lookedAtMs < EVERY_MS) return;
-    this.#lookedAtMs = nowMs;
+  check(nowMs: number, sessions: Iterable<Session>): void {
+    if (nowMs - this.#checkedAtMs < EVERY_MS) return;
+    this.#checkedAtMs = nowMs;
     if (this.timeoutMs === 0 && this.limit.softBytes === 0) return;
     const above = new Map<Session, number>();
     for (const session of sessions) {
@@ -37,13 +37,13 @@ export class ClientWatch {
   #isIdle(session: Session, nowMs: number): boolean {
     if (this.timeoutMs === 0 || nowMs - session.lastInputMs <= this.timeoutMs) return false;
     const listens = session.monitoring || !session.subscribed.empty;
-    return !session.blocked && !session.withholding && !listens;
+    return !session.blocked && !session.hasPending && !listens;
   }
 
   /** Connections with pushes have their own limit. */
-  #isAbove({ connection, pushes, withheldBytes }: Session): boolean {
+  #isAbove({ connection, pushes, pendingBytes }: Session): boolean {
     const { softBytes } = this.limit;
     if (softBytes === 0 || pushes !== null) return false;
-    return withheldBytes + connection.bufferedBytes > softBytes;
+    return pendingBytes + connection.bufferedBytes > softBytes;
   }
 }

@@ -6,20 +6,20 @@ import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import type { MemoryBudget } from '#node/config/budget.ts';
 import type { Router, Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
-import type { Caches } from '#node/session/push/client-tracking.ts';
+import type { ClientTracking } from '#node/session/push/client-tracking.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
-import type { Figures } from '#node/shard/info/rates.ts';
+import type { RateSampler } from '#node/shard/info/rates.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import type { Readers } from '#node/shard/replication/readers.ts';
 import type { BlockedSessions } from './blocked.ts';
 import type { Pause } from './pause.ts';
-import type { Relays } from './pubsub-relay.ts';
+import type { PubSubRelay } from './pubsub-relay.ts';
 
-export interface ClientsState
+export interface ServingView
   extends ShardState,
     Router<Session>,
     Scheduler<Session>,
@@ -33,18 +33,21 @@ export interface ClientsState
   readonly scripts: ScriptCache;
   readonly functions: FunctionTable;
   readonly publisher: Publisher;
-  readonly relays: Relays;
-  readonly caches: Caches;
+  readonly relays: PubSubRelay;
+  readonly clientTracking: ClientTracking;
   readonly blocked: BlockedSessions;
   readonly pause: Pause;
   readonly readers: Readers;
   readonly slowCommands: SlowCommands;
-  readonly figures: Figures;
-  readonly forwarded: { readonly count: number };
-  readonly moveWaiters: { letGo(): void; sendOn(first: number, last: number): void };
-  readonly withheldReplies: number;
-  readonly withheldBytes: number;
-  readonly othersHaveRoom: boolean;
+  readonly rateSampler: RateSampler;
+  readonly proxying: { readonly count: number };
+  readonly migrationWaiters: {
+    resumeAll(): void;
+    redirectBlocked(first: number, last: number): void;
+  };
+  readonly pendingReplies: number;
+  readonly pendingBytes: number;
+  readonly othersHaveSpace: boolean;
   readonly freshReplica: boolean;
   readonly electing: boolean;
   serve(session: Session): ClientHandler;

@@ -1,16 +1,16 @@
 /** Applies the current parameters and memory limits to the client-serving side of a member. */
 import type { ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
-import type { ClientWatch } from './client-timeouts.ts';
+import type { ClientTimeouts } from './client-timeouts.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
-import type { ClientsState } from './clients-state.ts';
+import type { ServingView } from './clients-state.ts';
 
 type SettingsHost = Pick<
-  ClientsState,
+  ServingView,
   | 'aclLog'
   | 'budget'
-  | 'caches'
+  | 'clientTracking'
   | 'clientMemory'
   | 'keyspace'
   | 'limits'
@@ -26,22 +26,22 @@ const MIB = 1024 * 1024;
 /** Copies of a published message that exist while it is sent to the other members of a shard. */
 const RELAY_COPIES = 8;
 
-export function followSettings(
+export function applySettings(
   host: SettingsHost,
-  clientWatch: ClientWatch,
+  clientTimeouts: ClientTimeouts,
   limits: MemberLimits,
 ): void {
   const { settings, keyspace } = host;
   const budget = memberBudget(limits, settings);
   host.budget = budget;
-  host.replies.mostBytes = budget.replyBytes;
+  host.replies.maxBytes = budget.replyBytes;
   host.maxmemoryBytes = settings.number('maxmemory');
   keyspace.eviction.rules = evictionRules(settings);
   host.slowCommands.settingsChanged(settings);
-  host.aclLog.mostEntries = settings.number('acllog-max-len');
-  host.caches.keys.limit = settings.number('tracking-table-max-keys') || Infinity;
-  host.caches.keys.limitBytes = budget.trackingBytes;
-  host.caches.keepWithinLimit();
+  host.aclLog.maxEntries = settings.number('acllog-max-len');
+  host.clientTracking.keys.limit = settings.number('tracking-table-max-keys') || Infinity;
+  host.clientTracking.keys.limitBytes = budget.trackingBytes;
+  host.clientTracking.keepWithinLimit();
   keyspace.events.flags = settings.eventClasses;
   const { hardBytes, softBytes, softSeconds } = settings.subscriberLimit;
   host.limits = {
@@ -50,16 +50,16 @@ export function followSettings(
     ...commandLimitsOf(budget),
     mostUnreadBytes: settings.replyLimit.hardBytes || Number.POSITIVE_INFINITY,
   };
-  clientWatch.limit = settings.replyLimit;
-  clientWatch.timeoutMs = settings.number('timeout') * 1000;
+  clientTimeouts.limit = settings.replyLimit;
+  clientTimeouts.timeoutMs = settings.number('timeout') * 1000;
 }
 
 /** Adapts the limits to the data that the member holds and to its free memory. Call it at each tick. */
-export function followMemory(host: SettingsHost): void {
+export function updateMemoryLimits(host: SettingsHost): void {
   const { budget, clientMemory, relays, replies } = host;
   clientMemory.refresh();
-  replies.mostBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
-  const replyBytes = replies.mostBytes;
+  replies.maxBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
+  const replyBytes = replies.maxBytes;
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
   relays.mostBytes = Math.min(
     budget.valueBytes / 2,
@@ -72,6 +72,6 @@ export function clientMemoryLimitsOf(host: SettingsHost): ClientMemoryLimits {
     clientBytes: host.budget.clientBytes,
     replyBytes: host.budget.replyBytes,
     unusedBytes: Math.max(0, host.maxmemoryBytes - host.keyspace.heldBytes),
-    sharedBytes: host.publisher.subscriptions.bytes + host.caches.keys.bytes,
+    sharedBytes: host.publisher.subscriptions.bytes + host.clientTracking.keys.bytes,
   };
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Session } from '#node/session/session.ts';
 import { request, TestConnection, TestHost } from '#node/session/testing/host.ts';
-import { WithheldSessions } from './pending-sessions.ts';
+import { PendingSessions } from './pending-sessions.ts';
 
 const OK_BYTES = '+OK\r\n'.length;
 
@@ -22,20 +22,20 @@ test.each([
   (...order) => {
     const host = new TestHost();
     host.awaitTurn = () => undefined;
-    const withheld = new WithheldSessions();
+    const pending = new PendingSessions();
     const sessions = [1, 2, 3].map((writes) => writer(host, writes, writes));
-    for (const session of [...sessions, ...sessions]) withheld.update(session);
+    for (const session of [...sessions, ...sessions]) pending.update(session);
     const left = new Set(sessions);
     for (const at of order) {
-      expect(withheld.all.map(({ id }) => id).toSorted((a, b) => a - b)).toEqual(
+      expect(pending.all.map(({ id }) => id).toSorted((a, b) => a - b)).toEqual(
         [...left].map(({ id }) => id),
       );
-      expect(withheld.bytes).toBe([...left].reduce((sum, { id }) => sum + id * OK_BYTES, 0));
+      expect(pending.bytes).toBe([...left].reduce((sum, { id }) => sum + id * OK_BYTES, 0));
       sessions[at].release(host.keyspace.openBatch);
-      withheld.update(sessions[at]);
-      withheld.delete(sessions[at]);
+      pending.update(sessions[at]);
+      pending.delete(sessions[at]);
       left.delete(sessions[at]);
     }
-    expect([withheld.all, withheld.bytes]).toEqual([[], 0]);
+    expect([pending.all, pending.bytes]).toEqual([[], 0]);
   },
 );

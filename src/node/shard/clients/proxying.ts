@@ -19,12 +19,17 @@ import { continueAs, profileOf } from '#node/session/connection/profile.ts';
 import { Session, type SessionHost } from '#node/session/session.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberPorts } from '#node/shard/options.ts';
-import type { ClientConnection, ClientHandler, ForwardedClients, Way } from '#node/shard/ports.ts';
+import type {
+  ClientConnection,
+  ClientHandler,
+  ForwardedClients,
+  UpstreamConnection,
+} from '#node/shard/ports.ts';
 import { PARK } from '#node/shard/slots/routes.ts';
-import type { ClientsState } from './clients-state.ts';
+import type { ServingView } from './clients-state.ts';
 
 type ProxyMember = Pick<MemberState, 'raft' | 'state'>;
-type ProxyHost = SessionHost & Pick<ClientsState, 'clock' | 'electing' | 'freshReplica' | 'serve'>;
+type ProxyHost = SessionHost & Pick<ServingView, 'clock' | 'electing' | 'freshReplica' | 'serve'>;
 
 /** The delay before the next attempt to reach the primary. */
 const RETRY_MS = 20;
@@ -43,14 +48,14 @@ const NO_MEMORY: Refusal = { kind: 'error', line: ERRORS.noMemoryToProxy };
 interface Attempt {
   readonly sinceMs: number;
   /** The connection to the primary; null between attempts. */
-  way: Way | null;
+  upstream: UpstreamConnection | null;
   /** The memberId of the target member. */
   to: string;
   isOpen: boolean;
   retryAtMs: number;
 }
 
-export class Forwards implements ForwardedClients {
+export class Proxying implements ForwardedClients {
   readonly #member: ProxyMember;
   readonly #host: ProxyHost;
   readonly #ports: MemberPorts;
@@ -58,11 +63,11 @@ export class Forwards implements ForwardedClients {
   readonly #mostParkedMs: number;
   readonly #attempts = new Map<Session, Attempt>();
   /** The connections that this member is proxying, with the memberId of the member that serves each. */
-  readonly #passing = new Map<Way, string>();
+  readonly #outbound = new Map<UpstreamConnection, string>();
   /** The client memory shares of proxied connections, including those that are still being opened. */
   readonly #shares = new Set<MemoryShare>();
   /** Sessions that other members proxy to this one. */
-  readonly #guests = new Set<Session>();
+  readonly #inbound = new Set<Session>();
   /** The leader to which connections are proxied, and since when. */
   #leaderId = '';
   #leaderSinceMs = 0;
@@ -76,42 +81,42 @@ export class Forwards implements ForwardedClients {
 
   /** The number of connections that this member is proxying. */
   get count(): number {
-    return this.#passing.size;
+    return this.#outbound.size;
   }
 
   /** Decides whether a command runs on this member or must be proxied to the primary. See `Router.leadOn`. */
-  judge(session: Session, { isReadOnly }: CommandEntry): Refusal | null {
+  route(session: Session, { isReadOnly }: CommandEntry): Refusal | null {
     const { state, raft } = this.#member;
     if (state === 'primary') {
-      if (this.#attempts.size > 0) this.#stay(session);
+      if (this.#attempts.size > 0) this.#cancelAttempt(session);
       return null;
     }
     if (state === 'pending') return PARK;
     if (session.readOnly && isReadOnly && this.#host.freshReplica) return null;
     if (raft.leaderId !== '' && raft.leaderId !== raft.id) {
-      const hasRoom =
-        this.isLed(session) || this.#host.clientMemory.hasRoomFor(PROXIED_CONNECTION_BYTES);
-      if (!hasRoom) return NO_MEMORY;
-      return this.#lead(session) ? PARK : NO_PRIMARY;
+      const hasCapacity =
+        this.isProxied(session) || this.#host.clientMemory.hasCapacityFor(PROXIED_CONNECTION_BYTES);
+      if (!hasCapacity) return NO_MEMORY;
+      return this.#startProxying(session) ? PARK : NO_PRIMARY;
     }
     return this.#host.electing || raft.leaderId !== '' ? PARK : NO_PRIMARY;
   }
 
   /** The session is being proxied, so this class is responsible for resuming or closing it. */
-  isLed(session: Session): boolean {
-    return this.#attempts.has(session) || this.#guests.has(session);
+  isProxied(session: Session): boolean {
+    return this.#attempts.has(session) || this.#inbound.has(session);
   }
 
   /** Starts or retries proxying a client to the primary. Returns false if attempts have failed for too long. */
-  #lead(session: Session): boolean {
-    if (this.#guests.has(session)) return true; // It is about to be closed.
+  #startProxying(session: Session): boolean {
+    if (this.#inbound.has(session)) return true; // It is about to be closed.
     const nowMs = this.#host.clock.monotonicMs();
     let attempt = this.#attempts.get(session);
     if (attempt === undefined) {
-      attempt = { sinceMs: nowMs, way: null, to: '', isOpen: false, retryAtMs: 0 };
+      attempt = { sinceMs: nowMs, upstream: null, to: '', isOpen: false, retryAtMs: 0 };
       this.#attempts.set(session, attempt);
     }
-    if (attempt.way !== null || nowMs < attempt.retryAtMs) return true;
+    if (attempt.upstream !== null || nowMs < attempt.retryAtMs) return true;
     if (nowMs - attempt.sinceMs > this.#mostParkedMs) {
       this.#attempts.delete(session);
       return false;
@@ -122,15 +127,15 @@ export class Forwards implements ForwardedClients {
 
   /** Called when a session has ended, because the client disconnected or is now proxied. */
   forget(session: Session): void {
-    this.#guests.delete(session);
-    this.#stay(session);
+    this.#inbound.delete(session);
+    this.#cancelAttempt(session);
   }
 
-  #stay(session: Session): void {
+  #cancelAttempt(session: Session): void {
     const attempt = this.#attempts.get(session);
     if (attempt === undefined) return;
     this.#attempts.delete(session);
-    attempt.way?.close();
+    attempt.upstream?.close();
   }
 
   /**
@@ -139,49 +144,49 @@ export class Forwards implements ForwardedClients {
    */
   turnEnded(): void {
     for (const [session, attempt] of this.#attempts) {
-      if (!attempt.isOpen || attempt.way === null) continue;
+      if (!attempt.isOpen || attempt.upstream === null) continue;
       if (!session.parked || this.#member.state !== 'replica') {
         // The command ran, or will run, on this member after all.
         this.#attempts.delete(session);
-        attempt.way.close();
+        attempt.upstream.close();
         if (session.parked) this.#host.resumeLater(session);
       } else if (session.output.empty && (session.pushes?.empty ?? true)) {
         this.#attempts.delete(session);
-        this.#passing.set(attempt.way, attempt.to);
-        attempt.way.take(session.leave());
+        this.#outbound.set(attempt.upstream, attempt.to);
+        attempt.upstream.take(session.leave());
       }
     }
   }
 
   tick(nowMs: number): void {
     for (const [session, attempt] of this.#attempts) {
-      if (attempt.way !== null || nowMs < attempt.retryAtMs || this.#host.electing) continue;
+      if (attempt.upstream !== null || nowMs < attempt.retryAtMs || this.#host.electing) continue;
       this.#host.resumeLater(session);
     }
-    if (this.#passing.size > 0) this.#closeOutdated(nowMs);
+    if (this.#outbound.size > 0) this.#closeOutdated(nowMs);
     for (const share of this.#shares) share.update();
   }
 
   /** After a step-down, closes the connections proxied to this member once their replies have been sent. */
-  closeGuests(): void {
-    for (const session of this.#guests) {
+  closeInbound(): void {
+    for (const session of this.#inbound) {
       session.closeAfterReply();
       this.#host.awaitTurn(session);
     }
-    this.#guests.clear();
+    this.#inbound.clear();
     this.#ports.wake();
   }
 
   // ForwardedClients
 
-  get areTaken(): boolean {
+  get isAccepting(): boolean {
     return !this.#host.clusterMode && this.#member.state === 'primary';
   }
 
   open(connection: ClientConnection, profile: unknown): ClientHandler {
     const session = new Session(connection, this.#host, PROXIED_CONNECTION_BYTES);
     const handler = this.#host.serve(session);
-    this.#guests.add(session);
+    this.#inbound.add(session);
     if (!continueAs(session, profile)) {
       session.closeAfterReply();
       this.#host.awaitTurn(session);
@@ -194,35 +199,35 @@ export class Forwards implements ForwardedClients {
     const { leaderId } = this.#member.raft;
     attempt.to = leaderId;
     let share: MemoryShare | null = null;
-    const way =
+    const upstream =
       this.#ports.forwarder?.open(session.connection, leaderId, profileOf(session, nowMs), {
         opened: () => {
           attempt.isOpen = true;
           this.#ports.wake();
         },
         closed: () => {
-          if (way !== null) this.#passing.delete(way);
+          if (upstream !== null) this.#outbound.delete(upstream);
           if (share !== null) this.#shares.delete(share);
           share?.close();
-          attempt.way = null;
+          attempt.upstream = null;
           attempt.isOpen = false;
           attempt.retryAtMs = this.#host.clock.monotonicMs() + RETRY_MS;
         },
       }) ?? null;
-    attempt.way = way;
-    if (way === null) attempt.retryAtMs = nowMs + RETRY_MS;
-    else share = this.#account(session.connection, way);
+    attempt.upstream = upstream;
+    if (upstream === null) attempt.retryAtMs = nowMs + RETRY_MS;
+    else share = this.#account(session.connection, upstream);
   }
 
-  #account(connection: ClientConnection, way: Way): MemoryShare {
-    const passing = this.#passing;
+  #account(connection: ClientConnection, upstream: UpstreamConnection): MemoryShare {
+    const outbound = this.#outbound;
     const share = this.#host.clientMemory.open(
       {
         get bufferBytes(): number {
-          return passing.has(way) ? unsentMemory(connection) : 0;
+          return outbound.has(upstream) ? unsentMemory(connection) : 0;
         },
         noEvict: false,
-        evict: () => way.close(),
+        evict: () => upstream.close(),
         resume: () => undefined,
       },
       PROXIED_CONNECTION_BYTES + connectionBytes(connection),
@@ -241,6 +246,6 @@ export class Forwards implements ForwardedClients {
       this.#leaderSinceMs = nowMs;
     }
     if (leaderId === '' || nowMs - this.#leaderSinceMs < GRACE_MS) return;
-    for (const [way, memberId] of this.#passing) if (memberId !== leaderId) way.close();
+    for (const [upstream, memberId] of this.#outbound) if (memberId !== leaderId) upstream.close();
   }
 }

@@ -19,7 +19,7 @@ const HEADER_BYTES = 5;
 /** The memory limit for messages that wait for a commit, on a member with enough memory. */
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
 
-export class Relays {
+export class PubSubRelay {
   /** The number of messages dropped because this queue was full. */
   dropped = 0;
   /** The memory that waiting messages may take on this member. */
@@ -35,7 +35,7 @@ export class Relays {
 
   /** Queues a message of the running command. It waits for everything that the unit reads and changes. */
   relay(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): void {
-    if (!this.#peers.relaysToSomebody) return;
+    if (!this.#peers.hasRelayTargets) return;
     const bytes = channel.length + payload.length;
     if (this.#waiting.ownBytes + bytes > Math.min(MOST_WAITING_BYTES, this.mostBytes)) {
       this.dropped++;
@@ -52,9 +52,9 @@ export class Relays {
     return !this.#waiting.empty;
   }
 
-  /** Sends the messages that wait for at most batch `index`. */
-  release(index: number): void {
-    for (let push = this.#waiting.take(index); push !== null; push = this.#waiting.take(index)) {
+  /** Sends the messages that wait for at most batch `batch`. */
+  release(batch: number): void {
+    for (let push = this.#waiting.take(batch); push !== null; push = this.#waiting.take(batch)) {
       this.#peers.relay(push.bytes, push.bytes[0] === TO_SHARD);
     }
   }

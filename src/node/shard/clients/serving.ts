@@ -17,7 +17,7 @@ import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { MemoryBudget } from '#node/config/budget.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { Moves } from '#node/migration/migrations.ts';
+import type { Migrations } from '#node/migration/migrations.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import type { LuaParts, Refusal } from '#node/session/host.ts';
@@ -25,7 +25,7 @@ import { FunctionTable } from '#node/session/scripting/function-table.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
 import { Publisher } from '#node/session/push/publisher.ts';
-import { Caches } from '#node/session/push/client-tracking.ts';
+import { ClientTracking } from '#node/session/push/client-tracking.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { Pushes } from '#node/session/push/pushes.ts';
 import { Runner } from '#node/session/runner.ts';
@@ -35,14 +35,14 @@ import { CommandStatistics } from '#node/session/statistics.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { BlockedSessions } from './blocked.ts';
-import { ClientWatch } from './client-timeouts.ts';
+import { ClientTimeouts } from './client-timeouts.ts';
 import { commandLimitsOf, memberBudget, settingsOf } from '#node/shard/configure.ts';
-import { Figures } from '#node/shard/info/rates.ts';
+import { RateSampler } from '#node/shard/info/rates.ts';
 import { LossBound } from '#node/shard/replication/loss-bound.ts';
-import type { ClientsState } from './clients-state.ts';
-import { Forwards } from './proxying.ts';
-import { clientMemoryLimitsOf, followMemory, followSettings } from './host-settings.ts';
-import { MoveWaiters } from '#node/shard/slots/migration-waiters.ts';
+import type { ServingView } from './clients-state.ts';
+import { Proxying } from './proxying.ts';
+import { clientMemoryLimitsOf, updateMemoryLimits, applySettings } from './host-settings.ts';
+import { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
 import { NodeView } from '#node/shard/info/node-view.ts';
 import type { MemberLimits, MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
@@ -50,24 +50,20 @@ import { Pause } from './pause.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { Readers } from '#node/shard/replication/readers.ts';
 import { RateLimit } from './rate-limit.ts';
-import { Relays } from './pubsub-relay.ts';
+import { CLUSTER_DOWN, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
+import { PubSubRelay } from './pubsub-relay.ts';
 import { PARK, Routes } from '#node/shard/slots/routes.ts';
-import { WithheldSessions } from './pending-sessions.ts';
+import { PendingSessions } from './pending-sessions.ts';
 
 /** A reply buffer larger than this is freed when it becomes empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;
 /** An iteration ends early after this many reply bytes, so that they are sent while they are still in the CPU cache. */
 const MANY_REPLY_BYTES = 256 * 1024;
 
-const CLUSTER_DOWN: Refusal = { kind: 'error', line: ERRORS.clusterDownNoPrimary };
-const STALE: Refusal = { kind: 'error', line: ERRORS.clusterDownStale };
-const LOSS_BOUND: Refusal = { kind: 'denied', line: ERRORS.lossBound };
-const READ_ONLY: Refusal = { kind: 'denied', line: ERRORS.readOnlyReplica };
-
-export class ServingHost implements ClientsState, Clients {
+export class ServingHost implements ServingView, Clients {
   readonly keyspace: Keyspace;
   readonly clock: Clock;
-  limits: ClientsState['limits'];
+  limits: ServingView['limits'];
   readonly settings: ServerSettings;
   readonly slowCommands = new SlowCommands();
   /** `maxmemory` in bytes; 0 for none. */
@@ -80,9 +76,9 @@ export class ServingHost implements ClientsState, Clients {
   budget: MemoryBudget;
   readonly clientMemory = new ClientMemory(() => clientMemoryLimitsOf(this));
   readonly pushes = new Pushes(this);
-  readonly relays: Relays;
+  readonly relays: PubSubRelay;
   readonly publisher: Publisher;
-  readonly caches = new Caches(this);
+  readonly clientTracking = new ClientTracking(this);
   readonly monitors = new Monitors(this);
   readonly clusterMode: boolean;
   readonly waitsForCommit: boolean;
@@ -93,17 +89,17 @@ export class ServingHost implements ClientsState, Clients {
   /** Writes are refused because disk space is low, as of the last tick. */
   diskFull = false;
   /** Only this primary's disk is full; a majority still has free space. */
-  othersHaveRoom = false;
+  othersHaveSpace = false;
   readonly blocked = new BlockedSessions(this);
   readonly readers: Readers;
-  readonly figures = new Figures();
-  readonly forwarded: Forwards;
+  readonly rateSampler = new RateSampler();
+  readonly proxying: Proxying;
   readonly pause = new Pause();
   /** The node as INFO and CLUSTER show it. */
   readonly node: NodePort;
   readonly runner: Runner;
   readonly scripts: ScriptCache;
-  readonly moveWaiters: MoveWaiters;
+  readonly migrationWaiters: MigrationWaiters;
   readonly functions: FunctionTable;
   readonly lua: LuaParts;
   readonly #member: MemberState;
@@ -119,7 +115,7 @@ export class ServingHost implements ClientsState, Clients {
   readonly #turn: (Session | null)[] = [];
   #turnCount = 0;
   /** Sessions whose replies wait for a commit or, with `#heldBack`, for a lease. */
-  readonly #withheld = new WithheldSessions();
+  readonly #pending = new PendingSessions();
   /** The newest batch up to which the pending sessions were released. */
   #releasedUpTo = 0;
   #heldBack = false;
@@ -130,8 +126,8 @@ export class ServingHost implements ClientsState, Clients {
   /** With async durability: replies to uncommitted writes may be sent, as of the last release. */
   #acknowledgesAll = true;
   readonly #parked = new Set<Session>();
-  readonly #moves: Moves;
-  readonly #clientWatch = new ClientWatch();
+  readonly #migrations: Migrations;
+  readonly #clientTimeouts = new ClientTimeouts();
   /** Sessions that stopped at their own limit and resume in the next iteration. */
   #later = new Set<Session>();
 
@@ -155,7 +151,7 @@ export class ServingHost implements ClientsState, Clients {
     this.replies = new ReplyWriter(this.budget.replyBytes, KEPT_REPLY_BYTES);
     this.statistics = new CommandStatistics(options.commands.size);
     this.#ownership = options.ownership;
-    this.#moves = member.slotMoves.moves;
+    this.#migrations = member.slotMigration.migrations;
     this.#routes = new Routes({
       shard: options.identity.shard,
       memberId: options.identity.memberId,
@@ -163,11 +159,11 @@ export class ServingHost implements ClientsState, Clients {
       leader: () => member.raft.leaderId,
       isInformed: () => this.#member.caughtUpOnce,
     });
-    this.moveWaiters = new MoveWaiters(this, this.#moves, this.#routes);
+    this.migrationWaiters = new MigrationWaiters(this, this.#migrations, this.#routes);
     this.readers = new Readers(member.raft, ports.peers, this.sessions);
-    this.forwarded = new Forwards(member, this, ports, options.limits.leaderlessParkMs);
+    this.proxying = new Proxying(member, this, ports, options.limits.leaderlessParkMs);
     this.node = new NodeView(member, this, options);
-    this.relays = new Relays(this.pushes, ports.peers);
+    this.relays = new PubSubRelay(this.pushes, ports.peers);
     this.publisher = new Publisher(
       this.pushes,
       (channel, payload, ofShard) => this.relays.relay(channel, payload, ofShard),
@@ -181,13 +177,13 @@ export class ServingHost implements ClientsState, Clients {
   }
 
   /** The number of connections with pending replies. */
-  get withheldReplies(): number {
-    return this.#withheld.all.length;
+  get pendingReplies(): number {
+    return this.#pending.all.length;
   }
 
   /** Replies that wait for a commit or a lease, in bytes. */
-  get withheldBytes(): number {
-    return this.#withheld.bytes;
+  get pendingBytes(): number {
+    return this.#pending.bytes;
   }
 
   get users(): UserTable {
@@ -207,19 +203,19 @@ export class ServingHost implements ClientsState, Clients {
     const limitBytes = (this.maxmemoryBytes || Infinity) - this.clientMemory.borrowedBytes;
     if (this.keyspace.isWithin(limitBytes)) return false;
     // A slot migration suspends eviction only briefly.
-    if (this.#moves.keepsKeys && !this.keyspace.eviction.isOff) return false;
+    if (this.#migrations.keepsKeys && !this.keyspace.eviction.isOff) return false;
     return !this.#member.deletesByItself(this.turnMs) || !this.keyspace.evictFor(limitBytes);
   }
 
   /** Runs the periodic checks and takes metric samples. Call it once per tick. */
   measure(nowMs: number): void {
     this.runner.scripts.ticked();
-    followMemory(this);
+    updateMemoryLimits(this);
     this.pushes.tick(nowMs);
-    this.forwarded.tick(nowMs);
+    this.proxying.tick(nowMs);
     this.#measureDisks();
-    this.#clientWatch.look(nowMs, this.sessions.values());
-    this.figures.sample(nowMs, this.statistics, this.keyspace.memoryBytes);
+    this.#clientTimeouts.check(nowMs, this.sessions.values());
+    this.rateSampler.sample(nowMs, this.statistics, this.keyspace.memoryBytes);
   }
 
   /** W7: checks the free space on this member's disk and on the disks of a majority of the voters. */
@@ -228,7 +224,7 @@ export class ServingHost implements ClientsState, Clients {
     const short = this.#ports.disk.freeBytes < diskReserveBytes;
     const othersShort = this.#member.raft.majorityFreeBytes() < diskReserveBytes;
     this.diskFull = short || othersShort;
-    this.othersHaveRoom = short && !othersShort;
+    this.othersHaveSpace = short && !othersShort;
   }
 
   get newestBatch(): number {
@@ -272,19 +268,19 @@ export class ServingHost implements ClientsState, Clients {
       return this.#routes.toOwner(slot, session.connection.listener);
     }
     const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
-    if (this.#moves.active && this.#member.state === 'primary') {
-      if (this.moveWaiters.holds(session, entry, slot, changes)) return PARK;
+    if (this.#migrations.active && this.#member.state === 'primary') {
+      if (this.migrationWaiters.holds(session, entry, slot, changes)) return PARK;
     }
-    let refusal = this.#judge(slot, write, session);
+    let refusal = this.#routeByRole(slot, write, session);
     const waits = this.pause.holds(changes, this.turnMs) || this.runner.scripts.holdsOthers;
     if (refusal === null && waits) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
     return refusal;
   }
 
-  leadOn(session: Session, entry: CommandEntry): Refusal | null {
-    const refusal = this.forwarded.judge(session, entry);
-    if (refusal?.kind === 'park' && !this.forwarded.isLed(session)) this.#parked.add(session);
+  routeToPrimary(session: Session, entry: CommandEntry): Refusal | null {
+    const refusal = this.proxying.route(session, entry);
+    if (refusal?.kind === 'park' && !this.proxying.isProxied(session)) this.#parked.add(session);
     return refusal;
   }
 
@@ -293,7 +289,7 @@ export class ServingHost implements ClientsState, Clients {
   }
 
   holdsWrites(slot: number): boolean {
-    return this.#moves.active && this.#moves.parks(slot, true);
+    return this.#migrations.active && this.#migrations.parks(slot, true);
   }
 
   refusalOfWrite(session: Session): string | null {
@@ -372,9 +368,9 @@ export class ServingHost implements ClientsState, Clients {
     this.#later.delete(session);
     this.sessions.delete(session.id);
     this.#parked.delete(session);
-    this.moveWaiters.forget(session);
-    this.forwarded.forget(session);
-    this.#withheld.delete(session);
+    this.migrationWaiters.forget(session);
+    this.proxying.forget(session);
+    this.#pending.delete(session);
   }
 
   /** Starts an event-loop iteration: resumes the sessions that may continue. */
@@ -396,17 +392,17 @@ export class ServingHost implements ClientsState, Clients {
 
   /** Ends an event-loop iteration: sends the replies and pushes that may be sent. */
   turnEnded(): void {
-    if (this.blocked.count > 0 && !this.runner.scripts.paused) this.#lookAtBlocked();
-    if (this.#turnCount > 0 || this.withheldReplies > 0) this.#release();
-    if (this.caches.size > 0) this.#lookAfterCaches();
+    if (this.blocked.count > 0 && !this.runner.scripts.paused) this.#pollBlocked();
+    if (this.#turnCount > 0 || this.pendingReplies > 0) this.#release();
+    if (this.clientTracking.size > 0) this.#updateClientTracking();
     if (this.pushes.waiting || this.relays.waiting) this.#releasePushes();
-    this.forwarded.turnEnded();
+    this.proxying.turnEnded();
     this.replies.clear();
     if (this.#clocksRead && this.statistics.countTurn()) {
       this.statistics.observeTurn(this.clock.monotonicMs() - this.turnMs);
     }
     this.#clocksRead = false;
-    this.#judgeLoad();
+    this.#updateOverload();
     if (this.clientMemory.isOver) this.clientMemory.enforce(this.clock.monotonicMs());
     if (this.clientMemory.mayResume) this.#ports.wake();
   }
@@ -420,21 +416,21 @@ export class ServingHost implements ClientsState, Clients {
     const { committedNumber } = this.#member.batches;
     for (const session of this.sessions.values()) {
       // With async durability an acknowledged write may be lost. WAIT must not count the entry that replaces it.
-      const isOpen = session.entangled || session.lastWrite > committedNumber;
+      const isOpen = session.dependsOnRole || session.lastWrite > committedNumber;
       // In standalone mode, the events that a client listens to or is blocked on occur only on the primary. A closed
       // client reconnects as after a server restart, whereas most treat UNBLOCKED as fatal (Celery workers exit).
       const waits = session.listens || session.blocked;
       if (isOpen || (waits && !this.clusterMode)) session.abort();
     }
-    this.forwarded.closeGuests();
-    this.caches.forgetAll(committedNumber);
+    this.proxying.closeInbound();
+    this.clientTracking.invalidateAll(committedNumber);
     this.#knewChanges = false;
     this.blocked.unblock();
   }
 
   /** Applies changed parameters to the client-serving side. */
   settingsChanged(): void {
-    followSettings(this, this.#clientWatch, this.#limits);
+    applySettings(this, this.#clientTimeouts, this.#limits);
     for (const session of this.sessions.values()) session.limitsChanged();
   }
 
@@ -457,19 +453,21 @@ export class ServingHost implements ClientsState, Clients {
     return leaderlessMs < this.#limits.leaderlessParkMs;
   }
 
-  #lookAtBlocked(): void {
-    this.blocked.look(this.turnMs);
+  #pollBlocked(): void {
+    this.blocked.poll(this.turnMs);
     if (this.servesWaiting) this.runner.waker.serve();
   }
 
-  #judge(slot: number, write: boolean, session: Session): Refusal | null {
+  #routeByRole(slot: number, write: boolean, session: Session): Refusal | null {
     const member = this.#member;
     if (slot >= 0 && !this.#ownership.owns(slot)) {
       return this.#routes.toOwner(slot, session.connection.listener);
     }
     if (member.state === 'primary') {
       if (member.parking) return PARK;
-      return write && this.lossBound !== null ? this.#judgeWrite(this.lossBound, session) : null;
+      return write && this.lossBound !== null
+        ? this.#admitAsyncWrite(this.lossBound, session)
+        : null;
     }
     if (member.state === 'pending') return PARK;
     if (!write && (session.readOnly || slot < 0)) {
@@ -482,7 +480,7 @@ export class ServingHost implements ClientsState, Clients {
     return this.electing ? PARK : CLUSTER_DOWN;
   }
 
-  #judgeWrite(lossBound: LossBound, session: Session): Refusal | null {
+  #admitAsyncWrite(lossBound: LossBound, session: Session): Refusal | null {
     if (lossBound.stuck) return LOSS_BOUND;
     if (lossBound.isNear(this.turnMs)) return PARK;
     session.acknowledges = true;
@@ -509,8 +507,8 @@ export class ServingHost implements ClientsState, Clients {
 
   #release(): void {
     const upTo = this.#member.batches.committedNumber;
-    const news = this.#heldBack || upTo !== this.#releasedUpTo;
-    if (this.#turnCount === 0 && !news) return;
+    const hasProgress = this.#heldBack || upTo !== this.#releasedUpTo;
+    if (this.#turnCount === 0 && !hasProgress) return;
     const may = this.#mayRelease();
     this.#acknowledgesAll = !(this.lossBound?.isReached(this.clock.monotonicMs()) ?? false);
     const turn = this.#turn;
@@ -522,21 +520,22 @@ export class ServingHost implements ClientsState, Clients {
       if (session !== null) this.#releaseOne(session, may ? upTo : LEAVES_AT_ONCE);
     }
     this.#heldBack = !may;
-    if (!may || !news) return;
+    if (!may || !hasProgress) return;
     this.#releasedUpTo = upTo;
-    this.#releaseWithheld(upTo);
+    this.#releasePending(upTo);
   }
 
   /**
    * Sends BCAST invalidations, and invalidates all client-side caches when the primary loses its lease or the replica
    * becomes stale.
    */
-  #lookAfterCaches(): void {
-    this.caches.broadcast();
+  #updateClientTracking(): void {
+    this.clientTracking.broadcast();
     const { state } = this.#member;
     if (state === 'pending') return;
     const knows = state === 'primary' ? this.#member.leaseHolds() : this.freshReplica;
-    if (!knows && this.#knewChanges) this.caches.forgetAll(this.#member.batches.committedNumber);
+    if (!knows && this.#knewChanges)
+      this.clientTracking.invalidateAll(this.#member.batches.committedNumber);
     this.#knewChanges = knows;
   }
 
@@ -550,7 +549,7 @@ export class ServingHost implements ClientsState, Clients {
   #releaseOne(session: Session, upTo: number): void {
     session.awaited = false;
     this.#releaseUpTo(session, upTo);
-    if (!session.ended) this.#withheld.update(session);
+    if (!session.ended) this.#pending.update(session);
   }
 
   #releaseUpTo(session: Session, upTo: number): void {
@@ -562,12 +561,12 @@ export class ServingHost implements ClientsState, Clients {
     if (upTo !== LEAVES_AT_ONCE) session.acknowledges = false;
   }
 
-  #releaseWithheld(upTo: number): void {
-    const withheld = this.#withheld.all;
-    for (let at = withheld.length - 1; at >= 0; at--) {
-      const session = withheld[at];
+  #releasePending(upTo: number): void {
+    const pending = this.#pending.all;
+    for (let at = pending.length - 1; at >= 0; at--) {
+      const session = pending[at];
       this.#releaseUpTo(session, upTo);
-      if (!session.ended) this.#withheld.update(session);
+      if (!session.ended) this.#pending.update(session);
     }
   }
 
@@ -577,15 +576,15 @@ export class ServingHost implements ClientsState, Clients {
     this.keyspace.nowMs = this.#member.shardTimeMs();
   }
 
-  #judgeLoad(): void {
-    const { maxInFlightBytes, maxWithheldBytes } = this.#limits;
+  #updateOverload(): void {
+    const { maxInFlightBytes, maxPendingBytes } = this.#limits;
     const { inFlightBytes } = this.#member;
-    if (inFlightBytes > maxInFlightBytes || this.withheldBytes > maxWithheldBytes) {
+    if (inFlightBytes > maxInFlightBytes || this.pendingBytes > maxPendingBytes) {
       this.overloaded = true;
     } else if (
       this.overloaded &&
       inFlightBytes <= maxInFlightBytes / 2 &&
-      this.withheldBytes <= maxWithheldBytes / 2
+      this.pendingBytes <= maxPendingBytes / 2
     ) {
       this.overloaded = false;
       this.#readClocks();

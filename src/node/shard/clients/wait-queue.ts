@@ -5,7 +5,7 @@
 import { invariant } from '#base/invariant.ts';
 import type { Session } from '#node/session/session.ts';
 
-export class WaitingLine {
+export class WaitQueue {
   readonly #numbers: number[] = [];
   readonly #sessions: Session[] = [];
 
@@ -15,14 +15,14 @@ export class WaitingLine {
   }
 
   add(number: number, session: Session): void {
-    const at = this.#placeOf(number, session.id);
+    const at = this.#positionOf(number, session.id);
     this.#numbers.splice(at, 0, number);
     this.#sessions.splice(at, 0, session);
   }
 
   /** @param number the number with which the session was added. */
   delete(number: number, session: Session): void {
-    const at = this.#placeOf(number, session.id);
+    const at = this.#positionOf(number, session.id);
     invariant(
       this.#sessions[at] === session,
       'a session that is removed from the wait queue is in it',
@@ -38,7 +38,7 @@ export class WaitingLine {
   }
 
   /** Returns the position at which this number and ID are, or would be inserted. */
-  #placeOf(number: number, id: number): number {
+  #positionOf(number: number, id: number): number {
     let from = 0;
     let to = this.#numbers.length;
     while (from < to) {

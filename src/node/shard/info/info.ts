@@ -2,7 +2,7 @@
 import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
-import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 
@@ -19,14 +19,14 @@ export type InfoMember = Pick<
   | 'state'
 >;
 export type InfoHost = Pick<
-  ClientsState,
+  ServingView,
   | 'aclLog'
   | 'blocked'
-  | 'caches'
+  | 'clientTracking'
   | 'clientMemory'
   | 'clock'
-  | 'figures'
-  | 'forwarded'
+  | 'rateSampler'
+  | 'proxying'
   | 'freshReplica'
   | 'functions'
   | 'limits'
@@ -38,12 +38,12 @@ export type InfoHost = Pick<
   | 'sessions'
   | 'settings'
   | 'statistics'
-  | 'withheldBytes'
+  | 'pendingBytes'
 >;
 
 export function infoOf(member: InfoMember, host: InfoHost, options: MemberOptions): InfoData {
   const { identity, limits } = options;
-  const facts = options.process();
+  const processInfo = options.process();
   const { keyspace } = member;
   const { subscriptions } = host.publisher;
   let inputBufferBytes = 0;
@@ -54,7 +54,7 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
     inputBufferBytes = Math.max(inputBufferBytes, session.heldInputBytes);
     outputBufferBytes = Math.max(
       outputBufferBytes,
-      session.withheldBytes + session.connection.bufferedBytes + (session.pushes?.bytes ?? 0),
+      session.pendingBytes + session.connection.bufferedBytes + (session.pushes?.bytes ?? 0),
     );
     clientBytes += memoryOfSession(session);
     if (session.blocked && Number.isFinite(session.blockedUntilMs)) blockedForTime++;
@@ -63,20 +63,20 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
     engine: options.engine,
     clusterMode: options.clusterMode,
     version: identity.version,
-    processId: facts.processId,
-    runId: facts.runId,
-    operatingSystem: facts.operatingSystem,
-    tcpPort: facts.clientPort,
+    processId: processInfo.processId,
+    runId: processInfo.runId,
+    operatingSystem: processInfo.operatingSystem,
+    tcpPort: processInfo.clientPort,
     nowMs: host.clock.wallMs(),
-    uptimeSeconds: facts.uptimeSeconds,
+    uptimeSeconds: processInfo.uptimeSeconds,
     loading: !host.loaded,
     clients: {
       connected: host.sessions.size,
-      max: facts.maxConnections,
+      max: processInfo.maxConnections,
       blocked: host.blocked.count,
       blockedForTime,
       awaitedKeys: host.runner.waker.awaitedKeys,
-      tracking: host.caches.size,
+      tracking: host.clientTracking.size,
       inputBufferBytes,
       outputBufferBytes,
       memoryBytes: clientBytes,
@@ -84,23 +84,23 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       evicted: host.clientMemory.evictedCount,
       maxValueBytes: host.limits.bulkBytes,
       maxReplyBytes: host.limits.replyBytes,
-      received: facts.connectionsReceived,
-      refused: facts.connectionsRefused,
+      received: processInfo.connectionsReceived,
+      refused: processInfo.connectionsRefused,
     },
     tracking: {
-      keys: host.caches.keys.size,
-      items: host.caches.keys.items,
-      prefixes: host.caches.prefixCount,
+      keys: host.clientTracking.keys.size,
+      items: host.clientTracking.keys.items,
+      prefixes: host.clientTracking.prefixCount,
     },
     memory: {
       usedBytes: keyspace.memoryBytes,
       heldBytes: keyspace.heldBytes,
       reservedBytes: keyspace.reservedBytes,
-      peakBytes: host.figures.peakBytes(keyspace.memoryBytes),
-      residentBytes: facts.residentBytes,
+      peakBytes: host.rateSampler.peakBytes(keyspace.memoryBytes),
+      residentBytes: processInfo.residentBytes,
       maxmemoryBytes: host.maxmemoryBytes,
       policy: host.settings.get('maxmemory-policy'),
-      systemBytes: facts.systemBytes,
+      systemBytes: processInfo.systemBytes,
       logBufferBytes: member.batches.inFlightBytes + keyspace.effects.length,
     },
     scripts: {
@@ -123,9 +123,9 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       entriesSinceSnapshot: member.raft.commitIndex - (member.snapshots.newest?.index ?? 0),
     },
     replication: replicationOf(member, host, options),
-    cpu: facts.cpu,
+    cpu: processInfo.cpu,
     statistics: host.statistics,
-    rates: host.figures.rates,
+    rates: host.rateSampler.rates,
     percentiles: percentilesOf(host.settings),
     denied: host.aclLog.denied,
     keyspace: {
@@ -161,8 +161,8 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       snapshot_size_bytes: member.snapshots.newest?.sizeBytes ?? 0,
       settings_revision: member.settings?.revision ?? 0,
       lease_valid: member.leaseHolds() ? 1 : 0,
-      forwarded_connections: host.forwarded.count,
-      withheld_reply_bytes: host.withheldBytes,
+      forwarded_connections: host.proxying.count,
+      withheld_reply_bytes: host.pendingBytes,
       in_flight_bytes: member.batches.inFlightBytes,
     },
   };

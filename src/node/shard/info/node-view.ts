@@ -25,17 +25,17 @@ import type { Publisher } from '#node/session/push/publisher.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
-import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { type InfoHost, type InfoMember, infoOf, replicationOf } from './info.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
-import { standInOf } from '#node/shard/slots/advertised-primary.ts';
+import { advertisedPrimaryOf } from '#node/shard/slots/advertised-primary.ts';
 import { TestCommands, type TestedHost, type TestedMember } from '#node/shard/test-commands.ts';
 
 export type ViewedMember = InfoMember & TestedMember & Pick<MemberState, 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
-  Pick<ClientsState, 'electing' | 'keyspace' | 'pause' | 'slowCommands' | 'turnMs'>;
+  Pick<ServingView, 'electing' | 'keyspace' | 'pause' | 'slowCommands' | 'turnMs'>;
 
 export class NodeView implements NodePort {
   readonly commands: CommandIndex;
@@ -92,7 +92,7 @@ export class NodeView implements NodePort {
   }
 
   info(sections: readonly string[]): string {
-    return renderInfo(this.facts(), this.commands, sections);
+    return renderInfo(this.infoData(), this.commands, sections);
   }
 
   get replication(): InfoData['replication'] {
@@ -103,7 +103,7 @@ export class NodeView implements NodePort {
     return this.#member.snapshots.lastMadeSeconds;
   }
 
-  facts(): InfoData {
+  infoData(): InfoData {
     return infoOf(this.#member, this.#host, this.#options);
   }
 
@@ -201,7 +201,7 @@ export class NodeView implements NodePort {
 
   #clusterShard(descriptor: ShardDescriptor, listener: string): ClusterShard {
     const primary = this.#primaryOf(descriptor);
-    const first = primary || this.#standIn(descriptor, listener);
+    const first = primary || this.#advertisedPrimary(descriptor, listener);
     const members = dataVoters(descriptor)
       .map((member) => clusterMember(member, member.memberId === first, listener))
       .filter((member) => member !== null)
@@ -215,13 +215,13 @@ export class NodeView implements NodePort {
     };
   }
 
-  #standIn(descriptor: ShardDescriptor, listener: string): string {
+  #advertisedPrimary(descriptor: ShardDescriptor, listener: string): string {
     const { shard, memberId } = this.#options.identity;
     if (descriptor.shard !== shard) return '';
     const candidates = dataVoters(descriptor)
       .filter((member) => endpointOf(member, listener) !== undefined)
       .map((member) => member.memberId);
-    return standInOf(candidates, descriptor.primary, memberId, this.#host.electing);
+    return advertisedPrimaryOf(candidates, descriptor.primary, memberId, this.#host.electing);
   }
 }
 

@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
 import { CommandStatistics } from '#node/session/statistics.ts';
-import { Figures } from './rates.ts';
+import { RateSampler } from './rates.ts';
 
 test('rates cover the last 1.5 seconds', () => {
   const statistics = new CommandStatistics(1);
-  const figures = new Figures();
-  expect(figures.rates.commands).toBe(0);
+  const sampler = new RateSampler();
+  expect(sampler.rates.commands).toBe(0);
   for (let nowMs = 0; nowMs <= 5000; nowMs += 10) {
-    figures.sample(nowMs, statistics, nowMs === 1000 ? 500 : 100);
+    sampler.sample(nowMs, statistics, nowMs === 1000 ? 500 : 100);
     statistics.processed += 20;
     statistics.inputBytes += 1024;
   }
-  expect(figures.rates).toEqual({ commands: 2000, inputBytes: 102_400, outputBytes: 0 });
-  for (let nowMs = 5010; nowMs <= 6700; nowMs += 10) figures.sample(nowMs, statistics, 100);
-  expect(figures.rates.commands).toBe(0);
-  expect(figures.peakBytes(300)).toBe(500);
+  expect(sampler.rates).toEqual({ commands: 2000, inputBytes: 102_400, outputBytes: 0 });
+  for (let nowMs = 5010; nowMs <= 6700; nowMs += 10) sampler.sample(nowMs, statistics, 100);
+  expect(sampler.rates.commands).toBe(0);
+  expect(sampler.peakBytes(300)).toBe(500);
   statistics.reset();
-  figures.reset();
-  expect(figures.rates.commands).toBe(0);
+  sampler.reset();
+  expect(sampler.rates.commands).toBe(0);
 });

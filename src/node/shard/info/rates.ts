@@ -7,7 +7,7 @@ const SAMPLE_MS = 100;
 /** The numbers per sample: time, commands, input bytes and output bytes. */
 const WIDTH = 4;
 
-export class Figures {
+export class RateSampler {
   /** A ring of samples. */
   readonly #ring = new Float64Array(SAMPLES * WIDTH);
   #taken = 0;
@@ -17,8 +17,8 @@ export class Figures {
   sample(nowMs: number, statistics: CommandStatistics, memoryBytes: number): void {
     if (memoryBytes > this.#peakBytes) this.#peakBytes = memoryBytes;
     const ring = this.#ring;
-    if (this.#taken > 0 && nowMs - ring[this.#placeOf(this.#taken - 1)] < SAMPLE_MS) return;
-    const at = this.#placeOf(this.#taken++);
+    if (this.#taken > 0 && nowMs - ring[this.#offsetOf(this.#taken - 1)] < SAMPLE_MS) return;
+    const at = this.#offsetOf(this.#taken++);
     ring[at] = nowMs;
     ring[at + 1] = statistics.processed;
     ring[at + 2] = statistics.inputBytes;
@@ -46,13 +46,13 @@ export class Figures {
 
   #perSecond(counter: number): number {
     if (this.#taken < 2) return 0;
-    const first = this.#placeOf(Math.max(0, this.#taken - SAMPLES));
-    const last = this.#placeOf(this.#taken - 1);
+    const first = this.#offsetOf(Math.max(0, this.#taken - SAMPLES));
+    const last = this.#offsetOf(this.#taken - 1);
     const ring = this.#ring;
     return ((ring[last + counter] - ring[first + counter]) * 1000) / (ring[last] - ring[first]);
   }
 
-  #placeOf(sample: number): number {
+  #offsetOf(sample: number): number {
     return (sample % SAMPLES) * WIDTH;
   }
 }

@@ -26,22 +26,22 @@ test('each entry of a batch that is committed in its own term counts as executed
   const batches = new Batches(10);
   const leader = proposer(2, 4);
   batches.close(leader, effects(25), 0, 0);
-  expect(batches.judge(4, 2)).toBe('foreign');
+  expect(batches.classify(4, 2)).toBe('foreign');
   for (const index of [5, 6, 7]) {
-    expect(batches.judge(index, 2)).toBe('executed');
+    expect(batches.classify(index, 2)).toBe('executed');
     expect(batches.committedNumber).toBe(0);
     expect(batches.advance(index)).toBe(index === 7);
   }
   expect(batches.committedNumber).toBe(1);
-  expect(batches.judge(8, 3)).toBe('foreign');
+  expect(batches.classify(8, 3)).toBe('foreign');
 });
 
 test("a batch is lost if another leader's entry replaces one of its entries", () => {
   const batches = new Batches(10);
   batches.close(proposer(2, 4), effects(25), 0, 0);
-  expect(batches.judge(5, 2)).toBe('executed');
+  expect(batches.classify(5, 2)).toBe('executed');
   batches.advance(5);
-  expect(batches.judge(6, 3)).toBe('lost');
+  expect(batches.classify(6, 3)).toBe('lost');
 });
 
 test('W6: a batch is also lost if an entry of a later term is committed before its index', () => {
@@ -51,7 +51,7 @@ test('W6: a batch is also lost if an entry of a later term is committed before i
   batches.close(leader, effects(20), 0, 0);
   leader.lastIndex = 7;
   batches.close(leader, effects(20), 0, 0);
-  expect(batches.judge(5, 2)).toBe('executed');
+  expect(batches.classify(5, 2)).toBe('executed');
   batches.advance(5);
-  expect(batches.judge(6, 3)).toBe('lost');
+  expect(batches.classify(6, 3)).toBe('lost');
 });

@@ -152,7 +152,7 @@ export class Batches {
    * Entries of other kinds can appear between batches. An entry of a later term before a batch also means that the
    * batch is lost, because terms never decrease along the log.
    */
-  judge(index: number, term: number): 'executed' | 'lost' | 'foreign' {
+  classify(index: number, term: number): 'executed' | 'lost' | 'foreign' {
     const head = this.#inFlight[0];
     if (head === undefined) return 'foreign';
     if (term > head.term) return 'lost';

@@ -8,7 +8,7 @@
  */
 import type { Conflict } from '#node/keyspace/effects/conflicts.ts';
 import { ownNameStart } from '#node/keyspace/databases.ts';
-import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { PEER_FRAME_COMPARE, type Peers } from '#node/shard/ports.ts';
@@ -19,7 +19,7 @@ interface ConvergingMember
     'applier' | 'caughtUpOnce' | 'checkpoint' | 'raft' | 'rebuilding' | 'snapshots' | 'state'
   > {
   readonly role: { readonly reloading: boolean; rebuild(): void };
-  readonly host: Pick<ClientsState, 'runner'>;
+  readonly host: Pick<ServingView, 'runner'>;
 }
 
 /** How often a request for a checkpoint is repeated: it does not survive a failover or a lost frame. */
@@ -93,7 +93,7 @@ export class Convergence {
 
   #requestCheckpoint(nowMs: number): void {
     const { state, raft, caughtUpOnce, rebuilding, snapshots } = this.#member;
-    if (nowMs < this.#nextRequestMs || !caughtUpOnce || rebuilding || snapshots.walking) return;
+    if (nowMs < this.#nextRequestMs || !caughtUpOnce || rebuilding || snapshots.scanning) return;
     this.#nextRequestMs = nowMs + REQUEST_EVERY_MS;
     if (state === 'primary') this.#member.checkpoint();
     else if (raft.leaderId !== '') this.#peers.send(raft.leaderId, PEER_FRAME_COMPARE, NO_PAYLOAD);

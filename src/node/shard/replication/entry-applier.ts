@@ -33,8 +33,8 @@ import {
   KIND_LEVEL_3,
   KIND_LEVEL_4,
   KIND_LEVEL_5,
-  KIND_MOVE,
-  KIND_MOVE_PIECE,
+  KIND_MIGRATION,
+  KIND_MIGRATION_PIECE,
   KIND_OWNERSHIP,
   KIND_SETTINGS,
   LAST_PART,
@@ -65,10 +65,10 @@ export interface EntryApplierEvents {
   /** The slots that the shard owns; null if no applied entry has set them yet. */
   ownership(slots: readonly SlotRange[] | null): void;
   /** The slot migration state of a snapshot (`#node/migration`); null resets it. */
-  moves(state: Uint8Array | null): void;
+  migrationState(state: Uint8Array | null): void;
   /** Applies a slot migration entry. Returns a lower bound for the shard time, or 0. */
-  move(payload: Uint8Array): number;
-  movePiece(payload: Uint8Array): void;
+  migrationEntry(payload: Uint8Array): number;
+  migrationPiece(payload: Uint8Array): void;
   /** Later entries may use this format level; 0 if no applied entry has announced one. */
   formatLevel(level: number): void;
   /** This checkpoint entry is committed and applied, and the keyspace is in exactly that state. */
@@ -175,7 +175,7 @@ export class EntryApplier {
     this.#rebuildUpTo = this.committedIndex;
     this.#restore = restore;
     this.#events.ownership(null);
-    this.#events.moves(null);
+    this.#events.migrationState(null);
     this.#events.formatLevel(0);
   }
 
@@ -202,7 +202,7 @@ export class EntryApplier {
     this.configIndex = configIndex;
     if (settings.length > 0) this.#events.settings(decodeSettings(settings));
     if (ownership.length > 0) this.#events.ownership(decodeOwnership(ownership));
-    this.#events.moves(head.moves);
+    this.#events.migrationState(head.moves);
     this.#events.formatLevel(formatLevel);
   }
 
@@ -240,16 +240,16 @@ export class EntryApplier {
 
   /** Returns false, without applying the entry, if the keyspace must be rebuilt first. */
   #apply(entry: Entry): boolean {
-    let verdict = this.#batches.judge(entry.index, entry.term);
-    if (verdict === 'lost') {
+    let outcome = this.#batches.classify(entry.index, entry.term);
+    if (outcome === 'lost') {
       if (!this.#undoLost()) {
         this.#events.lost();
         return false;
       }
-      verdict = 'foreign';
+      outcome = 'foreign';
     }
     if (entry.kind === KIND_EFFECTS) {
-      this.#applyEffectsEntry(entry.payload, verdict === 'foreign');
+      this.#applyEffectsEntry(entry.payload, outcome === 'foreign');
     } else {
       this.#parts = null; // Discard a unit whose leader failed before its last part.
       this.#applyOther(entry);
@@ -258,7 +258,7 @@ export class EntryApplier {
     this.bytesSinceCheckpoint =
       entry.kind === KIND_CHECKPOINT ? 0 : this.bytesSinceCheckpoint + entryBytes(entry);
     if (entry.kind === KIND_CHECKPOINT) this.#events.checkpoint(entry.index, entry.term);
-    if (verdict === 'executed') this.#batches.advance(entry.index);
+    if (outcome === 'executed') this.#batches.advance(entry.index);
     this.#events.applied(entry.index, entry.term);
     return true;
   }
@@ -280,10 +280,10 @@ export class EntryApplier {
       this.#events.ownership(decodeOwnership(payload));
     } else if (ANNOUNCEMENTS.has(kind)) {
       this.#events.formatLevel(levelOf(kind));
-    } else if (kind === KIND_MOVE || kind === KIND_GENERATION) {
-      this.shardTimeMs = Math.max(this.shardTimeMs, this.#events.move(payload));
-    } else if (kind === KIND_MOVE_PIECE) {
-      this.#events.movePiece(payload);
+    } else if (kind === KIND_MIGRATION || kind === KIND_GENERATION) {
+      this.shardTimeMs = Math.max(this.shardTimeMs, this.#events.migrationEntry(payload));
+    } else if (kind === KIND_MIGRATION_PIECE) {
+      this.#events.migrationPiece(payload);
     } else if (kind === KIND_DIGEST) {
       this.#events.digest(decodeDigest(payload));
     } else if (kind === ENTRY_CONFIG) {

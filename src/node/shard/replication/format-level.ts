@@ -14,7 +14,7 @@ import {
   KIND_OWNERSHIP,
 } from './payload.ts';
 import type { Proposals } from './proposals.ts';
-import type { Readership } from './format-negotiation.ts';
+import type { FormatNegotiation } from './format-negotiation.ts';
 
 type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;
 
@@ -24,14 +24,14 @@ const NO_PAYLOAD = new Uint8Array(0);
 
 export class FormatEntries {
   readonly #member: FormatMember;
-  readonly #readership: Readership;
+  readonly #formatNegotiation: FormatNegotiation;
   readonly #proposals: Proposals;
   /** The term in which each kind was last proposed. Once per term suffices: the entry commits or the term ends. */
   readonly #proposedTerms = new Map<number, number>();
 
-  constructor(member: FormatMember, readership: Readership, proposals: Proposals) {
+  constructor(member: FormatMember, formatNegotiation: FormatNegotiation, proposals: Proposals) {
     this.#member = member;
-    this.#readership = readership;
+    this.#formatNegotiation = formatNegotiation;
     this.#proposals = proposals;
   }
 
@@ -51,7 +51,7 @@ export class FormatEntries {
     const { ownership, raft } = this.#member;
     const { term } = raft;
     if (this.#proposedTerms.get(kind) === term) return true;
-    if (!this.#readership.all(levelOf(kind), raft, nowMs)) return false;
+    if (!this.#formatNegotiation.all(levelOf(kind), raft, nowMs)) return false;
     const payload = kind === KIND_OWNERSHIP ? encodeOwnership(ownership.ranges) : NO_PAYLOAD;
     const index = raft.propose(kind, payload, nowMs);
     if (index === 0) return false;

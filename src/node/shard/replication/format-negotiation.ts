@@ -14,11 +14,11 @@ import type { Raft } from '#node/raft/raft.ts';
 /** A member without contact for this long may be restarting with another version. */
 const SILENT_MS = 1000;
 
-export class Readership {
+export class FormatNegotiation {
   readonly #levels: ReadonlyMap<string, number>;
   readonly #tooOld: (memberId: string) => void;
   /** The members already reported as too old, with their level at the time. */
-  readonly #told = new Map<string, number>();
+  readonly #reported = new Map<string, number>();
 
   /**
    * @param levels a live map of the last level that each member declared, by memberId.
@@ -44,8 +44,8 @@ export class Readership {
     if (level === 0) return true;
     const theirs = this.#levelOf(memberId);
     if (theirs >= level) return true;
-    if (this.#told.get(memberId) !== theirs) this.#tooOld(memberId);
-    this.#told.set(memberId, theirs);
+    if (this.#reported.get(memberId) !== theirs) this.#tooOld(memberId);
+    this.#reported.set(memberId, theirs);
     return false;
   }
 

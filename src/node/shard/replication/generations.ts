@@ -11,14 +11,14 @@
  *   before it is applied.
  */
 import { firstTermOf, generationAfter, generationOf, LAST_GENERATION } from '#base/generation.ts';
-import { encodeMoveEntry } from '#node/migration/entries.ts';
+import { encodeMigrationEntry } from '#node/migration/entries.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { KIND_GENERATION } from './payload.ts';
 import { PEER_FRAME_OUTDATED } from '#node/shard/ports.ts';
 
-export interface RecoveryOrder {
+export interface RecoveryRequest {
   /** The last entry of this member's log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -48,18 +48,18 @@ export class Generations {
   }
 
   /** Continues the shard with this member as its only voter. Resolves when the generation's first entry is applied. */
-  async begin(order: RecoveryOrder): Promise<{ readonly refused: RecoveryRefusal } | null> {
+  async begin(request: RecoveryRequest): Promise<{ readonly refused: RecoveryRefusal } | null> {
     const raft = this.#raft;
-    const generation = generationAfter(raft.term, order.orderedMs);
-    const refused = this.#judge(order, generation);
+    const generation = generationAfter(raft.term, request.orderedMs);
+    const refused = this.#validate(request, generation);
     if (refused !== null) return { refused };
     const { ownership, map } = this.#options;
     const epochs = ownership.ranges.map(({ epoch }) => epoch);
     const epoch = Math.max(map.currentEpoch(), ...epochs) + 1;
-    const payload = encodeMoveEntry({
+    const payload = encodeMigrationEntry({
       op: 'remainder',
       number: firstTermOf(generation),
-      slots: order.slots.map(([first, last]) => ({ first, last, epoch })),
+      slots: request.slots.map(([first, last]) => ({ first, last, epoch })),
     });
     const now = this.#ports.clock.monotonicMs();
     const index = raft.beginGeneration(generation, KIND_GENERATION, payload, now);
@@ -93,7 +93,7 @@ export class Generations {
   }
 
   /** Handles a notification from `memberId` that it belongs to a later generation. */
-  toldOutdated(memberId: string): void {
+  onOutdated(memberId: string): void {
     const { voters, learners } = this.#raft.membership;
     if (voters.includes(memberId) || learners.includes(memberId)) this.#end();
   }
@@ -116,13 +116,13 @@ export class Generations {
     this.#ports.outdated?.();
   }
 
-  #judge({ lastIndex, lastTerm }: RecoveryOrder, generation: number): RecoveryRefusal | null {
+  #validate({ lastIndex, lastTerm }: RecoveryRequest, generation: number): RecoveryRefusal | null {
     const raft = this.#raft;
     if (this.isOver || !this.#isMember) return 'NotAMember';
     const { voters } = raft.membership;
     const { peers } = this.#ports;
-    const inTouch = voters.filter((id) => id === raft.id || peers.isUp(id));
-    if (raft.role === 'leader' || inTouch.length > voters.length / 2) return 'MajorityInTouch';
+    const reachable = voters.filter((id) => id === raft.id || peers.isUp(id));
+    if (raft.role === 'leader' || reachable.length > voters.length / 2) return 'MajorityInTouch';
     if (lastIndex !== raft.lastIndex || lastTerm !== raft.termAt(raft.lastIndex)) return 'OtherLog';
     if (raft.durableIndex !== raft.lastIndex || this.#begun !== null) return 'Busy';
     return generation > LAST_GENERATION ? 'BadTime' : null;

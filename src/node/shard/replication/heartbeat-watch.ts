@@ -8,65 +8,65 @@
  */
 import type { Clock } from '#base/clock.ts';
 import type { Raft } from '#node/raft/raft.ts';
-import type { Pulse, PulseStanding } from '#node/shard/ports.ts';
+import type { HeartbeatPort, HeartbeatRole } from '#node/shard/ports.ts';
 
-export class PulseWatch {
+export class HeartbeatWatch {
   /** The time of the heartbeat thread's last contact with a leader; 0 for never. */
-  heardMs = 0;
+  contactMs = 0;
   readonly #raft: Raft;
-  readonly #pulse: Pulse | null;
+  readonly #heartbeat: HeartbeatPort | null;
   readonly #clock: Clock;
   #leaderId = '';
 
-  constructor(raft: Raft, pulse: Pulse | null, clock: Clock) {
+  constructor(raft: Raft, heartbeat: HeartbeatPort | null, clock: Clock) {
     this.#raft = raft;
-    this.#pulse = pulse;
+    this.#heartbeat = heartbeat;
     this.#clock = clock;
   }
 
   /** Publishes the core's current term and role. */
   publish(leaderContactMs: number): void {
-    const pulse = this.#pulse;
-    if (pulse === null) return;
+    const heartbeat = this.#heartbeat;
+    if (heartbeat === null) return;
     const { leaderId, term } = this.#raft;
     if (leaderId !== this.#leaderId) {
       // The heartbeat thread must know of the first contact, in case this thread becomes busy now.
       this.#leaderId = leaderId;
-      pulse.tick(this.#clock.monotonicMs(), leaderContactMs);
+      heartbeat.tick(this.#clock.monotonicMs(), leaderContactMs);
     }
-    pulse.publish(term, this.#standing);
+    heartbeat.publish(term, this.#role);
   }
 
   /** Reports that the command thread is alive and collects heartbeats. Call it before the core's own tick. */
   tick(leaderContactMs: number): void {
-    if (this.#pulse === null) return;
-    this.take();
-    this.#pulse.tick(this.#clock.monotonicMs(), leaderContactMs);
+    if (this.#heartbeat === null) return;
+    this.collect();
+    this.#heartbeat.tick(this.#clock.monotonicMs(), leaderContactMs);
   }
 
   /** Passes the heartbeats and acknowledgments that the heartbeat thread has received to the core. */
-  take(): void {
-    const pulse = this.#pulse;
-    if (pulse === null) return;
+  collect(): void {
+    const heartbeat = this.#heartbeat;
+    if (heartbeat === null) return;
     const raft = this.#raft;
     const { id: self, term } = raft;
     if (raft.role !== 'leader') {
-      const heardMs = pulse.heardMs(term);
+      const contactMs = heartbeat.leaderContactMs(term);
       // Read the clock afterwards, because the core ignores times in its future.
       const nowMs = this.#clock.monotonicMs();
-      if (heardMs === 0) return;
-      this.heardMs = Math.min(heardMs, nowMs);
-      raft.heardPulse(term, this.heardMs, nowMs);
+      if (contactMs === 0) return;
+      this.contactMs = Math.min(contactMs, nowMs);
+      raft.threadHeartbeatReceived(term, this.contactMs, nowMs);
       return;
     }
     for (const id of raft.membership.voters) {
-      const sentMs = id === self ? 0 : pulse.answeredSentMs(id, term);
+      const sentMs = id === self ? 0 : heartbeat.answeredSentMs(id, term);
       const nowMs = this.#clock.monotonicMs();
-      if (sentMs > 0) raft.pulseAcked(id, Math.min(sentMs, nowMs), nowMs);
+      if (sentMs > 0) raft.threadHeartbeatAcked(id, Math.min(sentMs, nowMs), nowMs);
     }
   }
 
-  get #standing(): PulseStanding {
+  get #role(): HeartbeatRole {
     const raft = this.#raft;
     if (raft.role === 'leader') return 'leads';
     return raft.leaderId === '' ? 'leaving' : 'follows';

@@ -21,8 +21,10 @@ test('a lag in entries is converted to time within 150 ms plus 15 percent', () =
   for (let i = 0; i < 2000; i++) {
     const index = writtenMs.length - Math.floor(writtenMs.length ** (random.below(1000) / 1000));
     const ageMs = nowMs - writtenMs[index];
-    const told = times.ageMs(nowMs, index);
-    expect(Math.abs(told - ageMs), `seed ${seed}, index ${index}`).toBeLessThan(150 + ageMs * 0.15);
+    const estimatedMs = times.ageMs(nowMs, index);
+    expect(Math.abs(estimatedMs - ageMs), `seed ${seed}, index ${index}`).toBeLessThan(
+      150 + ageMs * 0.15,
+    );
   }
   expect(times.ageMs(nowMs, writtenMs.length)).toBe(0);
   times.forget();
@@ -39,15 +41,15 @@ test('a sample of batches is timed from close to commit', () => {
   const close = (): void => {
     effects.uint8(1);
     batches.close(proposer, effects, 0, nowMs);
-    lags.look();
+    lags.poll();
   };
   for (let i = 0; i < 40; i++) {
     close();
     nowMs += 3;
     expect(lags.uncommittedSeconds).toBeCloseTo(0.003);
-    batches.judge(index, 1);
+    batches.classify(index, 1);
     batches.advance(index);
-    lags.look();
+    lags.poll();
     expect(lags.uncommittedSeconds).toBe(0);
   }
   const timed = lags.commits.counts.reduce((sum, count) => sum + count, 0);
@@ -58,7 +60,7 @@ test('a sample of batches is timed from close to commit', () => {
   lags.tick(nowMs, FOLLOWER, false);
   batches.abandon();
   nowMs += 60_000;
-  lags.look();
+  lags.poll();
   expect(lags.commits.sumSeconds).toBeCloseTo(0.03);
 });
 

@@ -42,7 +42,7 @@ export class Lags {
   }
 
   /** Call whenever batches may have been committed. */
-  look(): void {
+  poll(): void {
     const { committedNumber, openNumber, closedMs } = this.#batches;
     if (committedNumber < this.#awaited) return;
     if (this.#closedMs > 0) {

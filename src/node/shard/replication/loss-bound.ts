@@ -12,7 +12,7 @@
 import type { Batches } from './batches.ts';
 
 /** The largest fraction of the bound that one check can add to the time without commits. */
-const LOOK_PART = 0.25;
+const CHECK_FRACTION = 0.25;
 /** The interval between two batches, as a fraction of the bound. */
 const BATCH_PART = 0.02;
 /**
@@ -30,7 +30,7 @@ export class LossBound {
   readonly #boundMs: number;
   readonly #apartMs: number;
   #committedIndex = 0;
-  #lookedMs = 0;
+  #checkedMs = 0;
   #silentMs = 0;
 
   constructor(batches: Batches, boundMs: number) {
@@ -62,13 +62,13 @@ export class LossBound {
    * @param isBatchHeld a paused script keeps the open batch from closing, so the disks and the majority are not at
    *   fault.
    */
-  look(nowMs: number, committedIndex: number, isBatchHeld = false): void {
-    const sinceMs = Math.min(nowMs - this.#lookedMs, this.#boundMs * LOOK_PART);
+  check(nowMs: number, committedIndex: number, isBatchHeld = false): void {
+    const sinceMs = Math.min(nowMs - this.#checkedMs, this.#boundMs * CHECK_FRACTION);
     const { inFlightCount, oldestMs } = this.#batches;
     const isIdle = isBatchHeld ? inFlightCount === 0 : oldestMs === Infinity;
-    const news = committedIndex !== this.#committedIndex || isIdle;
-    this.#silentMs = news ? 0 : this.#silentMs + sinceMs;
-    this.#lookedMs = nowMs;
+    const hasProgress = committedIndex !== this.#committedIndex || isIdle;
+    this.#silentMs = hasProgress ? 0 : this.#silentMs + sinceMs;
+    this.#checkedMs = nowMs;
     this.#committedIndex = committedIndex;
     this.stuck = this.#silentMs >= this.#boundMs;
   }

@@ -7,7 +7,7 @@
  * before the last is committed. An entry of complete units has both flags.
  *
  * A new entry kind gets a new format level (`#node/raft/entry.ts`) and is proposed only after every member has declared
- * that it reads that level ({@link Readership}). New content in an existing kind must follow an entry that announces
+ * that it reads that level ({@link FormatNegotiation}). New content in an existing kind must follow an entry that announces
  * its level ({@link KIND_LEVEL_2} and above).
  */
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
@@ -33,9 +33,9 @@ export const KIND_LEVEL_5 = 0x50;
 /** Starts a new generation with one surviving member, and lists the shard's slots (`#node/migration/entries.ts`). */
 export const KIND_GENERATION = 0x51;
 /** A state change of a slot migration (`#node/migration/entries.ts`). */
-export const KIND_MOVE = 0x41;
+export const KIND_MIGRATION = 0x41;
 /** A chunk of the keys of imported slots (`#node/migration/entries.ts`). */
-export const KIND_MOVE_PIECE = 0x42;
+export const KIND_MIGRATION_PIECE = 0x42;
 
 export const FIRST_PART = 1;
 export const LAST_PART = 2;

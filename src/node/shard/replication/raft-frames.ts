@@ -3,26 +3,26 @@ import { ByteWriter } from '#base/bytes.ts';
 import { decodeMessage, encodeMessage, MemberIds } from '#node/raft/codec.ts';
 import type { Message } from '#node/raft/message.ts';
 import { PEER_FRAME_COMMIT, PEER_FRAME_RAFT, type Peers } from '#node/shard/ports.ts';
-import type { Readership } from './format-negotiation.ts';
+import type { FormatNegotiation } from './format-negotiation.ts';
 
 export class RaftFrames {
   readonly #self: string;
   readonly #peers: Peers;
-  readonly #readership: Readership;
+  readonly #formatNegotiation: FormatNegotiation;
   readonly #ids = new MemberIds();
   /** The message that is being sent. */
   readonly #writer = new ByteWriter();
 
   /** @param self this member's memberId. */
-  constructor(self: string, peers: Peers, readership: Readership) {
+  constructor(self: string, peers: Peers, formatNegotiation: FormatNegotiation) {
     this.#self = self;
-    this.#readership = readership;
+    this.#formatNegotiation = formatNegotiation;
     this.#peers = peers;
   }
 
   /** Sends `message`, unless its receiver would not understand all of it. */
   send(message: Message): void {
-    if (!this.#readership.readsMessage(message)) return;
+    if (!this.#formatNegotiation.readsMessage(message)) return;
     const frameType = message.type === 'commit' ? PEER_FRAME_COMMIT : PEER_FRAME_RAFT;
     this.#writer.clear();
     encodeMessage(message, this.#writer);

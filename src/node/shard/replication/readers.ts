@@ -11,7 +11,7 @@ import { PEER_FRAME_READERS, type Peers } from '#node/shard/ports.ts';
 
 /** How long a notification remains valid on the leader. */
 export const READERS_MS = 5000;
-const TELL_AGAIN_MS = 1000;
+const NOTIFY_EVERY_MS = 1000;
 /** A connection that has been idle for this long does not count as a reader. */
 const IDLE_MS = 60_000;
 
@@ -22,8 +22,8 @@ export class Readers {
   readonly #peers: Peers;
   readonly #sessions: ReadonlyMap<number, Session>;
   /** The term whose leader has been notified; 0 for none. */
-  #toldTerm = 0;
-  #lookAtMs = 0;
+  #notifiedTerm = 0;
+  #checkAtMs = 0;
 
   constructor(raft: Raft, peers: Peers, sessions: ReadonlyMap<number, Session>) {
     this.#raft = raft;
@@ -33,28 +33,28 @@ export class Readers {
 
   /** Called when a client reads from this replica. */
   seen(): void {
-    if (this.#toldTerm !== this.#raft.term) this.#tell();
+    if (this.#notifiedTerm !== this.#raft.term) this.#notifyLeader();
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.#lookAtMs) this.look(nowMs);
+    if (nowMs >= this.#checkAtMs) this.check(nowMs);
   }
 
   /** Notifies the current leader, again if necessary, if any session is an active reader. */
-  look(nowMs: number): void {
-    this.#lookAtMs = nowMs + TELL_AGAIN_MS;
-    this.#toldTerm = 0;
+  check(nowMs: number): void {
+    this.#checkAtMs = nowMs + NOTIFY_EVERY_MS;
+    this.#notifiedTerm = 0;
     for (const { readOnly, lastInputMs } of this.#sessions.values()) {
       if (!readOnly || nowMs - lastInputMs > IDLE_MS) continue;
-      this.#tell();
+      this.#notifyLeader();
       return;
     }
   }
 
-  #tell(): void {
+  #notifyLeader(): void {
     const { id, leaderId, term } = this.#raft;
     if (leaderId === '' || leaderId === id) return;
-    this.#toldTerm = term;
+    this.#notifiedTerm = term;
     this.#peers.send(leaderId, PEER_FRAME_READERS, NO_PAYLOAD);
   }
 }

@@ -6,7 +6,7 @@
 import type { Raft } from '#node/raft/raft.ts';
 import type { Peers } from '#node/shard/ports.ts';
 
-export interface HandOverRequest {
+export interface SwitchoverRequest {
   /** The configuration and term that the caller decided on; a stale request is refused. */
   readonly configIndex: number;
   readonly term: number;
@@ -16,7 +16,7 @@ export interface HandOverRequest {
   readonly timeoutMs: number;
 }
 
-export type HandOverResult =
+export type SwitchoverResult =
   | { readonly kind: 'done'; readonly parkedMs: number; readonly leader: string }
   | { readonly kind: 'refused'; readonly reason: 'NotLeader' | 'Stale' | 'NoTarget' | 'Busy' }
   | { readonly kind: 'timeout' };
@@ -24,12 +24,12 @@ export type HandOverResult =
 /** The interval between transfer attempts by a leader that cannot serve. */
 const UNFIT_PAUSE_MS = 200;
 /** The same interval for a primary whose disk is full, and how long each attempt may park commands. */
-const NO_ROOM_PAUSE_MS = 10_000;
-const NO_ROOM_PARKED_MS = 1000;
+const DISK_FULL_PAUSE_MS = 10_000;
+const DISK_FULL_PARKED_MS = 1000;
 /**
  * How long the disk must be full first. Other disks may be filling too, and members measure them only once per second.
  */
-const NO_ROOM_FOR_MS = 2000;
+const DISK_FULL_FOR_MS = 2000;
 
 /** How long to wait for a new leader after stepping down. The successor may be shutting down too. */
 const SUCCESSOR_MS = 1500;
@@ -39,20 +39,20 @@ interface Running {
   readonly deadlineMs: number;
   readonly term: number;
   readonly target: string;
-  readonly settle: (result: HandOverResult) => void;
+  readonly settle: (result: SwitchoverResult) => void;
   transferring: boolean;
   /** The time at which the step-down was first observed; 0 before that. */
   steppedDownMs: number;
 }
 
-export class HandOver {
+export class Switchover {
   readonly #logMembers: ReadonlySet<string>;
   readonly #raft: Raft;
   readonly #peers: Pick<Peers, 'isUp'>;
   #running: Running | null = null;
   #lastTryMs = -Infinity;
   /** The time since which only this member's disk is full; Infinity otherwise. */
-  #noRoomSinceMs = Infinity;
+  #diskFullSinceMs = Infinity;
 
   /** @param logMembers the memberIds of the log members, which are never targets. */
   constructor(raft: Raft, logMembers: ReadonlySet<string>, peers: Pick<Peers, 'isUp'>) {
@@ -65,7 +65,7 @@ export class HandOver {
     return this.#running !== null;
   }
 
-  start(request: HandOverRequest, nowMs: number): Promise<HandOverResult> {
+  start(request: SwitchoverRequest, nowMs: number): Promise<SwitchoverResult> {
     const raft = this.#raft;
     if (raft.role !== 'leader') return refused('NotLeader');
     if (request.term !== raft.term || request.configIndex !== raft.configIndex) {
@@ -95,13 +95,13 @@ export class HandOver {
     if (raft.role !== 'leader' || raft.term !== running.term) {
       if (running.steppedDownMs === 0) running.steppedDownMs = nowMs;
       const waitedMs = nowMs - running.steppedDownMs;
-      if (raft.leaderId === '' && waitedMs < SUCCESSOR_MS && this.#somebodyIsThere) return;
+      if (raft.leaderId === '' && waitedMs < SUCCESSOR_MS && this.#hasConnectedVoter) return;
       this.#running = null;
       const parkedMs = nowMs - running.startedMs;
       running.settle({ kind: 'done', parkedMs, leader: raft.leaderId });
       return;
     }
-    if (nowMs >= running.deadlineMs || !this.#somebodyIsThere) {
+    if (nowMs >= running.deadlineMs || !this.#hasConnectedVoter) {
       this.#running = null;
       running.settle({ kind: 'timeout' });
       return;
@@ -114,13 +114,13 @@ export class HandOver {
   }
 
   /** Some other data voter is connected. If all members of a shard stop at once, there is no successor to wait for. */
-  get #somebodyIsThere(): boolean {
+  get #hasConnectedVoter(): boolean {
     const { voters } = this.#raft.membership;
     return voters.some((id) => !this.#logMembers.has(id) && this.#peers.isUp(id));
   }
 
   /** Transfers leadership without draining, because this leader cannot serve at all. Pending replies are not sent. */
-  leave(nowMs: number): void {
+  transferImmediately(nowMs: number): void {
     if (nowMs - this.#lastTryMs < UNFIT_PAUSE_MS) return;
     this.#lastTryMs = nowMs;
     const target = this.bestTarget(nowMs);
@@ -130,17 +130,17 @@ export class HandOver {
   /**
    * W7: a primary whose disk is too full for writes switches over to a member with `neededBytes` free.
    *
-   * @param noRoom this member's disk is full, and a majority has free space.
+   * @param diskFull this member's disk is full, and a majority has free space.
    */
-  leaveForRoom(noRoom: boolean, neededBytes: number, nowMs: number): void {
-    this.#noRoomSinceMs = noRoom ? Math.min(this.#noRoomSinceMs, nowMs) : Infinity;
-    if (this.active || nowMs - this.#noRoomSinceMs < NO_ROOM_FOR_MS || !noRoom) return;
-    if (nowMs - this.#lastTryMs < NO_ROOM_PAUSE_MS) return;
+  startIfDiskFull(diskFull: boolean, neededBytes: number, nowMs: number): void {
+    this.#diskFullSinceMs = diskFull ? Math.min(this.#diskFullSinceMs, nowMs) : Infinity;
+    if (this.active || nowMs - this.#diskFullSinceMs < DISK_FULL_FOR_MS || !diskFull) return;
+    if (nowMs - this.#lastTryMs < DISK_FULL_PAUSE_MS) return;
     this.#lastTryMs = nowMs;
     const target = this.bestTarget(nowMs, neededBytes);
     if (target === '') return;
     const { configIndex, term } = this.#raft;
-    void this.start({ configIndex, term, target, timeoutMs: NO_ROOM_PARKED_MS }, nowMs);
+    void this.start({ configIndex, term, target, timeoutMs: DISK_FULL_PARKED_MS }, nowMs);
   }
 
   /**
@@ -164,6 +164,6 @@ export class HandOver {
   }
 }
 
-function refused(reason: 'NotLeader' | 'Stale' | 'NoTarget' | 'Busy'): Promise<HandOverResult> {
+function refused(reason: 'NotLeader' | 'Stale' | 'NoTarget' | 'Busy'): Promise<SwitchoverResult> {
   return Promise.resolve({ kind: 'refused', reason });
 }

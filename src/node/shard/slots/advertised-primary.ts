@@ -12,7 +12,7 @@
  * @param electing an election started recently, and this member parks commands until it ends.
  * @returns a memberId; '' if there are no candidates.
  */
-export function standInOf(
+export function advertisedPrimaryOf(
   candidates: readonly string[],
   lastPrimary: string,
   self: string,

@@ -1,22 +1,22 @@
 /** Holds the sessions whose commands use migrating slots until it is decided which shard serves those slots. */
 import { slotOfKey } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { Moves } from '#node/migration/migrations.ts';
+import type { Migrations } from '#node/migration/migrations.ts';
 import type { Session } from '#node/session/session.ts';
-import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { Routes } from './routes.ts';
 
-type WaitersHost = Pick<ClientsState, 'blocked' | 'owns' | 'publisher' | 'resumeLater'>;
+type WaitersHost = Pick<ServingView, 'blocked' | 'owns' | 'publisher' | 'resumeLater'>;
 
-export class MoveWaiters {
+export class MigrationWaiters {
   readonly #host: WaitersHost;
-  readonly #moves: Moves;
+  readonly #migrations: Migrations;
   readonly #routes: Routes;
   #waiting = new Set<Session>();
 
-  constructor(host: WaitersHost, moves: Moves, routes: Routes) {
+  constructor(host: WaitersHost, migrations: Migrations, routes: Routes) {
     this.#host = host;
-    this.#moves = moves;
+    this.#migrations = migrations;
     this.#routes = routes;
   }
 
@@ -24,7 +24,7 @@ export class MoveWaiters {
   holds(session: Session, entry: CommandEntry, slot: number, changes: boolean): boolean {
     // A transaction is routed by the slot of its keys, but it may also contain FLUSHALL.
     const isForAll = entry.isExec && session.transaction.writesAll;
-    if (!this.#moves.parks(slot, changes) && !(isForAll && this.#moves.parks(-1, true))) {
+    if (!this.#migrations.parks(slot, changes) && !(isForAll && this.#migrations.parks(-1, true))) {
       return false;
     }
     this.#waiting.add(session);
@@ -36,7 +36,7 @@ export class MoveWaiters {
   }
 
   /** Resumes all waiting sessions, so that their commands are run or redirected. */
-  letGo(): void {
+  resumeAll(): void {
     if (this.#waiting.size === 0) return;
     const waiting = this.#waiting;
     this.#waiting = new Set();
@@ -44,8 +44,8 @@ export class MoveWaiters {
   }
 
   /** Redirects the commands blocked on keys in slots [first, last], which another shard now owns. */
-  sendOn(first: number, last: number): void {
-    this.#host.blocked.sendOn((slot, { connection }) =>
+  redirectBlocked(first: number, last: number): void {
+    this.#host.blocked.redirect((slot, { connection }) =>
       slot >= first && slot <= last ? this.#routes.toOwner(slot, connection.listener) : null,
     );
   }

@@ -2,16 +2,16 @@
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
-import { encodeMoveEntry } from '#node/migration/entries.ts';
-import { encodeFrame, type MoveFrame } from '#node/migration/frames.ts';
-import type { MoveHost } from '#node/migration/host.ts';
+import { encodeMigrationEntry } from '#node/migration/entries.ts';
+import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
+import type { MigrationHost } from '#node/migration/host.ts';
 import { Ledger } from '#node/migration/ledger.ts';
-import { Moves, type MovesStatus } from '#node/migration/migrations.ts';
-import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import { Migrations, type MigrationStatus } from '#node/migration/migrations.ts';
+import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
-import { KIND_MOVE, KIND_MOVE_PIECE } from '#node/shard/replication/payload.ts';
-import { PEER_FRAME_MOVE, type Peers } from '#node/shard/ports.ts';
+import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#node/shard/replication/payload.ts';
+import { PEER_FRAME_MIGRATION, type Peers } from '#node/shard/ports.ts';
 import type { Proposals } from '#node/shard/replication/proposals.ts';
 
 interface MigratingMember
@@ -30,28 +30,28 @@ interface MigratingMember
     | 'shardTimeMs'
   > {
   readonly host: Pick<
-    ClientsState,
+    ServingView,
     | 'beginUnit'
     | 'diskFull'
     | 'endUnit'
     | 'maxmemoryBytes'
-    | 'moveWaiters'
+    | 'migrationWaiters'
     | 'newestBatch'
     | 'runner'
   >;
 }
 
-export type { MovesStatus } from '#node/migration/migrations.ts';
+export type { MigrationStatus as MovesStatus } from '#node/migration/migrations.ts';
 
 const NO_LIBRARIES = new Uint8Array(0);
 /** The format level that slot migration entries require. */
 const LEVEL = 4;
 
-export class SlotMoves implements MoveHost {
+export class SlotMigration implements MigrationHost {
   readonly shard: string;
   readonly ledger: Ledger;
   readonly keys: Keyspace;
-  readonly moves: Moves;
+  readonly migrations: Migrations;
   readonly wake: () => void;
   readonly #member: MigratingMember;
   readonly #map: SlotMap;
@@ -75,24 +75,24 @@ export class SlotMoves implements MoveHost {
     this.#monotonicMs = () => clock.monotonicMs();
     this.keys = member.keyspace;
     this.ledger = new Ledger(ownership, identity.kind === 'data' ? member.keyspace : null);
-    this.moves = new Moves(this);
+    this.migrations = new Migrations(this);
   }
 
   /** Call between units, after what is committed has been applied. */
   run(): void {
-    if (!this.moves.active || !this.#member.serves) return;
+    if (!this.migrations.active || !this.#member.serves) return;
     if (this.#member.host.runner.scripts.paused) return;
-    this.moves.run(this.#monotonicMs());
+    this.migrations.run(this.#monotonicMs());
   }
 
   receive(fromMemberId: string, bytes: Uint8Array): void {
     // A paused script has its unit open. The frame is dropped, and the sender repeats it.
     if (!this.#member.serves || this.#member.host.runner.scripts.paused) return;
-    this.moves.receive(fromMemberId, bytes, this.#monotonicMs());
+    this.migrations.receive(fromMemberId, bytes, this.#monotonicMs());
   }
 
-  status(): MovesStatus {
-    return this.moves.status(this.#monotonicMs());
+  status(): MigrationStatus {
+    return this.migrations.status(this.#monotonicMs());
   }
 
   /**
@@ -104,7 +104,7 @@ export class SlotMoves implements MoveHost {
     if (ledger.retired) return true;
     const isBusy = ledger.coming.size > 0 || ledger.leaving.size > 0;
     if (isBusy || this.#member.ownership.ranges.length > 0 || !this.mayBegin) return false;
-    const index = this.propose(encodeMoveEntry({ op: 'retire' }));
+    const index = this.propose(encodeMigrationEntry({ op: 'retire' }));
     if (index === 0) return false;
     await this.#proposals.wait(index, this.#member.raft.term);
     return ledger.retired;
@@ -134,21 +134,21 @@ export class SlotMoves implements MoveHost {
     return this.#member.checkpointIsDue;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const { diskFull, maxmemoryBytes } = this.#member.host;
     return !diskFull && (maxmemoryBytes === 0 || this.keys.isWithin(maxmemoryBytes));
   }
 
-  isSure(): boolean {
+  isConfirmedLeader(): boolean {
     return this.#member.applier.caughtUp && this.#member.leaseHolds();
   }
 
   propose(payload: Uint8Array): number {
-    return this.#propose(KIND_MOVE, payload);
+    return this.#propose(KIND_MIGRATION, payload);
   }
 
   proposePiece(payload: Uint8Array): number {
-    return this.#propose(KIND_MOVE_PIECE, payload);
+    return this.#propose(KIND_MIGRATION_PIECE, payload);
   }
 
   librariesFor(shard: string): Uint8Array {
@@ -166,15 +166,15 @@ export class SlotMoves implements MoveHost {
     host.endUnit(0);
   }
 
-  send(shard: string, frame: MoveFrame): boolean {
+  send(shard: string, frame: MigrationFrame): boolean {
     const primary = this.#map.shard(shard)?.primary ?? '';
     if (primary === '') return false;
     this.answer(primary, frame);
     return true;
   }
 
-  answer(memberId: string, frame: MoveFrame): void {
-    this.#peers.send(memberId, PEER_FRAME_MOVE, encodeFrame(frame));
+  answer(memberId: string, frame: MigrationFrame): void {
+    this.#peers.send(memberId, PEER_FRAME_MIGRATION, encodeFrame(frame));
   }
 
   ownerOf(slot: number): string {
@@ -185,12 +185,12 @@ export class SlotMoves implements MoveHost {
     return this.#member.ownership.owns(slot);
   }
 
-  waitersMayGo(): void {
-    this.#member.host.moveWaiters.letGo();
+  retryWaiters(): void {
+    this.#member.host.migrationWaiters.resumeAll();
   }
 
   moved(first: number, last: number): void {
-    this.#member.host.moveWaiters.sendOn(first, last);
+    this.#member.host.migrationWaiters.redirectBlocked(first, last);
   }
 
   #propose(kind: number, payload: Uint8Array): number {

@@ -23,7 +23,7 @@ import {
   type Settings,
 } from '#node/shard/replication/payload.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
-import type { Readership } from '#node/shard/replication/format-negotiation.ts';
+import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
 
@@ -32,14 +32,14 @@ const NO_PAYLOAD = new Uint8Array(0);
  * The free space needed for the log that grows while a snapshot is written: this multiple of the minimum checkpoint
  * interval (in log bytes), but at most this fraction of the disk.
  */
-const ROOM = 4;
-const MOST_ROOM = 1 / 8;
+const HEADROOM_LOGS = 4;
+const MAX_HEADROOM_FRACTION = 1 / 8;
 /**
  * The pause between snapshots ends early when the log reaches this multiple of the minimum checkpoint interval, or this
  * fraction of the free space on the fullest voter.
  */
 const RESTED_LOGS = 8;
-const RESTED_ROOM = 1 / 8;
+const RESTED_FREE_FRACTION = 1 / 8;
 
 /** The part of the member that checkpoints use. */
 export interface CheckpointOwner {
@@ -55,7 +55,7 @@ export interface CheckpointOwner {
   /** An entry other than an effects entry is proposed but not applied. */
   readonly proposing: boolean;
   /** The slot migration state to store in a snapshot. */
-  readonly moves: Uint8Array;
+  readonly migrationState: Uint8Array;
   /** A slot import has staged keys that must not be in a snapshot. */
   readonly holdsCheckpoint: boolean;
   /** Bytes of log after which the next checkpoint is due. */
@@ -78,7 +78,7 @@ export interface CheckpointParts {
   readonly identity: MemberIdentity;
   readonly ports: MemberPorts;
   readonly ownership: Ownership;
-  readonly readership: Readership;
+  readonly formatNegotiation: FormatNegotiation;
   readonly convergence: Convergence;
 }
 
@@ -87,7 +87,7 @@ export class Checkpoints {
   readonly #owner: CheckpointOwner;
   readonly #parts: CheckpointParts;
   /** A snapshot that covers this log index has been requested. */
-  #owedIndex = 0;
+  #requestedIndex = 0;
   /** The checkpoint index and the term of the last digest proposal. */
   #digestIndex = 0;
   #digestTerm = 0;
@@ -95,7 +95,7 @@ export class Checkpoints {
   constructor(owner: CheckpointOwner, parts: CheckpointParts) {
     this.#owner = owner;
     this.#parts = parts;
-    const { keyspace, ports, raft, identity, readership } = parts;
+    const { keyspace, ports, raft, identity, formatNegotiation } = parts;
     const { clusterId, shard } = identity;
     const { clock, peers, snapshots: files } = ports;
     const settledIndex = (): number => Math.min(raft.settledIndex, raft.durableIndex);
@@ -105,7 +105,7 @@ export class Checkpoints {
     const keyspaceDiffers = (): boolean => parts.convergence.differs;
     const ends = { settledIndex, spaceIsShort, holdsTwo, logIsShort, keyspaceDiffers };
     this.snapshots = new Snapshots(
-      { clusterId, shard, keyspace, clock, files, peers, readership, ...ends },
+      { clusterId, shard, keyspace, clock, files, peers, formatNegotiation, ...ends },
       this.#events(),
     );
   }
@@ -122,8 +122,8 @@ export class Checkpoints {
    * Requests a snapshot that covers the entry at `index`, however short the log is. The request does not survive a
    * failover, so the caller must repeat it if no snapshot appears.
    */
-  owe(index: number): void {
-    this.#owedIndex = index;
+  request(index: number): void {
+    this.#requestedIndex = index;
   }
 
   /** Called when the checkpoint entry at `index` is the last applied entry. */
@@ -229,29 +229,32 @@ export class Checkpoints {
 
   get #holdsTwo(): boolean {
     const { freeBytes } = this.#parts.ports.disk;
-    return freeBytes + this.#heldBytes < this.#nextBytes + this.#roomBytes;
+    return freeBytes + this.#heldBytes < this.#nextBytes + this.#headroomBytes;
   }
 
   /** Free space is low, so checkpoints come earlier, while the log can still grow until the snapshot is complete. */
   get #isShort(): boolean {
-    return this.#logIsShort || this.#parts.raft.majorityFreeBytes() < this.#roomBytes;
+    return this.#logIsShort || this.#parts.raft.majorityFreeBytes() < this.#headroomBytes;
   }
 
   /** Free space is low on this member's own disk. */
   get #logIsShort(): boolean {
-    return this.#parts.ports.disk.freeBytes < this.#roomBytes;
+    return this.#parts.ports.disk.freeBytes < this.#headroomBytes;
   }
 
-  get #roomBytes(): number {
+  get #headroomBytes(): number {
     const { totalBytes } = this.#parts.ports.disk;
-    return Math.min(ROOM * this.#owner.leastCheckpointBytes, MOST_ROOM * totalBytes);
+    return Math.min(
+      HEADROOM_LOGS * this.#owner.leastCheckpointBytes,
+      MAX_HEADROOM_FRACTION * totalBytes,
+    );
   }
 
   /** The next checkpoint should be proposed as soon as possible. */
   get isDue(): boolean {
     if (this.snapshots.making) return false;
-    const isOwed = this.#owedIndex > this.snapshots.confirmedIndex;
-    if (isOwed) return true;
+    const isRequested = this.#requestedIndex > this.snapshots.confirmedIndex;
+    if (isRequested) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
     const { checkpointBytes, leastCheckpointBytes } = this.#owner;
     if (bytesSinceCheckpoint >= checkpointBytes && !this.#rests) return true;
@@ -266,8 +269,10 @@ export class Checkpoints {
     const { applier, raft, ports } = this.#parts;
     const { checkpointRestMs, leastCheckpointBytes } = this.#owner;
     if (ports.clock.monotonicMs() - this.snapshots.lastMadeMs >= checkpointRestMs) return false;
-    const roomBytes = RESTED_ROOM * raft.leastFreeBytes();
-    return applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * leastCheckpointBytes, roomBytes);
+    const allowedBytes = RESTED_FREE_FRACTION * raft.leastFreeBytes();
+    return (
+      applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * leastCheckpointBytes, allowedBytes)
+    );
   }
 
   #proposeCheckpoint(nowMs: number): void {
@@ -287,7 +292,7 @@ export class Checkpoints {
     configIndex: number,
     membership: Raft['membership'],
   ): void {
-    const { settings, formatLevel, moves } = this.#owner;
+    const { settings, formatLevel, migrationState } = this.#owner;
     const { ownership } = this.#parts;
     this.snapshots.begin({
       index,
@@ -298,7 +303,7 @@ export class Checkpoints {
       settings: settings === null ? NO_PAYLOAD : encodeSettings(settings),
       ownership: ownership.logged ? encodeOwnership(ownership.ranges) : NO_PAYLOAD,
       formatLevel,
-      moves,
+      moves: migrationState,
     });
   }
 

@@ -23,14 +23,14 @@ import { MissedTicks } from '#node/shard/missed-ticks.ts';
 import type { CheckpointDigest } from '#node/shard/replication/payload.ts';
 import { type Peers, PEER_FRAME_SNAPSHOT } from '#node/shard/ports.ts';
 import type { SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
-import type { Readership } from '#node/shard/replication/format-negotiation.ts';
+import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
 /** The time and record limits of the scan in one tick. */
-const WALK_SLICE_MS = 2;
-const WALK_RECORDS = 256;
-const WALK_RECORDS_IN_TICK = 20_000;
+const SCAN_SLICE_MS = 2;
+const SCAN_RECORDS = 256;
+const SCAN_RECORDS_IN_TICK = 20_000;
 /** The scan pauses while more than this is encoded but not written. */
 const MAX_PENDING_BYTES = 4 << 20;
 /** How long a file is kept after another member last read from it. */
@@ -54,7 +54,7 @@ export interface SnapshotsOptions {
   readonly clock: Clock;
   readonly files: SnapshotFiles;
   readonly peers: Peers;
-  readonly readership: Readership;
+  readonly formatNegotiation: FormatNegotiation;
   /** Entries up to this index are on this member's disk, as is the term in which they are known to be committed. */
   readonly settledIndex: () => number;
   /** Disk space is low, so no files are kept for readers outside the cluster. */
@@ -135,7 +135,7 @@ export class Snapshots {
   }
 
   /** A scan is in progress. */
-  get walking(): boolean {
+  get scanning(): boolean {
     return this.#making?.state === 'walking';
   }
 
@@ -183,7 +183,7 @@ export class Snapshots {
     // A snapshot that is being scanned or published continues. One that was never confirmed is replaced.
     if (this.#making !== null && this.#making.state !== 'walked') return;
     this.#abandonMaking('superseded by a later checkpoint');
-    this.#makeRoom();
+    this.#freeSpace();
     const sink = files.create(head.index, head.term);
     let sizeBytes = 0;
     const whole = { ...head, clusterId, shard, libraries: keyspace.libraries.all };
@@ -238,11 +238,11 @@ export class Snapshots {
   }
 
   tick(nowMs: number): void {
-    if (this.#making?.state === 'walking') this.#walk(this.#making);
+    if (this.#making?.state === 'walking') this.#scan(this.#making);
     if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);
     this.#fetch?.tick(nowMs);
     if (this.#readers.size > 0) this.#forgetReaders(nowMs);
-    if (this.#heldUntilMs.size > 0) this.#letGo(nowMs);
+    if (this.#heldUntilMs.size > 0) this.#releaseHolds(nowMs);
   }
 
   /** A frame from another member arrived. */
@@ -257,21 +257,21 @@ export class Snapshots {
     if (this.#making !== null && this.#making.state !== 'publishing') this.#abandonMaking(reason);
   }
 
-  #walk(making: Making): void {
+  #scan(making: Making): void {
     const { clock } = this.#options;
     if (making.writer.abandoned) {
       this.#abandonMaking('changes in the scanned keys were undone');
       return;
     }
     const ticks = this.#missed.take(clock.monotonicMs());
-    const endMs = clock.monotonicMs() + ticks * WALK_SLICE_MS;
-    let records = ticks * WALK_RECORDS_IN_TICK;
+    const endMs = clock.monotonicMs() + ticks * SCAN_SLICE_MS;
+    let records = ticks * SCAN_RECORDS_IN_TICK;
     while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
-      if (making.writer.step(WALK_RECORDS)) {
+      if (making.writer.step(SCAN_RECORDS)) {
         making.state = 'walked';
         return;
       }
-      records -= WALK_RECORDS;
+      records -= SCAN_RECORDS;
       if (clock.monotonicMs() >= endMs) break;
     }
     this.#missed.leftOver(clock.monotonicMs());
@@ -341,7 +341,7 @@ export class Snapshots {
       const known = this.#events.sources();
       return from === null ? known : [from, ...known.filter((id) => id !== from)];
     };
-    this.#makeRoom();
+    this.#freeSpace();
     const ports = { files, peers };
     const fetch = new SnapshotFetch(index, sources, ports, paced, nowMs, (fetched, reason) => {
       this.#fetch = null;
@@ -375,7 +375,7 @@ export class Snapshots {
   }
 
   /** On a small volume, deletes the older file before the next one is created. */
-  #makeRoom(): void {
+  #freeSpace(): void {
     if (this.#options.holdsTwo()) this.#retain(1);
   }
 
@@ -401,7 +401,7 @@ export class Snapshots {
   }
 
   /** Releases the expired holds of readers outside the cluster, or all holds if disk space is low. */
-  #letGo(nowMs: number): void {
+  #releaseHolds(nowMs: number): void {
     const all = this.#options.spaceIsShort();
     for (const [index, untilMs] of this.#heldUntilMs) {
       if (!all && nowMs <= untilMs) continue;
@@ -415,11 +415,11 @@ export class Snapshots {
     { index, offset, maxBytes }: Extract<SnapshotFrame, { type: 'request' }>,
     nowMs: number,
   ): void {
-    const { files, peers, readership } = this.#options;
+    const { files, peers, formatNegotiation } = this.#options;
     const file = files.files.find((candidate) => candidate.index === index);
     let bytes = file === undefined ? null : this.#read(file, offset, maxBytes);
     // Snapshot version N requires format level N - 1. A member that is refused the first chunk requests no more.
-    if (bytes !== null && offset === 0 && !readership.reads(from, readVersion(bytes) - 1))
+    if (bytes !== null && offset === 0 && !formatNegotiation.reads(from, readVersion(bytes) - 1))
       bytes = null;
     const frame = this.#frame;
     frame.clear();

@@ -2,19 +2,19 @@
 import type { AclStatus } from '#api/acl.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
-import type { UsersInForce, World } from '#operator/controllers/context.ts';
+import type { AppliedUsers, ControllerEnv } from '#operator/controllers/context.ts';
 import { planAcl } from './plan.ts';
 import type { NamedUser } from './plan.ts';
 
 export class AclController {
-  readonly #world: World;
+  readonly #env: ControllerEnv;
 
-  constructor(world: World) {
-    this.#world = world;
+  constructor(env: ControllerEnv) {
+    this.#env = env;
   }
 
   async reconcile(key: string): Promise<number | null> {
-    const { caches, applier, recorder, enqueue, usersInForce } = this.#world;
+    const { caches, applier, recorder, enqueue, appliedUsers } = this.#env;
     const object = caches.ACL.get(key);
     const clusters = caches.MemoryCluster.by(INDEX.refers, key);
     if (object === undefined || object.metadata.deletionTimestamp !== undefined) {
@@ -30,14 +30,17 @@ export class AclController {
       const user = caches.User.get(`${namespace}/${name}`);
       if (user === undefined) users.set(name, 'missing');
       else {
-        const { setting, ready } = await observeUser(this.#world, user);
+        const { setting, ready } = await observeUser(this.#env, user);
         users.set(name, setting === null ? { reason: ready.message } : 'ready');
       }
     }
-    const applied = new Map<string, UsersInForce | null>();
+    const applied = new Map<string, AppliedUsers | null>();
     for (const { metadata } of clusters) {
-      const inForce = usersInForce.get(`${namespace}/${metadata.name}`);
-      applied.set(metadata.name, inForce?.aclName === object.metadata.name ? inForce : null);
+      const appliedToCluster = appliedUsers.get(`${namespace}/${metadata.name}`);
+      applied.set(
+        metadata.name,
+        appliedToCluster?.aclName === object.metadata.name ? appliedToCluster : null,
+      );
     }
     const { status, events } = planAcl(
       {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
-import type { UsersInForce } from '#operator/controllers/context.ts';
+import type { AppliedUsers } from '#operator/controllers/context.ts';
 import { planAcl } from './plan.ts';
 import type { NamedUser, ObservedAcl } from './plan.ts';
 
@@ -8,7 +8,7 @@ const NOW = '2026-01-01T00:00:00Z';
 
 function observed(
   users: Readonly<Record<string, NamedUser>>,
-  clusters: Readonly<Record<string, UsersInForce | null>> = {},
+  clusters: Readonly<Record<string, AppliedUsers | null>> = {},
 ): ObservedAcl {
   return {
     generation: 1,

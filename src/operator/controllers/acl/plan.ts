@@ -1,5 +1,5 @@
 /** Computes the status of an ACL from the state of its users and the users that its clusters have applied. Pure. */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { ACL_CONDITIONS } from '#api/conditions/access.ts';
 import type { ConditionIntent } from '#api/conditions/conditions.ts';
@@ -7,7 +7,7 @@ import type { AclStatus } from '#api/acl.ts';
 import type { Acl } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { UsersInForce } from '#operator/controllers/context.ts';
+import type { AppliedUsers } from '#operator/controllers/context.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 
 /** The state of a user that the ACL lists. */
@@ -19,7 +19,7 @@ export interface ObservedAcl {
   readonly status: AclStatus | undefined;
   readonly users: ReadonlyMap<string, NamedUser>;
   /** The clusters that use the ACL. A value is null if the cluster's applied users are not known yet. */
-  readonly clusters: ReadonlyMap<string, UsersInForce | null>;
+  readonly clusters: ReadonlyMap<string, AppliedUsers | null>;
 }
 
 export interface AclPlan {
@@ -39,9 +39,9 @@ export function planAcl(observed: ObservedAcl, now: string): AclPlan {
   const accepted: AclIntent = acl.ok
     ? { type: 'Accepted', status: 'True', reason: 'Accepted', message: 'the ACL is valid' }
     : { type: 'Accepted', status: 'False', reason: 'Invalid', message: describeErrors(acl.errors) };
-  const ready = acl.ok ? judge(acl.value.spec.userNames, observed.users) : notAccepted();
+  const ready = acl.ok ? evaluateUsers(acl.value.spec.userNames, observed.users) : notAccepted();
   const wanted = acl.ok ? acl.value.spec.userNames : [];
-  const { userNames, pendingChanges } = inForce(wanted, observed);
+  const { userNames, pendingChanges } = userStatus(wanted, observed);
   const clusterNames = [...clusters.keys()].toSorted();
   const status: AclStatus = {
     observedGeneration: generation,
@@ -49,7 +49,7 @@ export function planAcl(observed: ObservedAcl, now: string): AclPlan {
       ready.status !== 'True' ? 'failed' : pendingChanges === undefined ? 'active' : 'modifying',
     userNames,
     clusters: clusterNames,
-    display: { users: andMore(userNames), clusters: andMore(clusterNames) },
+    display: { users: truncatedList(userNames), clusters: truncatedList(clusterNames) },
     ...(pendingChanges === undefined ? {} : { pendingChanges }),
     conditions: mergeConditions<typeof ACL_CONDITIONS>(before, [accepted, ready], generation, now),
   };
@@ -71,12 +71,12 @@ function notAccepted(): AclIntent {
   };
 }
 
-function judge(names: readonly string[], users: ReadonlyMap<string, NamedUser>): AclIntent {
+function evaluateUsers(names: readonly string[], users: ReadonlyMap<string, NamedUser>): AclIntent {
   const of = (state: string): string[] =>
     names.filter((name) => (users.get(name) ?? 'missing') === state);
   const missing = of('missing').filter((name) => name !== DEFAULT_USER);
   if (missing.length > 0) {
-    const message = `User ${andMore(missing)} not found; the other users are applied`;
+    const message = `User ${truncatedList(missing)} not found; the other users are applied`;
     return { type: 'Ready', status: 'False', reason: 'UserNotFound', message };
   }
   for (const name of names) {
@@ -94,7 +94,7 @@ function judge(names: readonly string[], users: ReadonlyMap<string, NamedUser>):
 }
 
 /** Returns the users that every cluster has applied, and the pending additions and removals. */
-function inForce(
+function userStatus(
   wanted: readonly string[],
   observed: ObservedAcl,
 ): Pick<AclStatus, 'userNames' | 'pendingChanges'> {

@@ -2,73 +2,73 @@
  * Creates, observes and deletes the Kubernetes objects of backup jobs. Every object is looked up by name, so the
  * operator can resume after a crash at any point.
  */
-import { ofContainers } from '#operator/controllers/memorycluster/status/pod-failures.ts';
+import { containerFailure } from '#operator/controllers/memorycluster/status/pod-failures.ts';
 import { INDEX } from '#operator/controllers/context.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { isConflict, isNotFound } from '#kube/errors.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
-import { courierObjects } from '#operator/resources/backup-job.ts';
-import type { CourierOrder } from '#operator/resources/backup-job.ts';
+import { backupJobObjects } from '#operator/resources/backup-job.ts';
+import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import {
   endOf,
   failureOf,
   lastReport,
-  lastWords,
+  terminationMessage,
   percentageOf,
   podsOf,
   unscheduled,
 } from './job-state.ts';
-import type { CourierFacts, CourierSight, Result } from './job-state.ts';
+import type { BackupJobState, ObservedBackupJob, Result } from './job-state.ts';
 
 /** A pod that is pending for longer than this is checked for a cause. */
 const SETTLED_MS = 10_000;
 /** Number of log lines to fetch. A long last line is stored in pieces, and each piece counts as one line. */
 const TAIL_LINES = 200;
 
-export const NOBODY: CourierSight = { facts: { state: 'absent' }, errand: '' };
+export const NO_BACKUP_JOB: ObservedBackupJob = { job: { state: 'absent' }, taskHash: '' };
 
-export class Couriers {
-  readonly #world: World;
+export class BackupJobs {
+  readonly #env: ControllerEnv;
   readonly #warnings: Warnings;
 
-  constructor(world: World) {
-    this.#world = world;
-    this.#warnings = new Warnings(world.client);
+  constructor(env: ControllerEnv) {
+    this.#env = env;
+    this.#warnings = new Warnings(env.client);
   }
 
-  async look(namespace: string, name: string): Promise<CourierSight> {
+  async observe(namespace: string, name: string): Promise<ObservedBackupJob> {
     const job = await this.#find(namespace, name);
-    if (job === null || job.metadata.deletionTimestamp !== undefined) return NOBODY;
-    const errand = job.metadata.annotations?.[ANNOTATIONS.specHash] ?? '';
-    return { facts: await this.#judge(job, namespace, name), errand };
+    if (job === null || job.metadata.deletionTimestamp !== undefined) return NO_BACKUP_JOB;
+    const taskHash = job.metadata.annotations?.[ANNOTATIONS.specHash] ?? '';
+    return { job: await this.#stateOf(job, namespace, name), taskHash };
   }
 
-  async #judge(job: KubeObject, namespace: string, name: string): Promise<CourierFacts> {
-    const named = this.#world.caches.Pod.by(INDEX.courier, `${namespace}/${name}`);
+  async #stateOf(job: KubeObject, namespace: string, name: string): Promise<BackupJobState> {
+    const named = this.#env.caches.Pod.by(INDEX.backupJob, `${namespace}/${name}`);
     const pods = podsOf(job, named);
     const end = endOf(job);
-    if (end === null) return this.#busy(pods);
+    if (end === null) return this.#runningState(pods);
     if (end.well) {
       const result = await this.#resultOf(pods);
       return result === null ? { state: 'speechless' } : { state: 'done', result };
     }
-    const [words = end.message] = pods.map(failureOf).filter((message) => message !== '');
-    return { state: 'failed', message: words, endedAt: end.at };
+    const [failure = end.message] = pods.map(failureOf).filter((message) => message !== '');
+    return { state: 'failed', message: failure, endedAt: end.at };
   }
 
   /** Creates the job's missing objects. Rejects with the API server's error if an object is refused. */
-  async send(order: CourierOrder): Promise<void> {
-    const { applier, client, secrets, log } = this.#world;
-    const ours = ownedBy(order.sender.uid);
-    for (const object of courierObjects(order)) {
+  async create(request: BackupJobRequest): Promise<void> {
+    const { applier, client, secrets, log } = this.#env;
+    const ours = ownedBy(request.sender.uid);
+    for (const object of backupJobObjects(request)) {
       if (object.kind === 'Job') {
         try {
           await client.create(object, 'holdfast-operator');
-          log.info({ courier: order.name, namespace: order.namespace }, 'backup job created');
+          log.info({ courier: request.name, namespace: request.namespace }, 'backup job created');
         } catch (error) {
           if (!isConflict(error)) throw error;
         }
@@ -80,18 +80,18 @@ export class Couriers {
   }
 
   /** Returns true if any object of the backup job `name` exists. */
-  isThere(namespace: string, name: string): boolean {
+  exists(namespace: string, name: string): boolean {
     // The NetworkPolicy is created before the Job and deleted after it.
-    return this.#world.caches.NetworkPolicy.get(`${namespace}/${name}`) !== undefined;
+    return this.#env.caches.NetworkPolicy.get(`${namespace}/${name}`) !== undefined;
   }
 
   /** Deletes the objects of the backup job `name`. An object of that name that the operator did not create stays. */
-  async dismiss(namespace: string, name: string): Promise<void> {
-    const { client, secrets } = this.#world;
+  async delete(namespace: string, name: string): Promise<void> {
+    const { client, secrets } = this.#env;
     for (const kind of ['Job', 'Secret', 'NetworkPolicy'] as const) {
       try {
         const { labels, uid } = (await client.get(kind, namespace, name)).metadata;
-        if (labels?.[LABELS.courier] !== name) continue;
+        if (labels?.[LABELS.backupJob] !== name) continue;
         await client.delete(kind, namespace, name, uid);
       } catch (error) {
         if (!isNotFound(error)) throw error;
@@ -102,28 +102,28 @@ export class Couriers {
 
   async #find(namespace: string, name: string): Promise<KubeObject | null> {
     try {
-      return await this.#world.client.get('Job', namespace, name);
+      return await this.#env.client.get('Job', namespace, name);
     } catch (error) {
       if (isNotFound(error)) return null;
       throw error;
     }
   }
 
-  async #busy(pods: readonly KubeObject[]): Promise<CourierFacts> {
+  async #runningState(pods: readonly KubeObject[]): Promise<BackupJobState> {
     const [pod, before] = pods;
-    if (pod === undefined) return { state: 'busy', percentage: null, trouble: '' };
+    if (pod === undefined) return { state: 'busy', percentage: null, problem: '' };
     const phase = stringAt(pod, 'status', 'phase');
     if (phase === 'Running') {
       const percentage = percentageOf(lastReport(await this.#log(pod, 1)));
-      return { state: 'busy', percentage, trouble: '' };
+      return { state: 'busy', percentage, problem: '' };
     }
-    const trouble = phase === 'Pending' ? await this.#whyItWaits(pod) : failureOf(pod);
+    const problem = phase === 'Pending' ? await this.#pendingReason(pod) : failureOf(pod);
     const earlier = before === undefined ? '' : failureOf(before);
-    return { state: 'busy', percentage: null, trouble: trouble || earlier };
+    return { state: 'busy', percentage: null, problem: problem || earlier };
   }
 
-  async #whyItWaits(pod: KubeObject): Promise<string> {
-    const refused = ofContainers(pod)?.message ?? '';
+  async #pendingReason(pod: KubeObject): Promise<string> {
+    const refused = containerFailure(pod)?.message ?? '';
     if (refused !== '') return refused;
     const sinceMs = Date.parse(pod.metadata.creationTimestamp ?? '');
     if (!(Date.now() - sinceMs >= SETTLED_MS)) return '';
@@ -134,7 +134,8 @@ export class Couriers {
   async #resultOf(pods: readonly KubeObject[]): Promise<Result | null> {
     for (const pod of pods) {
       // Kubernetes keeps only 4 KiB of a termination message, and the manifest of a large cluster is longer.
-      const report = lastReport(lastWords(pod)) ?? lastReport(await this.#log(pod, TAIL_LINES));
+      const report =
+        lastReport(terminationMessage(pod)) ?? lastReport(await this.#log(pod, TAIL_LINES));
       if (report !== null && report.type !== 'progress' && report.type !== 'failed') return report;
     }
     return null;
@@ -143,9 +144,9 @@ export class Couriers {
   /** Returns the tail of the pod's log, or '' if it cannot be read: the pod or its node may be gone. */
   async #log({ metadata }: KubeObject, lines: number): Promise<string> {
     try {
-      return await this.#world.client.log(metadata.namespace ?? '', metadata.name, lines);
+      return await this.#env.client.log(metadata.namespace ?? '', metadata.name, lines);
     } catch (error) {
-      const { log } = this.#world;
+      const { log } = this.#env;
       log.debug({ pod: metadata.name, error: String(error) }, 'cannot read pod log');
       return '';
     }

@@ -6,14 +6,14 @@ import type { KubeObject } from '#kube/object.ts';
 /** The final report of a successful task. */
 export type Result = Exclude<Report, { readonly type: 'progress' | 'failed' }>;
 
-export type CourierFacts =
+export type BackupJobState =
   | { readonly state: 'absent' }
   | {
       readonly state: 'busy';
       /** null if not known yet. */
       readonly percentage: number | null;
       /** Why the job does not start, or the error of its last attempt; '' if there is no problem. */
-      readonly trouble: string;
+      readonly problem: string;
     }
   | { readonly state: 'done'; readonly result: Result }
   /** The job succeeded, but its final report was lost with its pod. */
@@ -26,10 +26,10 @@ export type CourierFacts =
       readonly endedAt: string;
     };
 
-export interface CourierSight {
-  readonly facts: CourierFacts;
-  /** The `errandHash` of the job's task; '' if there is no job. */
-  readonly errand: string;
+export interface ObservedBackupJob {
+  readonly job: BackupJobState;
+  /** The `taskHash` of the job's task; '' if there is no job. */
+  readonly taskHash: string;
 }
 
 /** Returns how a Job ended, or null while it is running. */
@@ -78,7 +78,7 @@ export function percentageOf(report: Report | null): number | null {
 }
 
 /** Returns the termination message of the pod's container. */
-export function lastWords(pod: KubeObject): string {
+export function terminationMessage(pod: KubeObject): string {
   return stringAt(terminated(pod), 'message');
 }
 
@@ -87,11 +87,11 @@ export function failureOf(pod: KubeObject): string {
   const ended = terminated(pod);
   if (ended === undefined) return stringAt(pod, 'status', 'message');
   if (numberAt(ended, 'exitCode') === 0) return '';
-  const words = lastWords(pod);
-  const report = lastReport(words);
+  const output = terminationMessage(pod);
+  const report = lastReport(output);
   if (report?.type === 'failed') return report.message;
   const how = `container terminated with ${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
-  const [last = ''] = words.trim().split('\n').slice(-1);
+  const [last = ''] = output.trim().split('\n').slice(-1);
   return last === '' ? how : `${how}: ${last}`;
 }
 

@@ -4,8 +4,8 @@ import { plan } from './plan.ts';
 import {
   changed,
   created,
-  inShort,
-  news,
+  summarizeActions,
+  plannedChanges,
   NOW,
   openSettings,
   reasonOf,
@@ -44,7 +44,7 @@ test.each(REFUSED)('%s: nothing is created until the spec is accepted', (_, spec
   const accepted = plan(better, NOW);
   expect(reasonOf(accepted.status, 'Accepted')).toBe('Accepted');
   expect(accepted.status).toMatchObject({ phase: 'creating', effective: { numShards: 2 } });
-  expect(inShort(accepted)).toContain('make-ca peer');
+  expect(summarizeActions(accepted)).toContain('make-ca peer');
 });
 
 test.each(REFUSED)(
@@ -55,7 +55,7 @@ test.each(REFUSED)(
     const { cluster, object } = created({ spec: { ...asked, ...spec }, generation: 2 });
     for (const previous of [base.previous, undefined]) {
       const result = plan({ ...base, cluster, object, previous }, NOW);
-      expect(news(result)).toEqual([]);
+      expect(plannedChanges(result)).toEqual([]);
       expect(result.status.effective?.resources.limits.memory).toBe('1Gi');
       expect(reasonOf(result.status, 'Accepted')).not.toBe('Accepted');
       expect(reasonOf(result.status, 'Ready')).toBe('AllSlotsServed');
@@ -68,7 +68,7 @@ test('a cluster with a bootstrap record is not new, even if all its StatefulSets
   const { cluster, object } = created({ spec: { nodeType: 'db.x9.huge' }, generation: 2 });
   const live = [...base.live].filter(([, { kind }]) => kind !== 'StatefulSet');
   const result = plan({ ...base, cluster, object, live: new Map(live) }, NOW);
-  expect(news(result).filter((line) => line.includes('StatefulSet'))).toHaveLength(3);
+  expect(plannedChanges(result).filter((line) => line.includes('StatefulSet'))).toHaveLength(3);
 });
 
 test('StatefulSets of an earlier cluster with the same name do not make a new cluster count as existing', () => {
@@ -86,7 +86,7 @@ test('a volume that is larger than its claim requested is accepted', () => {
   }));
   const result = plan(larger, NOW);
   expect(reasonOf(result.status, 'Accepted')).toBe('Accepted');
-  expect(news(result)).toContain('create ConfigMap shop-0001-identity');
+  expect(plannedChanges(result)).toContain('create ConfigMap shop-0001-identity');
 });
 
 test('maxmemory is raised only after the volumes have been expanded', () => {
@@ -103,7 +103,7 @@ test('maxmemory is raised only after the volumes have been expanded', () => {
       return { ...claim, status: { phase: 'Bound', capacity: { storage: small } } };
     });
   const before = plan(having('1Gi'), NOW);
-  expect(news(before)).toEqual([]);
+  expect(plannedChanges(before)).toEqual([]);
   expect(before.actions.some(({ type }) => type === 'apply')).toBe(true);
   expect(reasonOf(before.status, 'StorageFits')).toBe('TooSmall');
   expect(before.status.conditions.find(({ type }) => type === 'Reconciling')).toMatchObject({
@@ -111,13 +111,13 @@ test('maxmemory is raised only after the volumes have been expanded', () => {
     message: 'volumes are being expanded: shop-0001-l01-1',
   });
   const claim = 'PersistentVolumeClaim/shop-0001-l01-1';
-  const obstacles = [{ reason: 'Refused', object: claim, message: 'only dynamic ones' }] as const;
-  const refused = plan({ ...having('1Gi'), obstacles }, NOW);
+  const applyErrors = [{ reason: 'Refused', object: claim, message: 'only dynamic ones' }] as const;
+  const refused = plan({ ...having('1Gi'), applyErrors }, NOW);
   expect(reasonOf(refused.status, 'Reconciling')).toBe('');
   expect(reasonOf(refused.status, 'Stalled')).toBe('Refused');
   const after = plan(having('10Gi'), NOW);
   expect(reasonOf(after.status, 'StorageFits')).toBe('Fits');
-  expect(news(after)).toContain('apply StatefulSet shop-0001-002');
+  expect(plannedChanges(after)).toContain('apply StatefulSet shop-0001-002');
 });
 
 test("a size below the claims' request is rejected, and the message quotes the request", () => {
@@ -128,7 +128,7 @@ test("a size below the claims' request is rejected, and the message quotes the r
     reason: 'ShrinkRefused',
     message: 'storage.size stays 10G: volumes cannot shrink to 2Gi',
   });
-  expect(news(result)).toEqual([]);
+  expect(plannedChanges(result)).toEqual([]);
 });
 
 test('a lower memory limit is accepted if the data fits, and then stays accepted', () => {
@@ -147,13 +147,13 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
       'limits.memory stays 2Gi, not 1Gi: a shard has 460Mi of data, and a member would have room for 438Mi ' +
       '(80 % of maxmemory, 547Mi)',
   });
-  expect(news(refused)).toEqual([]);
+  expect(plannedChanges(refused)).toEqual([]);
   expect(refused.status.effective?.resources.limits.memory).toBe('2Gi');
 
   const accepted = plan(asked(400), NOW);
   expect(reasonOf(accepted.status, 'Accepted')).toBe('Accepted');
   // Log members are unchanged, and the primary restarts last.
-  expect(news(accepted)).toEqual([
+  expect(plannedChanges(accepted)).toEqual([
     'apply StatefulSet shop-0001-002',
     'restart-pod shop-0001-002-0',
   ]);
@@ -164,7 +164,7 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   const cache = { parameters: { 'maxmemory-policy': 'allkeys-lru' } };
   expect(reasonOf(plan(asked(460, cache), NOW).status, 'Accepted')).toBe('Accepted');
   const members = new Map(
-    [...base.members].map(([name, facts]) => [name, { ...facts, status: null }]),
+    [...base.members].map(([name, observedMember]) => [name, { ...observedMember, status: null }]),
   );
   const silent = plan({ ...asked(400), members }, NOW);
   expect(reasonOf(silent.status, 'Accepted')).toBe('DataTooLarge');
@@ -177,7 +177,7 @@ test('existing volumes that are larger than the spec do not block a new cluster'
   const result = plan(observed, NOW);
   expect(reasonOf(result.status, 'Accepted')).toBe('ShrinkRefused');
   expect(result.status.effective?.storageSize).toBe('2Gi');
-  expect(news(result).filter((line) => line.includes('StatefulSet'))).toHaveLength(3);
+  expect(plannedChanges(result).filter((line) => line.includes('StatefulSet'))).toHaveLength(3);
 });
 
 test('cluster mode is enabled only when databases 1 to 15 are empty', () => {

@@ -3,7 +3,7 @@
  * blocks repairs: it keeps its last accepted value, and all other fields are applied. A new cluster has no previous
  * values, so it waits until the whole spec is accepted. Pure.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
 import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -29,7 +29,7 @@ import { windowFor, windowMinutes } from '#operator/topology/windows.ts';
 import { decideZoneSpread, usableZones } from '#operator/topology/zones.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
-import { whyStillPlain } from './resharding/cluster-mode.ts';
+import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
 import { setsOf } from './membership/member-list.ts';
@@ -43,7 +43,7 @@ export interface Refusal {
 }
 
 /** The desired state of the cluster. */
-export interface Intent {
+export interface DesiredState {
   /** The spec, with each rejected field reset to its previous value. */
   readonly spec: MemoryClusterSpec;
   readonly image: string;
@@ -61,7 +61,7 @@ export interface Intent {
 }
 
 /** The existing parts of the cluster. Its status alone does not prove that it exists. */
-interface Built {
+interface ExistingCluster {
   readonly sets: readonly KubeObject[];
   /** The last accepted values; undefined for a new cluster. */
   readonly effective: NonNullable<Observed['previous']>['effective'];
@@ -75,7 +75,7 @@ const DEFAULT_RESOURCES: Pick<MemoryClusterSpec, 'resources' | 'nodeType'> = {
 };
 
 /** @param spec the parsed spec, with all defaults */
-export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
+export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredState {
   const patch: Patch = {};
   const sets = setsOf(observed);
   const isNew = sets.length === 0 && observed.records.size === 0;
@@ -83,24 +83,27 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
   const built = { sets, effective };
   const decision = decideShards(observed, spec, sets);
   // A new cluster keeps adopted volumes as they are, so a storage rejection does not make it wait.
-  const ofVolumes = judgeStorage(observed, spec, patch);
+  const ofVolumes = evaluateStorage(observed, spec, patch);
   const refusals = [
     ...ofVolumes,
-    ...judgeShape(decision, spec, patch),
-    ...judgeVersion(built, spec, patch),
-    ...judgeClusterMode(observed, built, spec, patch),
-    ...judgeEncryption(observed, built, spec, patch),
-    ...judgeOrigin(observed, isNew),
-    ...judgeParameters(observed, spec, patch),
-    ...judgeNames(spec),
-    ...judgeWindow(spec),
+    ...evaluateShape(decision, spec, patch),
+    ...evaluateVersion(built, spec, patch),
+    ...evaluateClusterMode(observed, built, spec, patch),
+    ...evaluateEncryption(observed, built, spec, patch),
+    ...evaluateRestoreSource(observed, isNew),
+    ...evaluateParameters(observed, spec, patch),
+    ...evaluateNames(spec),
+    ...evaluateWindows(spec),
   ];
-  const misfit = adoptionProblem(observed, spec, isNew);
-  if (misfit !== null) {
-    const message = `storage.adoptClusterId ${spec.storage.adoptClusterId}: ${misfit}`;
+  const adoptionError = adoptionProblem(observed, spec, isNew);
+  if (adoptionError !== null) {
+    const message = `storage.adoptClusterId ${spec.storage.adoptClusterId}: ${adoptionError}`;
     refusals.push({ reason: 'AdoptionRefused', message });
   }
-  const { resources, refusals: tooSmall } = judgeResources(observed, built, { ...spec, ...patch });
+  const { resources, refusals: tooSmall } = evaluateResources(observed, built, {
+    ...spec,
+    ...patch,
+  });
   refusals.push(...tooSmall);
   const asked = spec.topology.zoneSpread;
   const zones = usableZones(spec.topology.zones, observed.zones);
@@ -120,12 +123,12 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
     shards: decision.shards,
     refusals,
     waits: isNew && refusals.length > ofVolumes.length,
-    adopts: isNew && spec.storage.adoptClusterId !== '' && misfit === null,
+    adopts: isNew && spec.storage.adoptClusterId !== '' && adoptionError === null,
   };
 }
 
 /** Evaluates the shard count and the cluster mode. Shards that are being removed still count. */
-function judgeShape(
+function evaluateShape(
   { shards, refusal }: ShardsDecision,
   spec: MemoryClusterSpec,
   patch: Patch,
@@ -140,8 +143,8 @@ function judgeShape(
   ];
 }
 
-function judgeVersion(
-  { effective }: Built,
+function evaluateVersion(
+  { effective }: ExistingCluster,
   spec: MemoryClusterSpec,
   patch: Patch,
 ): readonly Refusal[] {
@@ -153,19 +156,19 @@ function judgeVersion(
   return [{ reason: 'DowngradeRefused', message }];
 }
 
-function judgeClusterMode(
+function evaluateClusterMode(
   observed: Observed,
-  { sets }: Built,
+  { sets }: ExistingCluster,
   spec: MemoryClusterSpec,
   patch: Patch,
 ): readonly Refusal[] {
-  const message = spec.clusterMode ? whyStillPlain(observed, sets) : null;
+  const message = spec.clusterMode ? whyStillStandalone(observed, sets) : null;
   if (message === null) return [];
   patch.clusterMode = false;
   return [{ reason: 'ChangeNotSupported', message }];
 }
 
-function judgeParameters(
+function evaluateParameters(
   observed: Observed,
   spec: MemoryClusterSpec,
   patch: Patch,
@@ -179,7 +182,7 @@ function bytesOf(quantity: string): number {
   return parseQuantity(quantity) ?? 0;
 }
 
-function judgeStorage(
+function evaluateStorage(
   observed: Observed,
   spec: MemoryClusterSpec,
   patch: Patch,
@@ -216,9 +219,9 @@ function judgeStorage(
  * Handles a missing or invalid encryption key. A new cluster gets no members, and an unencrypted cluster stays
  * unencrypted. An encrypted cluster stays encrypted, but a member that restarts must wait for the Secret.
  */
-function judgeEncryption(
+function evaluateEncryption(
   observed: Observed,
-  { sets }: Built,
+  { sets }: ExistingCluster,
   spec: MemoryClusterSpec,
   patch: Patch,
 ): readonly Refusal[] {
@@ -231,7 +234,7 @@ function judgeEncryption(
 }
 
 /** Blocks a new cluster while the backup to restore is not available. */
-function judgeOrigin({ restore }: Observed, isNew: boolean): readonly Refusal[] {
+function evaluateRestoreSource({ restore }: Observed, isNew: boolean): readonly Refusal[] {
   if (!isNew || restore === null || restore.origin !== null) return [];
   return [{ reason: 'SnapshotNotReady', message: `snapshotName: ${restore.problem}` }];
 }
@@ -241,11 +244,11 @@ function isEncrypted(set: KubeObject): boolean {
   return volumes.some((volume) => stringAt(volume, 'name') === ENCRYPTION_VOLUME);
 }
 
-function judgeResources(
+function evaluateResources(
   observed: Observed,
-  { effective, sets }: Built,
+  { effective, sets }: ExistingCluster,
   spec: MemoryClusterSpec,
-): Pick<Intent, 'resources' | 'refusals'> {
+): Pick<DesiredState, 'resources' | 'refusals'> {
   const refusals: Refusal[] = [];
   const settle = (
     asked: ReturnType<typeof dataResources>,
@@ -266,7 +269,10 @@ function judgeResources(
       transactionLog: { ...spec.transactionLog, resources: liveResources(sets, 'log') },
     }),
   );
-  const why = sets.length === 0 ? '' : whyNotLess(observed, data, before.limits.memory ?? '', spec);
+  const why =
+    sets.length === 0
+      ? ''
+      : whyMemoryCannotShrink(observed, data, before.limits.memory ?? '', spec);
   if (why === '') return { resources: { data, log }, refusals };
   refusals.push({ reason: 'DataTooLarge', message: why });
   const kept = dataResources({ resources: before, nodeType: '' }, nodeTypes);
@@ -277,7 +283,7 @@ function judgeResources(
  * Returns why the memory limit cannot be lowered, or '' if it can. A lower limit that was accepted once stays accepted.
  * With an `allkeys-*` policy, memory is always full and a lower limit is a request to evict keys.
  */
-function whyNotLess(
+function whyMemoryCannotShrink(
   observed: Observed,
   { limits }: ContainerResources,
   before: string,
@@ -288,11 +294,11 @@ function whyNotLess(
   if (policy.startsWith('allkeys-')) return '';
   const stays = `limits.memory stays ${before}, not ${limits.memory}`;
   const statuses = [...observed.members.values()].flatMap(({ status }) => status ?? []);
-  const silent = [...observed.records.keys()].filter(
+  const unreachable = [...observed.records.keys()].filter(
     (shard) => !statuses.some((status) => status.shard === shard && status.kind === 'data'),
   );
-  if (silent.length > 0)
-    return `${stays}: the data size of shard ${andMore(silent)} is currently unknown`;
+  if (unreachable.length > 0)
+    return `${stays}: the data size of shard ${truncatedList(unreachable)} is currently unknown`;
   const [is, was] = [limits.memory, before].map(
     (limit) => planMemory(bytesOf(limit), smallestStorageBytes(spec)).maxmemoryBytes,
   );
@@ -302,32 +308,32 @@ function whyNotLess(
 }
 
 /** An invalid name would block the whole certificate, so it is omitted and the other names are still issued. */
-function judgeNames({ tls }: MemoryClusterSpec): readonly Refusal[] {
+function evaluateNames({ tls }: MemoryClusterSpec): readonly Refusal[] {
   const { broken } = splitNames(tls.extraNames);
   if (broken.length === 0) return [];
-  const message = `tls.extraNames: ${andMore(broken)} is not a valid address and is ignored`;
+  const message = `tls.extraNames: ${truncatedList(broken)} is not a valid address and is ignored`;
   return [{ reason: 'NameInvalid', message }];
 }
 
 /** Checks that the daily window (such as 03:00-04:00) and the weekly window each last at least an hour. */
-function judgeWindow(spec: MemoryClusterSpec): readonly Refusal[] {
+function evaluateWindows(spec: MemoryClusterSpec): readonly Refusal[] {
   const refusals: Refusal[] = [];
-  const judge = (field: string, window: string, periodMinutes: number): void => {
+  const check = (field: string, window: string, periodMinutes: number): void => {
     if (window === '' || windowMinutes(window, periodMinutes) >= 60) return;
     refusals.push({
       reason: 'WindowTooShort',
       message: `${field} ${window} is shorter than an hour`,
     });
   };
-  judge('snapshotWindow', spec.snapshotWindow, 1440);
-  judge('maintenanceWindow', spec.maintenanceWindow, 10_080);
+  check('snapshotWindow', spec.snapshotWindow, 1440);
+  check('maintenanceWindow', spec.maintenanceWindow, 10_080);
   return refusals;
 }
 
 /** A rejected window keeps its previous value. A cluster that sets no window gets one derived from its UID. */
 function decideWindow(
   { object }: Observed,
-  { effective }: Built,
+  { effective }: ExistingCluster,
   { maintenanceWindow: asked }: MemoryClusterSpec,
 ): string {
   if (asked !== '' && windowMinutes(asked, 10_080) >= 60) return asked;
@@ -341,7 +347,7 @@ function decideWindow(
  * does not have their volume.
  */
 function builtZoneSpread(
-  { effective, sets }: Built,
+  { effective, sets }: ExistingCluster,
   asked: ZoneSpread | undefined,
 ): ZoneSpread | undefined {
   if (effective?.zoneSpread !== undefined || sets.length === 0) return effective?.zoneSpread;

@@ -1,6 +1,6 @@
 /** Tests that an object that the API server rejects blocks only the actions that depend on it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { KubeClient } from '#kube/client.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
@@ -9,7 +9,7 @@ import type { Outcome } from './act.ts';
 import { CertificateStore } from './security/certificates.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
-import { Obstacles } from './status/apply-errors.ts';
+import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { plan } from './plan.ts';
 import {
   changed,
@@ -20,11 +20,11 @@ import {
   serving,
   withMember,
 } from './testing/observations.ts';
-import { worldOver } from './testing/context.ts';
+import { envWithClient } from './testing/context.ts';
 
 let server: FakeApiServer;
 let client: KubeClient;
-let obstacles: Obstacles;
+let applyErrors: ApplyErrorTracker;
 let nowMs: number;
 
 beforeEach(async () => {
@@ -32,7 +32,7 @@ beforeEach(async () => {
   await server.start();
   client = new KubeClient({ config: server.config() });
   nowMs = 0;
-  obstacles = new Obstacles(() => nowMs);
+  applyErrors = new ApplyErrorTracker(() => nowMs);
 });
 
 afterEach(async () => {
@@ -58,18 +58,18 @@ function written(): string[] {
 }
 
 /** Runs one reconcile: plans from the observed state and executes the actions. */
-async function look(observed: Observed): Promise<Outcome> {
+async function reconcile(observed: Observed): Promise<Outcome> {
   server.requests.length = 0;
-  const { context, actions } = plan({ ...observed, obstacles: obstacles.list() }, NOW);
+  const { context, actions } = plan({ ...observed, applyErrors: applyErrors.list() }, NOW);
   if (context === null) throw new Error('the spec cannot be read');
-  const world = worldOver(client);
-  const certificates = new CertificateStore(world, 'cluster.local');
+  const env = envWithClient(client);
+  const certificates = new CertificateStore(env, 'cluster.local');
   const members = new MemberPool(
     () => Promise.resolve(null),
     () => undefined,
   );
-  const couriers = new Couriers(world);
-  return act({ world, certificates, members, couriers, obstacles }, context, observed, actions);
+  const backupJobs = new BackupJobs(env);
+  return act({ env, certificates, members, backupJobs, applyErrors }, context, observed, actions);
 }
 
 /** Returns a cluster whose objects are in the API server and whose second data member is now the primary. */
@@ -105,53 +105,56 @@ test.each([
     access: { from: [{ podSelector: {} }] },
   });
   refuse(path, status, message);
-  const outcome = await look(observed);
+  const outcome = await reconcile(observed);
   expect(outcome.failures).toEqual([]);
   expect(written()).toEqual(
     expect.arrayContaining(['pods/shop-0001-001-0', 'pods/shop-0001-002-0']),
   );
-  const [first] = obstacles.list();
+  const [first] = applyErrors.list();
   expect(first).toMatchObject({ reason: 'Refused', message });
-  const told = plan({ ...observed, obstacles: [first] }, NOW).status.conditions;
-  expect(told.find(({ type }) => type === 'Stalled')).toMatchObject({ reason: 'Refused', message });
+  const conditions = plan({ ...observed, applyErrors: [first] }, NOW).status.conditions;
+  expect(conditions.find(({ type }) => type === 'Stalled')).toMatchObject({
+    reason: 'Refused',
+    message,
+  });
 });
 
 test('a rejected object is retried after a delay, or immediately if it has changed', async () => {
   const observed = afterFailover({ storage: { size: '2Gi' } });
   const claims = () => written().filter((path) => path.startsWith('persistentvolumeclaims'));
   refuse(/persistentvolumeclaims/, 403, CANNOT_GROW);
-  await look(observed);
+  await reconcile(observed);
   const { length } = claims();
   expect(length).toBeGreaterThan(0);
-  await look(observed);
+  await reconcile(observed);
   expect(claims()).toEqual([]);
-  expect(obstacles.list()).toHaveLength(length);
+  expect(applyErrors.list()).toHaveLength(length);
   nowMs = 30_000;
-  await look(observed);
+  await reconcile(observed);
   expect(claims()).toHaveLength(length);
   server.fault = () => null;
-  await look(afterFailover({ storage: { size: '3Gi' } }));
+  await reconcile(afterFailover({ storage: { size: '3Gi' } }));
   expect(claims()).toHaveLength(length);
-  expect(obstacles.list()).toEqual([]);
+  expect(applyErrors.list()).toEqual([]);
 });
 
 test('no pod is created before its NetworkPolicy', async () => {
   const { certificates, settings } = running();
   const observed = { ...created(), certificates, settings };
   refuse(/networkpolicies/, 422, BAD_PEER);
-  await look(observed);
+  await reconcile(observed);
   expect(written()).toContain('persistentvolumeclaims/shop-0001-001-1');
   expect(written().filter((path) => path.startsWith('statefulsets'))).toEqual([]);
   server.fault = () => null;
   nowMs = 30_000;
-  await look(observed);
+  await reconcile(observed);
   expect(written().filter((path) => path.startsWith('statefulsets'))).toHaveLength(3);
 });
 
 test('a rejected claim blocks only its own member', async () => {
   const { certificates, settings } = running();
   refuse(/shop-0001-002-1$/, 403, 'exceeded quota: volumes');
-  await look({ ...created(), certificates, settings });
+  await reconcile({ ...created(), certificates, settings });
   expect(written().filter((path) => path.startsWith('statefulsets'))).toEqual([
     'statefulsets/shop-0001-001',
     'statefulsets/shop-0001-l01',
@@ -164,12 +167,12 @@ test('a member is not restarted when its new template is refused', async () => {
   const { cluster, object } = created({ spec: { resources: { limits: { memory: '1Gi' } } } });
   refuse(/statefulsets/, 422, 'StatefulSet.apps "shop-0001-002" is invalid');
   for (const _ of ['at once', 'while it waits']) {
-    await look({ ...observed, cluster, object });
+    await reconcile({ ...observed, cluster, object });
     expect(written().filter((path) => path.endsWith('/eviction'))).toEqual([]);
   }
   server.fault = () => null;
   nowMs = 30_000;
-  await look({ ...observed, cluster, object });
+  await reconcile({ ...observed, cluster, object });
   expect(written()).toContain('shop-0001-002-0/eviction');
 });
 
@@ -179,11 +182,11 @@ test("an eviction that two budgets forbid is reported on the second failure, wit
   const { cluster, object } = created({ spec: { resources: { limits: { memory: '1Gi' } } } });
   const asked = { ...observed, cluster, object };
   refuse(/eviction$/, 500, 'This pod has more than one PodDisruptionBudget');
-  expect((await look(asked)).failures).toEqual([]);
-  expect(obstacles.list()).toEqual([]);
+  expect((await reconcile(asked)).failures).toEqual([]);
+  expect(applyErrors.list()).toEqual([]);
   nowMs = 2000;
-  await look(asked);
-  const { conditions } = plan({ ...asked, obstacles: obstacles.list() }, NOW).status;
+  await reconcile(asked);
+  const { conditions } = plan({ ...asked, applyErrors: applyErrors.list() }, NOW).status;
   expect(conditions.find(({ type }) => type === 'Stalled')?.message).toBe(
     'Eviction shop-0001-002-0: This pod has more than one PodDisruptionBudget',
   );
@@ -192,9 +195,9 @@ test("an eviction that two budgets forbid is reported on the second failure, wit
 test('an overloaded API server stops the later phases', async () => {
   const observed = afterFailover({ storage: { size: '2Gi' } });
   refuse(/persistentvolumeclaims/, 503, 'try later');
-  expect((await look(observed)).failures).not.toEqual([]);
+  expect((await reconcile(observed)).failures).not.toEqual([]);
   expect(written().filter((path) => path.startsWith('pods'))).toEqual([]);
-  expect(obstacles.list()).toEqual([]);
+  expect(applyErrors.list()).toEqual([]);
 });
 
 test('the objects of a large cluster are written with limited concurrency', async () => {
@@ -207,7 +210,7 @@ test('the objects of a large cluster are written with limited concurrency', asyn
     return null;
   };
   const { certificates, settings } = running({ spec });
-  await look({ ...created({ spec }), certificates, settings });
+  await reconcile({ ...created({ spec }), certificates, settings });
   expect(written().filter((path) => path.startsWith('statefulsets'))).toHaveLength(120);
   expect(most).toBeLessThanOrEqual(50);
 });
@@ -226,10 +229,10 @@ test("a removed member's StatefulSet is deleted last, and a member named in a bo
   const records = '/api/v1/namespaces/app/configmaps';
   const metadata = { name: 'shop-0001-identity', namespace: 'app' };
   server.put(records, { apiVersion: 'v1', kind: 'ConfigMap', metadata });
-  await look(asked);
+  await reconcile(asked);
   expect(deleted()).toEqual([]);
   server.remove(records, 'shop-0001-identity');
-  await look(asked);
+  await reconcile(asked);
   expect(deleted()).toEqual([
     'persistentvolumeclaims/shop-0001-002-1',
     'statefulsets/shop-0001-002',
@@ -255,19 +258,19 @@ test('verification sets spec.verify on the Snapshot, and a deleted Snapshot is n
       isCut: false,
       verify: false,
       verifiedAt: '',
-      verdict: { reason: 'NotAsked', message: '' },
+      verification: { reason: 'NotAsked', message: '' },
     },
   ] as const;
   const observed = { ...serving({ spec: { ...spec, snapshotVerifyDays: 1 } }), snapshots };
   const path = '/apis/holdfast.dev/v1alpha1/namespaces/app/snapshots';
-  expect((await look(observed)).failures).toEqual([]);
+  expect((await reconcile(observed)).failures).toEqual([]);
   server.put(path, {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'Snapshot',
     metadata: { name: 'nightly', namespace: 'app', uid: 'u-1' },
     spec: { clusterName: 'shop', deletionPolicy: 'Delete' },
   });
-  expect((await look(observed)).failures).toEqual([]);
+  expect((await reconcile(observed)).failures).toEqual([]);
   expect(server.object(`${path}/nightly`)?.['spec']).toEqual({
     clusterName: 'shop',
     deletionPolicy: 'Delete',

@@ -3,8 +3,8 @@
  * the API server rejects blocks only the actions that depend on it. Any other failure, such as a lost connection, skips
  * the later phases, and the next reconcile plans again.
  */
-import type { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { OwnershipTest } from '#kube/apply.ts';
 import {
@@ -18,11 +18,11 @@ import {
 } from '#kube/errors.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { isRefusedForGood, NodeClientError } from '#admin-client/errors.ts';
+import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
 import { surveySlots } from '#admin-client/slot-survey.ts';
 import { senderReference } from '#operator/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreCourier } from '#api/names.ts';
+import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreJobName } from '#api/names.ts';
 import { divide } from '#operator/topology/slot-assignment.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -31,27 +31,27 @@ import { phaseOf } from './actions.ts';
 import type { CertificateStore } from './security/certificates.ts';
 import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
-import { divisionConfigMap } from './resharding/slot-assignment.ts';
+import { assignmentConfigMap } from './resharding/slot-assignment.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
-import type { Obstacles } from './status/apply-errors.ts';
-import { rosterOf } from './membership/member-list.ts';
+import type { ApplyErrorTracker } from './status/apply-errors.ts';
+import { memberListOf } from './membership/member-list.ts';
 import { settingsSecret } from './security/settings-secret.ts';
 
 export interface ActTools {
-  readonly world: World;
+  readonly env: ControllerEnv;
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
-  readonly couriers: Couriers;
+  readonly backupJobs: BackupJobs;
   /** This cluster's apply errors, kept between reconciles. */
-  readonly obstacles: Obstacles;
+  readonly applyErrors: ApplyErrorTracker;
 }
 
 /** Maximum number of concurrent actions. Each holds a connection and keeps its object in memory. */
-const SIDE_BY_SIDE = 50;
+const MAX_CONCURRENCY = 50;
 
 /** Actions whose target object may be deleted by another party at any time. */
-const OF_PASSING_OBJECTS: ReadonlySet<Action['type']> = new Set([
+const MAY_TARGET_DELETED_OBJECT: ReadonlySet<Action['type']> = new Set([
   'label-pod',
   'restart-pod',
   'delete-snapshot',
@@ -92,13 +92,13 @@ export async function act(
   actions: readonly Action[],
 ): Promise<Outcome> {
   const run = new Run(tools, context, observed);
-  tools.obstacles.keepOnly(new Set(actions.map((action) => objectOf(action, context.name))));
-  for (const [, side] of Map.groupBy(actions, phaseOf)) {
-    const waiting = side.values();
+  tools.applyErrors.keepOnly(new Set(actions.map((action) => objectOf(action, context.name))));
+  for (const [, phase] of Map.groupBy(actions, phaseOf)) {
+    const waiting = phase.values();
     const work = async (): Promise<void> => {
       for (const action of waiting) await run.attempt(action);
     };
-    await Promise.all(Array.from({ length: SIDE_BY_SIDE }, work));
+    await Promise.all(Array.from({ length: MAX_CONCURRENCY }, work));
     if (run.failures.length > 0) break;
   }
   return run;
@@ -113,7 +113,7 @@ class Run implements Outcome {
   readonly #observed: Observed;
   readonly #key: string;
   /** Objects that were not written as planned, by `Kind/name`. The value is true if the object exists. */
-  readonly #undone = new Map<string, boolean>();
+  readonly #unwritten = new Map<string, boolean>();
 
   constructor(tools: ActTools, context: ClusterContext, observed: Observed) {
     this.#tools = tools;
@@ -123,51 +123,51 @@ class Run implements Outcome {
   }
 
   async attempt(action: Action): Promise<void> {
-    const { obstacles } = this.#tools;
+    const { applyErrors } = this.#tools;
     const object = objectOf(action, this.#context.name);
     const form = (): string => JSON.stringify(action);
-    if (this.#isHeldUp(action) || (object !== '' && !obstacles.isDue(object, form))) {
-      this.#undone.set(object, this.#isThere(action, object));
+    if (this.#isBlocked(action) || (object !== '' && !applyErrors.isDue(object, form))) {
+      this.#unwritten.set(object, this.#exists(action, object));
       return;
     }
     try {
       await this.#do(action);
-      obstacles.pass(object);
+      applyErrors.clear(object);
     } catch (error) {
-      this.#undone.set(object, this.#isThere(action, object));
-      this.#judge(error, action, object, form());
+      this.#unwritten.set(object, this.#exists(action, object));
+      this.#handleError(error, action, object, form());
     }
   }
 
-  #isHeldUp(action: Action): boolean {
+  #isBlocked(action: Action): boolean {
     return needsOf(action, this.#context).some(({ object, state }) => {
-      const isThere = this.#undone.get(object);
-      return isThere === false || (isThere === true && state === 'written');
+      const exists = this.#unwritten.get(object);
+      return exists === false || (exists === true && state === 'written');
     });
   }
 
-  #isThere(action: Action, object: string): boolean {
+  #exists(action: Action, object: string): boolean {
     if (action.type === 'issue') return action.why !== 'Missing' && action.why !== 'Unreadable';
     const live = this.#observed.live.get(object);
     return live !== undefined && this.#ours(live.kind)(live);
   }
 
-  #judge(error: unknown, action: Action, object: string, form: string): void {
-    const { log } = this.#tools.world;
+  #handleError(error: unknown, action: Action, object: string, form: string): void {
+    const { log } = this.#tools.env;
     const message = errorMessage(error);
     const fields = { cluster: this.#key, action: action.type, object, code: errorCode(error) };
-    const hasMoved = isConflict(error) || error instanceof LeftoverError;
-    const isGone = isNotFound(error) && OF_PASSING_OBJECTS.has(action.type);
-    if (hasMoved || isGone || error instanceof NodeClientError) {
+    const isStale = isConflict(error) || error instanceof LeftoverError;
+    const isGone = isNotFound(error) && MAY_TARGET_DELETED_OBJECT.has(action.type);
+    if (isStale || isGone || error instanceof NodeClientError) {
       // The state changed after planning, or a member refused or did not respond. The next reconcile handles it.
       log.debug({ ...fields, error: message }, 'action not completed');
     } else if (error instanceof NameTakenError) {
-      this.#tools.obstacles.meet({ reason: 'NameTaken', object, message }, form, false);
+      this.#tools.applyErrors.record({ reason: 'NameTaken', object, message }, form, false);
     } else if (isRefusal(error)) {
       log.warn({ ...fields, error: message }, 'API server rejected object');
       // An overloaded server or a webhook may return 500 once. An impossible eviction returns 500 every time.
-      const mayPass = error.status === 500;
-      this.#tools.obstacles.meet({ reason: 'Refused', object, message }, form, mayPass);
+      const mayBeTransient = error.status === 500;
+      this.#tools.applyErrors.record({ reason: 'Refused', object, message }, form, mayBeTransient);
     } else {
       log.warn({ ...fields, error: message }, 'action failed');
       this.failures.push(error instanceof Error ? error : new Error(message));
@@ -175,7 +175,7 @@ class Run implements Outcome {
   }
 
   async #do(action: Action): Promise<void> {
-    const { certificates, world } = this.#tools;
+    const { certificates, env } = this.#tools;
     const { namespace } = this.#context;
     switch (action.type) {
       case 'make-ca':
@@ -186,7 +186,7 @@ class Run implements Outcome {
         await certificates.keepClientCa(this.#context, action.claims);
         return;
       case 'issue':
-        await certificates.issue(this.#context, memberNamed(action.member), this.#everyone());
+        await certificates.issue(this.#context, memberNamed(action.member), this.#allMembers());
         this.progressed = true;
         return;
       case 'store-settings':
@@ -197,56 +197,53 @@ class Run implements Outcome {
         await this.#apply(action.manifest);
         return;
       case 'create':
-        await world.client.create(action.manifest, 'holdfast-operator');
-        world.log.info(
-          { cluster: this.#key, name: action.manifest.metadata.name },
-          'object created',
-        );
+        await env.client.create(action.manifest, 'holdfast-operator');
+        env.log.info({ cluster: this.#key, name: action.manifest.metadata.name }, 'object created');
         this.progressed = true;
         return;
       case 'label-pod':
-        await world.applier.patchMetadata('Pod', namespace, action.pod, {
+        await env.applier.patchMetadata('Pod', namespace, action.pod, {
           uid: action.uid,
           labels: { [LABELS.role]: action.role },
         });
         return;
       case 'send-courier':
-        await this.#sendCourier(action.order);
+        await this.#startBackupJob(action.jobRequest);
         return;
       case 'dismiss-courier':
-        await this.#tools.couriers.dismiss(namespace, restoreCourier(this.#context));
+        await this.#tools.backupJobs.delete(namespace, restoreJobName(this.#context));
         return;
       case 'delete-snapshot':
-        await world.client.delete('Snapshot', namespace, action.name, action.uid);
+        await env.client.delete('Snapshot', namespace, action.name, action.uid);
         return;
       case 'verify-snapshot':
-        await world.applier.patchSpec('Snapshot', namespace, action, { verify: true });
+        await env.applier.patchSpec('Snapshot', namespace, action, { verify: true });
         return;
       case 'divide-slots':
-        await this.#divideSlots(action);
+        await this.#assignSlots(action);
         return;
       case 'restart-pod':
         await this.#restart(action);
         return;
       case 'mark-retired':
-        await world.applier.patchMetadata(action.kind, namespace, action.name, {
+        await env.applier.patchMetadata(action.kind, namespace, action.name, {
           uid: action.uid,
           labels: { [LABELS.retired]: action.state },
         });
         return;
       case 'remove-object':
-        await isThere(world.client.delete(action.kind, namespace, action.name, action.uid));
+        await exists(env.client.delete(action.kind, namespace, action.name, action.uid));
         return;
       case 'remove-member':
         await this.#remove(action);
         return;
       default:
-        await this.#tellMember(action);
+        await this.#sendToMember(action);
     }
   }
 
-  async #tellMember(action: Extract<Action, { type: MemberActionType }>): Promise<void> {
-    const { members, world } = this.#tools;
+  async #sendToMember(action: Extract<Action, { type: MemberActionType }>): Promise<void> {
+    const { members, env } = this.#tools;
     const client = members.client(this.#key, action.member);
     if (client === null) return;
     switch (action.type) {
@@ -266,28 +263,28 @@ class Run implements Outcome {
       }
       case 'set-aside': {
         const { memberId, reason, configIndex, term } = action;
-        await client.setAside({ memberId, reason, configIndex, term });
+        await client.archiveData({ memberId, reason, configIndex, term });
         this.#progress(action.member, `archiving the data of ${memberId}: ${reason}`);
         return;
       }
       case 'put-peers':
         await client.putPeers(action.peers);
-        members.toldPeers(this.#key, action.member, action.hash);
+        members.recordPeersSent(this.#key, action.member, action.hash);
         return;
       case 'put-settings':
         await client.putSettings(action.settings);
         this.progressed = true;
         return;
       case 'put-moves':
-        await client.putMoves({ to: action.to });
+        await client.putMigrations({ to: action.to });
         return;
       case 'retire-shard': {
         await client.retire();
         const { record, uid } = action;
         const labels = { [LABELS.retired]: 'true' };
         const { namespace } = this.#context;
-        await world.applier.patchMetadata('ConfigMap', namespace, record, { uid, labels });
-        world.log.info({ cluster: this.#key, record }, 'shard retired');
+        await env.applier.patchMetadata('ConfigMap', namespace, record, { uid, labels });
+        env.log.info({ cluster: this.#key, record }, 'shard retired');
         return;
       }
       case 'recover': {
@@ -302,12 +299,12 @@ class Run implements Outcome {
       }
       case 'hand-over': {
         const { configIndex, term, target, command } = action;
-        const { refusedWriteMs } = await client.handOver({
+        const { refusedWriteMs } = await client.switchover({
           configIndex,
           term,
           ...(target === '' ? {} : { target }),
         });
-        world.log.info(
+        env.log.info(
           { cluster: this.#key, member: action.member, refusedWriteMs },
           'switchover completed',
         );
@@ -318,7 +315,7 @@ class Run implements Outcome {
   }
 
   #progress(member: string, what: string): void {
-    this.#tools.world.log.info({ cluster: this.#key, member, what }, 'membership step');
+    this.#tools.env.log.info({ cluster: this.#key, member, what }, 'membership step');
     this.progressed = true;
   }
 
@@ -326,13 +323,13 @@ class Run implements Outcome {
    * Returns the members that the serving certificate names. The list must match observe.ts, or every reconcile would
    * reissue the certificate.
    */
-  #everyone(): readonly Member[] {
+  #allMembers(): readonly Member[] {
     const { cluster } = this.#observed;
-    return cluster.ok ? rosterOf(this.#observed, cluster.value.spec) : [];
+    return cluster.ok ? memberListOf(this.#observed, cluster.value.spec) : [];
   }
 
   async #apply(manifest: Manifest): Promise<void> {
-    const { applier, secrets } = this.#tools.world;
+    const { applier, secrets } = this.#tools.env;
     const { namespace, name } = manifest.metadata;
     const object: KubeObject = manifest;
     if (manifest.kind !== 'Secret') {
@@ -356,14 +353,16 @@ class Run implements Outcome {
       metadata.annotations?.[ANNOTATIONS.clusterId] === id;
   }
 
-  async #sendCourier(order: Extract<Action, { type: 'send-courier' }>['order']): Promise<void> {
-    const { certificates, couriers } = this.#tools;
+  async #startBackupJob(
+    jobRequest: Extract<Action, { type: 'send-courier' }>['jobRequest'],
+  ): Promise<void> {
+    const { certificates, backupJobs } = this.#tools;
     const { name, namespace, uid, spec, userId } = this.#context;
-    const identity = await certificates.courier({ name, namespace, uid });
+    const identity = await certificates.backupJobIdentity({ name, namespace, uid });
     if (identity === null) return;
-    await couriers.send({
-      ...order,
-      name: restoreCourier(this.#context),
+    await backupJobs.create({
+      ...jobRequest,
+      name: restoreJobName(this.#context),
       namespace,
       sender: senderReference('MemoryCluster', { name, uid }),
       visits: { cluster: name, identity },
@@ -374,18 +373,18 @@ class Run implements Outcome {
   }
 
   async #remove(action: Extract<Action, { type: 'remove-member' }>): Promise<void> {
-    const { client, log, secrets } = this.#tools.world;
+    const { client, log, secrets } = this.#tools.env;
     const { namespace, name, uid } = this.#context;
     const { member, unless } = action;
     // The cache may not have the bootstrap record that names the member yet.
-    if (unless !== '' && (await isThere(client.get('ConfigMap', namespace, unless)))) return;
+    if (unless !== '' && (await exists(client.get('ConfigMap', namespace, unless)))) return;
     const gone = async (
       kind: KindName,
       object: string,
       objectUid: string,
       policy?: 'Foreground',
     ): Promise<void> => {
-      await isThere(client.delete(kind, namespace, object, objectUid, policy));
+      await exists(client.delete(kind, namespace, object, objectUid, policy));
     };
     for (const object of action.objects) await gone(object.kind, object.name, object.uid);
     const secretName = peerTlsSecretName(name, member);
@@ -398,7 +397,7 @@ class Run implements Outcome {
     log.info({ cluster: this.#key, member }, 'removing member');
   }
 
-  async #divideSlots({
+  async #assignSlots({
     members,
     shards,
   }: Extract<Action, { type: 'divide-slots' }>): Promise<void> {
@@ -406,16 +405,16 @@ class Run implements Outcome {
     const survey = clients.length < members.length ? null : await surveySlots(clients);
     if (survey === null) return;
     const { bytes, errorPercentage } = survey;
-    await this.#apply(divisionConfigMap(this.#context, divide(shards, bytes)));
+    await this.#apply(assignmentConfigMap(this.#context, divide(shards, bytes)));
     const isBySize = bytes !== null;
-    this.#tools.world.log.info(
+    this.#tools.env.log.info(
       { cluster: this.#key, isBySize, errorPercentage },
       'slot assignment computed',
     );
   }
 
   async #restart(action: Extract<Action, { type: 'restart-pod' }>): Promise<void> {
-    const { applier, client, log } = this.#tools.world;
+    const { applier, client, log } = this.#tools.env;
     const { namespace } = this.#context;
     if (action.force) {
       await client.delete('Pod', namespace, action.pod, action.uid);
@@ -427,7 +426,7 @@ class Run implements Outcome {
   }
 }
 
-async function isThere(answer: Promise<unknown>): Promise<boolean> {
+async function exists(answer: Promise<unknown>): Promise<boolean> {
   try {
     await answer;
     return true;
@@ -443,7 +442,7 @@ function memberNamed(name: string | null) {
 
 /** Returns the command result for a member's permanent refusal. Rethrows any other error. */
 function refusalOf(error: unknown): string {
-  if (!isRefusedForGood(error)) throw error;
+  if (!isPermanentRefusal(error)) throw error;
   const { message } = error.details;
   return refusalText(typeof message === 'string' ? message : error.code);
 }

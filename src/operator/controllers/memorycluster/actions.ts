@@ -5,13 +5,13 @@
 import type {
   BootstrapRecord,
   MembershipRequest,
-  MovesRequest,
+  MigrationRequest,
   PeerHint,
   RecoverRequest,
-  SetAsideRequest,
+  ArchiveDataRequest,
   Settings,
 } from '#admin-client/wire.ts';
-import type { CourierOrder } from '#operator/resources/backup-job.ts';
+import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import type { Owner } from '#operator/topology/balance.ts';
 
@@ -32,7 +32,7 @@ export type Action =
   | { readonly type: 'join'; readonly member: string; readonly record: BootstrapRecord }
   /** Sent to the leader, `member`. */
   | ({ readonly type: 'change-membership'; readonly member: string } & MembershipRequest)
-  | ({ readonly type: 'set-aside'; readonly member: string } & SetAsideRequest)
+  | ({ readonly type: 'set-aside'; readonly member: string } & ArchiveDataRequest)
   | {
       readonly type: 'put-peers';
       readonly member: string;
@@ -64,7 +64,7 @@ export type Action =
       readonly command: CommandRun;
     }
   /** Send a shard's primary the slots that it must migrate, and their targets. */
-  | ({ readonly type: 'put-moves'; readonly member: string } & MovesRequest)
+  | ({ readonly type: 'put-moves'; readonly member: string } & MigrationRequest)
   /** Compute the slot assignment from the slot sizes that these primaries report, and store it. */
   | {
       readonly type: 'divide-slots';
@@ -110,7 +110,10 @@ export type Action =
       readonly unless: string;
     }
   /** Start the backup job that uploads the initial snapshots to the first members. */
-  | { readonly type: 'send-courier'; readonly order: Pick<CourierOrder, 'task' | 'backups'> }
+  | {
+      readonly type: 'send-courier';
+      readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups'>;
+    }
   | { readonly type: 'dismiss-courier' }
   | { readonly type: 'delete-snapshot'; readonly name: string; readonly uid: string }
   /** Request verification of the backup. */

@@ -14,13 +14,13 @@ import { departedMembers } from '#operator/topology/shard.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
 import { accept } from './accept.ts';
-import type { Intent } from './accept.ts';
-import { whyHidden } from './membership/addresses.ts';
+import type { DesiredState } from './accept.ts';
+import { whyUnreachableByClients } from './membership/addresses.ts';
 import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
-import { keptDivision } from './resharding/slot-assignment.ts';
-import type { MemberFacts, Observed } from './observed.ts';
+import { storedAssignment } from './resharding/slot-assignment.ts';
+import type { ObservedMember, Observed } from './observed.ts';
 import { placeMembers } from './membership/placement.ts';
-import { rosterOf } from './membership/member-list.ts';
+import { memberListOf } from './membership/member-list.ts';
 import { planRestoration } from './backups/restore.ts';
 import type { Restoration } from './backups/restore.ts';
 import { viewShards } from './shard-views.ts';
@@ -29,7 +29,7 @@ import type { KubeObject } from '#kube/object.ts';
 
 export interface ClusterView {
   readonly observed: Observed;
-  readonly intent: Intent;
+  readonly intent: DesiredState;
   readonly context: ClusterContext;
   /** '' until the peer CA exists and is annotated with this ID. */
   readonly clusterId: string;
@@ -73,13 +73,13 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const carried = observed.certificates.peerCa?.clusterId ?? '';
   const clusterId = carried === wantedClusterId ? carried : '';
   const planned = intent.shards;
-  const roster = rosterOf(observed, spec, planned);
-  const claimGenerations = newestClaims(observed, roster, wantedClusterId);
+  const memberList = memberListOf(observed, spec, planned);
+  const claimGenerations = newestClaims(observed, memberList, wantedClusterId);
   const claimOfMember = (member: Member): KubeObject | undefined =>
     claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
-  const zones = placeMembers(observed, intent, roster, claimOfMember);
+  const zones = placeMembers(observed, intent, memberList, claimOfMember);
   const dataLimit = parseQuantity(intent.resources.data.limits.memory) ?? 0;
-  const claims = roster.filter(({ leaving = false }) => !leaving).map(claimOfMember);
+  const claims = memberList.filter(({ leaving = false }) => !leaving).map(claimOfMember);
   const memory = memoryFor(observed, dataLimit, smallestStorageBytes(spec), claims);
   const { maxmemoryBytes } = memory;
   // A shard that is added to an existing cluster starts empty, even if the cluster was restored from a backup.
@@ -87,19 +87,26 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const restoration = isNew
     ? planRestoration(observed, context, { clusterId, maxmemoryBytes, now })
     : null;
-  const seeds = restoration?.seeds ?? new Map();
-  const shards = viewShards(observed, { context, clusterId, planned, roster, seeds, now });
-  const pause = pauseOf(observed) || whyHidden({ observed, context }, shards, now);
+  const seeds = restoration?.snapshotDigests ?? new Map();
+  const shards = viewShards(observed, {
+    context,
+    clusterId,
+    planned,
+    memberList,
+    snapshotDigests: seeds,
+    now,
+  });
+  const pause = pauseOf(observed) || whyUnreachableByClients({ observed, context }, shards, now);
   const departed = spec.suspend
     ? []
-    : departedMembers(roster, shards, (shard) => observed.records.has(shard));
+    : departedMembers(memberList, shards, (shard) => observed.records.has(shard));
   return {
     observed,
     intent,
     context,
     clusterId,
     wantedClusterId,
-    members: roster.filter((member) => !departed.includes(member)),
+    members: memberList.filter((member) => !departed.includes(member)),
     departed,
     shards,
     settled: shards.filter((shard) => !hasNoSlots(shard, intent, observed)),
@@ -119,7 +126,7 @@ export function reshardingOf(
   pause: string,
 ): Resharding {
   const revision = observed.settings?.revision ?? 0;
-  return planResharding(shards, revision, pause, keptDivision(observed, context));
+  return planResharding(shards, revision, pause, storedAssignment(observed, context));
 }
 
 /**
@@ -146,7 +153,7 @@ export function capacityOf(claim: KubeObject | undefined): readonly number[] {
 /** Returns true if the shard is being added or removed and owns no slots, so no client depends on it. */
 function hasNoSlots(
   { name, record, leaving, primary }: ShardView,
-  { shards }: Intent,
+  { shards }: DesiredState,
   { previous }: Observed,
 ): boolean {
   const before = previous?.shards.find((shard) => shard.name === name);
@@ -178,7 +185,7 @@ function unownedOf({ previous }: Observed, shards: readonly ShardView[]): readon
 }
 
 /** Returns the cluster ID for the peer CA. A lost CA is recreated with the ID of the existing cluster. */
-function wantedId({ certificates, records, previous }: Observed, intent: Intent): string {
+function wantedId({ certificates, records, previous }: Observed, intent: DesiredState): string {
   const { adoptClusterId } = intent.spec.storage;
   if (intent.adopts) return adoptClusterId;
   const [record] = records.values();
@@ -221,11 +228,15 @@ export function claimOf(
 }
 
 /** Returns true if the pod is ready and not terminating, and the member reports that it is ready. */
-export function isHealthy(facts: MemberFacts | undefined): boolean {
-  return facts?.pod?.ready === true && !facts.pod.deleting && facts.status?.ready === true;
+export function isHealthy(observedMember: ObservedMember | undefined): boolean {
+  return (
+    observedMember?.pod?.ready === true &&
+    !observedMember.pod.deleting &&
+    observedMember.status?.ready === true
+  );
 }
 
 /** Returns true if the member responds and reports that its disk has no space for the log. */
-export function hasFullDisk(facts: MemberFacts | undefined): boolean {
-  return facts?.status?.disk.healthy === false;
+export function hasFullDisk(observedMember: ObservedMember | undefined): boolean {
+  return observedMember?.status?.disk.healthy === false;
 }

@@ -13,7 +13,7 @@ const PREFIX = 'holdfast.dev/';
 /** See membership/recovery.ts. */
 export const RECOVER = 'unsafe-recover';
 /** The commands that are implemented. */
-export const WORKING = [
+export const IMPLEMENTED_COMMANDS = [
   'failover',
   'restart',
   'rebuild',
@@ -45,11 +45,11 @@ export function newCommands(view: ClusterView): readonly GivenCommand[] {
 function annotated({ observed }: ClusterView) {
   const { annotations = {} } = observed.object.metadata;
   const done = observed.previous?.commands ?? [];
-  return WORKING.flatMap((name) => {
+  return IMPLEMENTED_COMMANDS.flatMap((name) => {
     const value = annotations[`${PREFIX}${name}`] ?? '';
     const at = value.lastIndexOf('@');
     const word = value.slice(at + 1);
-    const token = fitted(word || value);
+    const token = shortenToken(word || value);
     if (value === '' || done.some((run) => run.name === name && run.token === token)) return [];
     // Without this check, a member name with no `@` would be read as a token and restart all members.
     const isWellFormed = word !== '' && (at >= 0 || name === 'apply-now');
@@ -58,7 +58,7 @@ function annotated({ observed }: ClusterView) {
 }
 
 /** Shortens a token to the schema's limit. A longer token would make every status update fail. */
-function fitted(token: string): string {
+function shortenToken(token: string): string {
   if (token.length <= LONGEST_TOKEN) return token;
   const hash = contentHash({ token });
   return token.slice(0, LONGEST_TOKEN - hash.length).toWellFormed() + hash;
@@ -137,12 +137,12 @@ function failovers(view: ClusterView): readonly (Action | EndedCommand)[] {
     const { primary } = shard;
     if (primary === undefined) return [];
     if (argument === primary.name) return [{ ...command, result: 'Done' }];
-    const heirs = named.filter((member) => member.name !== primary.name);
-    if (heirs.length === 0) return refused(`shard ${shard.name} has no replica`);
-    const ids = heirs.flatMap(
-      (heir) => view.observed.members.get(heir.name)?.status?.memberId ?? [],
+    const candidates = named.filter((member) => member.name !== primary.name);
+    if (candidates.length === 0) return refused(`shard ${shard.name} has no replica`);
+    const ids = candidates.flatMap(
+      (candidate) => view.observed.members.get(candidate.name)?.status?.memberId ?? [],
     );
-    if (ids.length === 0) return refused(`no response from ${heirs[0].name}`);
+    if (ids.length === 0) return refused(`no response from ${candidates[0].name}`);
     const target = argument === shard.name ? '' : ids[0];
     const { configIndex, term } = primary.status;
     return [{ type: 'hand-over', member: primary.name, configIndex, term, target, command }];

@@ -3,8 +3,8 @@
  * reconcile.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
-import type { World } from '#operator/controllers/context.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { jittered } from '#kube/backoff.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
@@ -17,45 +17,45 @@ import { MemberPool } from './membership/member-pool.ts';
 import { NodeReader } from './membership/nodes.ts';
 import { observe } from './observe.ts';
 import type { Observed, OperatorConfig } from './observed.ts';
-import { Obstacles } from './status/apply-errors.ts';
+import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { plan } from './plan.ts';
 import { Fleet } from './rollout/fleet.ts';
 import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
-import { Troubles } from './status/pod-failures.ts';
+import { PodFailureFinder } from './status/pod-failures.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;
 const SOON_MS = 50;
 
 export class MemoryClusterController {
-  readonly #world: World;
+  readonly #env: ControllerEnv;
   readonly #operator: OperatorConfig;
   readonly #certificates: CertificateStore;
   readonly #members: MemberPool;
   readonly #nodes: NodeReader;
-  readonly #troubles: Troubles;
-  readonly #couriers: Couriers;
+  readonly #podFailures: PodFailureFinder;
+  readonly #backupJobs: BackupJobs;
   readonly #gauges: ClusterGauges;
-  readonly #obstacles = new Map<string, Obstacles>();
+  readonly #applyErrors = new Map<string, ApplyErrorTracker>();
   readonly #fleet = new Fleet();
   readonly #ran = new Map<string, { uid: string; commands: Map<string, CommandsRun[number]> }>();
 
-  constructor(world: World, operator: OperatorConfig) {
-    this.#world = world;
+  constructor(env: ControllerEnv, operator: OperatorConfig) {
+    this.#env = env;
     this.#operator = operator;
-    this.#certificates = new CertificateStore(world, operator.clusterDomain);
+    this.#certificates = new CertificateStore(env, operator.clusterDomain);
     this.#members = new MemberPool(
       (cluster) => this.#certificates.identity(cluster),
-      (code) => world.metrics.count('member_requests_failed_total', { code }),
+      (code) => env.metrics.count('member_requests_failed_total', { code }),
     );
-    this.#nodes = new NodeReader(world.client);
-    this.#couriers = new Couriers(world);
-    this.#gauges = new ClusterGauges(world.metrics);
-    this.#troubles = new Troubles(new Warnings(world.client));
+    this.#nodes = new NodeReader(env.client);
+    this.#backupJobs = new BackupJobs(env);
+    this.#gauges = new ClusterGauges(env.metrics);
+    this.#podFailures = new PodFailureFinder(new Warnings(env.client));
   }
 
   async reconcile(key: string): Promise<number | null> {
-    const object = this.#world.caches.MemoryCluster.get(key);
+    const object = this.#env.caches.MemoryCluster.get(key);
     if (object === undefined) {
       this.#forget(key);
       return null;
@@ -70,8 +70,8 @@ export class MemoryClusterController {
         if (ran.get(name)?.token === token) ran.delete(name);
       }
       const now = new Date().toISOString();
-      // Do not await between here and `fleet.note`: see rollout/fleet.ts.
-      const others = this.#world.caches.MemoryCluster.keys().filter((other) => other !== key);
+      // Do not await between here and `fleet.record`: see rollout/fleet.ts.
+      const others = this.#env.caches.MemoryCluster.keys().filter((other) => other !== key);
       const observed = {
         ...gathered,
         previous: previous === undefined ? undefined : withCommands(previous, ran.values()),
@@ -81,23 +81,23 @@ export class MemoryClusterController {
         observed,
         now,
       );
-      this.#fleet.note(key, standing);
+      this.#fleet.record(key, standing);
       const outcome = context === null ? null : await this.#act(key, context, observed, actions);
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
       // Record the Events for actions now. The next round, or the reconcile after a conflict, may not plan these
       // actions again.
-      const deeds = events.filter(({ occasion }) => occasion !== undefined);
-      for (const event of deeds) await this.#world.recorder.record(object, event);
+      const actionEvents = events.filter(({ occasion }) => occasion !== undefined);
+      for (const event of actionEvents) await this.#env.recorder.record(object, event);
       if (outcome?.progressed === true && outcome.failures.length === 0 && round < ROUNDS) continue;
       if (finalizers !== null) {
         await this.#setFinalizers(object, finalizers);
         return SOON_MS;
       }
       const written = withCommands(status, ran.values());
-      await this.#world.applier.patchStatus(object, written);
+      await this.#env.applier.patchStatus(object, written);
       const changes = events.filter(({ occasion }) => occasion === undefined);
       changes.push(...commandEvents(previous?.commands ?? [], written.commands));
-      for (const event of changes) await this.#world.recorder.record(object, event);
+      for (const event of changes) await this.#env.recorder.record(object, event);
       this.#publish(key, observed, status);
       const [failure] = outcome?.failures ?? [];
       if (failure !== undefined) throw failure;
@@ -108,7 +108,7 @@ export class MemoryClusterController {
   async #setFinalizers({ metadata }: KubeObject, finalizers: readonly string[]): Promise<void> {
     const { name, namespace = '', uid = '', resourceVersion = '' } = metadata;
     const patch = { uid, resourceVersion, finalizers };
-    await this.#world.applier.patchMetadata('MemoryCluster', namespace, name, patch);
+    await this.#env.applier.patchMetadata('MemoryCluster', namespace, name, patch);
   }
 
   /** Returns the last command of each name that this process ran for the cluster and has not yet seen in the status. */
@@ -123,15 +123,15 @@ export class MemoryClusterController {
 
   async #observe(key: string, object: KubeObject): Promise<Omit<Observed, 'othersCalm'>> {
     const tools = {
-      world: this.#world,
+      env: this.#env,
       operator: this.#operator,
       certificates: this.#certificates,
       members: this.#members,
       nodes: this.#nodes,
-      troubles: this.#troubles,
-      couriers: this.#couriers,
+      podFailures: this.#podFailures,
+      backupJobs: this.#backupJobs,
     };
-    return observe(tools, object, this.#obstaclesOf(key).list());
+    return observe(tools, object, this.#applyErrorsOf(key).list());
   }
 
   async #act(
@@ -141,24 +141,24 @@ export class MemoryClusterController {
     actions: Parameters<typeof act>[3],
   ): Promise<Outcome> {
     const tools = {
-      world: this.#world,
+      env: this.#env,
       certificates: this.#certificates,
       members: this.#members,
-      couriers: this.#couriers,
-      obstacles: this.#obstaclesOf(key),
+      backupJobs: this.#backupJobs,
+      applyErrors: this.#applyErrorsOf(key),
     };
     return act(tools, context, observed, actions);
   }
 
-  #obstaclesOf(key: string): Obstacles {
-    const obstacles = this.#obstacles.get(key) ?? new Obstacles();
-    this.#obstacles.set(key, obstacles);
-    return obstacles;
+  #applyErrorsOf(key: string): ApplyErrorTracker {
+    const applyErrors = this.#applyErrors.get(key) ?? new ApplyErrorTracker();
+    this.#applyErrors.set(key, applyErrors);
+    return applyErrors;
   }
 
   /** Updates the cluster's metrics, and enqueues its ACL and Users if the applied users have changed. */
   #publish(key: string, observed: Observed, status: MemoryClusterStatus): void {
-    const { usersInForce, enqueue } = this.#world;
+    const { appliedUsers, enqueue } = this.#env;
     const { namespace = '' } = observed.object.metadata;
     const wanted = shardsWanted(observed, status.shards.length);
     this.#gauges.publish(key, observed.object, status, observed.snapshots, wanted);
@@ -166,10 +166,10 @@ export class MemoryClusterController {
     const { name: aclName, appliedRevision, desiredRevision } = status.acl;
     const userNames = (observed.settings?.users ?? []).map((user) => user.name);
     const applied = appliedRevision >= desiredRevision && observed.settings !== null;
-    const before = usersInForce.get(key);
+    const before = appliedUsers.get(key);
     const refused = refusedBy(observed);
     const next = { aclName, applied, userNames: admitted(observed, userNames), refused };
-    usersInForce.set(key, next);
+    appliedUsers.set(key, next);
     if (JSON.stringify(before) !== JSON.stringify(next)) {
       enqueue('ACL', `${namespace}/${aclName}`);
       for (const user of Object.keys({ ...before?.refused, ...refused })) {
@@ -180,12 +180,12 @@ export class MemoryClusterController {
 
   #forget(key: string): void {
     this.#gauges.forget(key);
-    this.#world.usersInForce.delete(key);
-    this.#obstacles.delete(key);
+    this.#env.appliedUsers.delete(key);
+    this.#applyErrors.delete(key);
     this.#ran.delete(key);
     this.#fleet.forget(key);
     this.#members.forget(key);
-    this.#troubles.forget(key);
+    this.#podFailures.forget(key);
     this.#certificates.forget(key);
   }
 }

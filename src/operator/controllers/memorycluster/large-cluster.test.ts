@@ -1,15 +1,20 @@
 /** Tests that the status of a very large cluster fits the CRD schema, whatever happens to all members at once. */
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
-import type { MemberFacts, Observed } from './observed.ts';
+import type { ObservedMember, Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import { created, NOW, running, serving } from './testing/observations.ts';
 
 /** 600 members, which is more than `pendingUpdates.members` can list. */
 const spec = { numShards: 200, numReplicasPerShard: 0 };
 
-function withAll(observed: Observed, change: (facts: MemberFacts) => MemberFacts): Observed {
-  const members = [...observed.members].map(([name, facts]) => [name, change(facts)] as const);
+function withAll(
+  observed: Observed,
+  change: (observedMember: ObservedMember) => ObservedMember,
+): Observed {
+  const members = [...observed.members].map(
+    ([name, observedMember]) => [name, change(observedMember)] as const,
+  );
   return { ...observed, members: new Map(members) };
 }
 
@@ -17,24 +22,33 @@ const STAGES: readonly [string, () => Observed][] = [
   ['do not exist yet', () => created({ spec })],
   ['are being formed', () => running({ spec })],
   ['serve', () => serving({ spec })],
-  ['do not answer', () => withAll(serving({ spec }), (facts) => ({ ...facts, status: null }))],
+  [
+    'do not answer',
+    () => withAll(serving({ spec }), (observedMember) => ({ ...observedMember, status: null })),
+  ],
   [
     'cannot be scheduled',
     () =>
-      withAll(running({ spec }), (facts) => {
-        const pod = facts.pod && { ...facts.pod, unschedulable: `no room; ${'x'.repeat(5000)}` };
-        return { ...facts, status: null, pod };
+      withAll(running({ spec }), (observedMember) => {
+        const pod = observedMember.pod && {
+          ...observedMember.pod,
+          unschedulable: `no room; ${'x'.repeat(5000)}`,
+        };
+        return { ...observedMember, status: null, pod };
       }),
   ],
   [
     'have empty disks',
     () =>
-      withAll(serving({ spec }), (facts) => {
+      withAll(serving({ spec }), (observedMember) => {
         const empty = { memberId: 'new', formed: false, role: 'unformed', leader: '' } as const;
-        const isLeader = facts.status?.role === 'primary';
+        const isLeader = observedMember.status?.role === 'primary';
         return isLeader
-          ? facts
-          : { ...facts, status: facts.status && { ...facts.status, ...empty } };
+          ? observedMember
+          : {
+              ...observedMember,
+              status: observedMember.status && { ...observedMember.status, ...empty },
+            };
       }),
   ],
   [

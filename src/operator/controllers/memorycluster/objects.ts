@@ -154,7 +154,7 @@ export function isCurrent(view: ClusterView, member: Member): boolean {
 }
 
 /** Returns true if the member's template is updated but its pod still has the old one. */
-export function isInItsTurn(view: ClusterView, member: Member): boolean {
+export function isMidUpdate(view: ClusterView, member: Member): boolean {
   const live = liveSet(view, member);
   const pod = view.observed.members.get(member.name)?.pod ?? null;
   return live !== undefined && pod !== null && pod.specHash !== templateHash(live);
@@ -209,7 +209,7 @@ export function volumeSizeOf({ context, logStorageSize }: ClusterView, { kind }:
 /** Returns the claims whose volumes are smaller than the spec requires and whose expansion was not rejected. */
 export function growingClaims(view: ClusterView): readonly string[] {
   const { observed, claimGenerations } = view;
-  const refused = new Set(observed.obstacles.map(({ object }) => object));
+  const refused = new Set(observed.applyErrors.map(({ object }) => object));
   return view.members.flatMap((member) => {
     const claim = claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
     const [bytes = Infinity] = capacityOf(claim);
@@ -223,7 +223,7 @@ function desiredClaim(view: ClusterView, member: Member): Manifest {
   const { observed, context, clusterId, zones } = view;
   const generation = view.claimGenerations.get(member.name) ?? 1;
   const live = claimOf(observed, member, generation);
-  const facts = observed.members.get(member.name);
+  const observedMember = observed.members.get(member.name);
   const before = live?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '';
   const asked = volumeSizeOf(view, member);
   const has = stringAt(live, 'spec', 'resources', 'requests', 'storage');
@@ -234,7 +234,7 @@ function desiredClaim(view: ClusterView, member: Member): Manifest {
     generation,
     size,
     clusterId,
-    memberId: facts?.status?.memberId ?? before,
+    memberId: observedMember?.status?.memberId ?? before,
     zone: zones.get(member.name) ?? '',
   });
   if (live === undefined) return claim;

@@ -2,40 +2,40 @@
  * Collects the observed state of a MemoryCluster: cached objects, Secrets, zones, users and each member's status. It
  * only reads. A member that does not respond is recorded as such and is not an error.
  */
-import { withDefaultPlace } from '#api/default-location.ts';
+import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
-import type { WatchedKind, World } from '#operator/controllers/context.ts';
+import type { WatchedKind, ControllerEnv } from '#operator/controllers/context.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { isEligible } from '#operator/topology/eligible-nodes.ts';
-import type { NodeFacts } from '#operator/topology/eligible-nodes.ts';
+import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
 import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
 import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
-import { aclFacts } from './security/observe-acl.ts';
+import { observeAcl } from './security/observe-acl.ts';
 import type { CertificateStore } from './security/certificates.ts';
-import { restoreFacts } from './backups/observe-restore.ts';
-import { snapshotFacts } from './backups/observe-snapshots.ts';
+import { observeRestore } from './backups/observe-restore.ts';
+import { observeSnapshots } from './backups/observe-snapshots.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import type { NodeReader } from './membership/nodes.ts';
 import type {
-  EncryptionFacts,
-  MemberFacts,
+  EncryptionState,
+  ObservedMember,
   Observed,
-  Obstacle,
+  ApplyError,
   OperatorConfig,
-  PodFacts,
+  ObservedPod,
 } from './observed.ts';
-import { rosterOf } from './membership/member-list.ts';
+import { memberListOf } from './membership/member-list.ts';
 import { readSettings } from './security/settings-secret.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
-import type { Troubles } from './status/pod-failures.ts';
+import type { PodFailureFinder } from './status/pod-failures.ts';
 
 /** Kinds whose objects a cluster owns and plan() compares. */
 const OWNED: readonly WatchedKind[] = [
@@ -49,28 +49,28 @@ const OWNED: readonly WatchedKind[] = [
 ];
 
 export interface ObserveTools {
-  readonly world: World;
+  readonly env: ControllerEnv;
   readonly operator: OperatorConfig;
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
   readonly nodes: NodeReader;
-  readonly troubles: Troubles;
-  readonly couriers: Couriers;
+  readonly podFailures: PodFailureFinder;
+  readonly backupJobs: BackupJobs;
 }
 
 /** Returns the current observed state of the cluster `object`. */
 export async function observe(
   tools: ObserveTools,
   object: KubeObject,
-  obstacles: readonly Obstacle[],
+  applyErrors: readonly ApplyError[],
 ): Promise<Omit<Observed, 'othersCalm'>> {
-  const { world, operator } = tools;
+  const { env, operator } = tools;
   const { name, namespace = '', uid = '' } = object.metadata;
   const key = `${namespace}/${name}`;
-  const cluster = withDefaultPlace(parsed('MemoryCluster', object), operator.backups);
+  const cluster = withDefaultLocation(parsed('MemoryCluster', object), operator.backups);
   const live = new Map<string, KubeObject>();
   for (const kind of OWNED) {
-    for (const found of world.caches[kind].by(INDEX.cluster, key)) {
+    for (const found of env.caches[kind].by(INDEX.cluster, key)) {
       live.set(`${kind}/${found.metadata.name}`, found);
     }
   }
@@ -79,28 +79,28 @@ export async function observe(
     ? cluster.value.status
     : (object['status'] as MemoryClusterStatus | undefined);
   const known = { live, object, ...recorded };
-  const roster = cluster.ok ? rosterOf(known, cluster.value.spec) : [];
-  const names = roster.map((member) => member.name);
-  const running = roster.filter((member) => live.has(`StatefulSet/${member.name}`));
+  const memberList = cluster.ok ? memberListOf(known, cluster.value.spec) : [];
+  const names = memberList.map((member) => member.name);
+  const running = memberList.filter((member) => live.has(`StatefulSet/${member.name}`));
   // Refresh the nodes only for a new spec. A spec that is blocked for a long time must not list all nodes in every
   // reconcile.
   const isUnseen = previous?.observedGeneration !== object.metadata.generation;
-  const nodes = await tools.nodes.read(isUnseen && running.length < roster.length);
-  const certificates = await tools.certificates.facts(object, cluster, roster, running);
+  const nodes = await tools.nodes.read(isUnseen && running.length < memberList.length);
+  const certificates = await tools.certificates.state(object, cluster, memberList, running);
   const pods = new Map(
-    world.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
+    env.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
   );
-  const members = new Map<string, MemberFacts>();
+  const members = new Map<string, ObservedMember>();
   const asked = names.map(async (member) => {
     const pod = pods.get(podName(member));
-    const facts = pod === undefined ? null : podFacts(pod, nodes);
+    const observedPod = pod === undefined ? null : observePod(pod, nodes);
     members.set(
       member,
-      await tools.members.ask(key, member, facts, certificates.peerCa?.clusterId),
+      await tools.members.fetchStatus(key, member, observedPod, certificates.peerCa?.clusterId),
     );
   });
   await Promise.all(asked);
-  const settings = await readSettings(world, namespace, name, uid);
+  const settings = await readSettings(env, namespace, name, uid);
   const inOrder = names.flatMap((member) => members.get(member) ?? []);
   const suspended = cluster.ok && cluster.value.spec.suspend;
   return {
@@ -110,33 +110,35 @@ export async function observe(
     previous,
     live,
     certificates,
-    encryption: await encryptionFacts(
-      world,
+    encryption: await observeEncryption(
+      env,
       namespace,
       cluster.ok ? cluster.value.spec.storage.encryption.secretName : '',
     ),
-    restore: cluster.ok ? await restoreFacts(tools, cluster.value, recorded.records) : null,
-    snapshots: snapshotFacts(world, object),
+    restore: cluster.ok ? await observeRestore(tools, cluster.value, recorded.records) : null,
+    snapshots: observeSnapshots(env, object),
     ...recorded,
     members,
     nodes: new Map([...nodes].map(([name, { zone }]) => [name, zone])),
     zones: cluster.ok ? zonesFor(cluster.value.spec, [...nodes.values()]) : [],
-    acl: await aclFacts(world, namespace, cluster.ok ? cluster.value.spec.aclName : '', settings),
+    acl: await observeAcl(env, namespace, cluster.ok ? cluster.value.spec.aclName : '', settings),
     settings,
-    troubles: suspended ? [] : await tools.troubles.find(inOrder, { cluster: key, pods, live }),
-    obstacles,
+    podFailures: suspended
+      ? []
+      : await tools.podFailures.find(inOrder, { cluster: key, pods, live }),
+    applyErrors,
   };
 }
 
 function zonesFor(
   { scheduling }: MemoryClusterSpec,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ObservedNode[],
 ): readonly string[] {
   const eligible = nodes.filter((node) => node.zone !== '' && isEligible(node, scheduling));
   return [...new Set(eligible.map(({ zone }) => zone))].toSorted();
 }
 
-function podFacts(pod: KubeObject, nodes: ReadonlyMap<string, NodeFacts>): PodFacts {
+function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): ObservedPod {
   const { name, uid = '', labels = {}, annotations = {}, deletionTimestamp } = pod.metadata;
   const conditions = listAt(pod, 'status', 'conditions');
   const condition = (type: string): unknown =>
@@ -192,13 +194,13 @@ function recordsOf(
   return { records, retiring, retired, isAdopted };
 }
 
-async function encryptionFacts(
-  world: World,
+async function observeEncryption(
+  env: ControllerEnv,
   namespace: string,
   name: string,
-): Promise<EncryptionFacts> {
+): Promise<EncryptionState> {
   if (name === '') return null;
-  const secret = await world.secrets.read(namespace, name, REFERENCED_SECRET_MS);
+  const secret = await env.secrets.read(namespace, name, REFERENCED_SECRET_MS);
   if (secret === null) {
     return { problem: 'SecretNotFound', message: `Secret ${name} not found` };
   }

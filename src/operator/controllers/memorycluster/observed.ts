@@ -2,15 +2,15 @@
  * Defines the observed state of a MemoryCluster at one moment, as plain values. observe.ts collects this state, and
  * plan() decides from it.
  */
-import type { BackupPlace } from '#api/backups.ts';
+import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { CourierSight } from '#operator/controllers/backup-job/job-state.ts';
+import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
-import type { AclFacts } from '#operator/topology/settings.ts';
+import type { ObservedAcl } from '#operator/topology/settings.ts';
 
 /** The operator's startup configuration. */
 export interface OperatorConfig {
@@ -30,13 +30,13 @@ export interface OperatorConfig {
    */
   readonly goneNodeMs: number;
   /** The default backup location, for clusters that set none; null if there is no default. */
-  readonly backups: BackupPlace | null;
+  readonly backups: BackupLocation | null;
   /** True if the chart installed the admission policy that enforces `deletionProtection`. */
   readonly hasAdmissionPolicy: boolean;
 }
 
 /** The state of a certificate in its Secret. */
-export interface CertificateFacts {
+export interface CertificateState {
   /** Why the certificate must be issued again; null if it is still good. */
   readonly renew: 'Missing' | 'Unreadable' | 'Expiring' | 'NamesChanged' | 'OtherIssuer' | null;
   /** RFC 3339; null if there is no certificate. */
@@ -52,9 +52,9 @@ export interface Certificates {
     /** UIDs of the claims that own the CA's Secret and keep it after the cluster is deleted. */
     readonly keptBy: readonly string[];
   } | null;
-  readonly serving: CertificateFacts;
+  readonly serving: CertificateState;
   /** By member name. */
-  readonly peers: ReadonlyMap<string, CertificateFacts>;
+  readonly peers: ReadonlyMap<string, CertificateState>;
   /** The certificate that is presented to clients, from any issuer; null without TLS or while there is none. */
   readonly shown: {
     /** True if the certificate is also valid for the members' Services. */
@@ -70,7 +70,7 @@ export interface Certificates {
 }
 
 /** The properties of a pod that planning needs. */
-export interface PodFacts {
+export interface ObservedPod {
   readonly name: string;
   readonly uid: string;
   readonly ip: string;
@@ -90,9 +90,9 @@ export interface PodFacts {
   readonly unscheduledSince: string;
 }
 
-export interface MemberFacts {
+export interface ObservedMember {
   readonly name: string;
-  readonly pod: PodFacts | null;
+  readonly pod: ObservedPod | null;
   /** null if the member could not be queried; `error` has the reason. */
   readonly status: MemberStatus | null;
   readonly error: string;
@@ -103,25 +103,25 @@ export interface MemberFacts {
 }
 
 /** The state of the Secret of `storage.encryption`; null if none is set. */
-export type EncryptionFacts = {
+export type EncryptionState = {
   readonly problem: 'SecretNotFound' | 'SecretInvalid' | null;
   /** Never includes the Secret's content. */
   readonly message: string;
 } | null;
 
 /** The restore state of a cluster whose spec names a backup to restore. */
-export interface RestoreFacts {
+export interface RestoreState {
   /** The backup to restore; null if it is not available. */
-  readonly origin: { readonly backups: BackupPlace; readonly manifest: string } | null;
+  readonly origin: { readonly backups: BackupLocation; readonly manifest: string } | null;
   /** Why `origin` is null. */
   readonly problem: string;
-  readonly courier: CourierSight;
+  readonly backupJob: ObservedBackupJob;
   /** True if objects of a backup job remain to be deleted. */
-  readonly hasCourier: boolean;
+  readonly hasBackupJob: boolean;
 }
 
 /** A Snapshot of the cluster, or the Snapshot that `finalSnapshotName` names. */
-export interface SnapshotFacts {
+export interface SnapshotSummary {
   readonly name: string;
   readonly uid: string;
   readonly source: 'manual' | 'automated' | 'final';
@@ -146,7 +146,7 @@ export interface SnapshotFacts {
   /** RFC 3339; '' if the backup was not verified or failed verification. */
   readonly verifiedAt: string;
   /** The reason and message of its Verified condition. */
-  readonly verdict: { readonly reason: string; readonly message: string };
+  readonly verification: { readonly reason: string; readonly message: string };
 }
 
 export interface Observed {
@@ -158,10 +158,10 @@ export interface Observed {
   /** The cached objects that have the cluster's label, by `Kind/name`. */
   readonly live: ReadonlyMap<string, KubeObject>;
   readonly certificates: Certificates;
-  readonly encryption: EncryptionFacts;
+  readonly encryption: EncryptionState;
   /** null if the spec names no backup to restore. */
-  readonly restore: RestoreFacts | null;
-  readonly snapshots: readonly SnapshotFacts[];
+  readonly restore: RestoreState | null;
+  readonly snapshots: readonly SnapshotSummary[];
   /** Bootstrap records by shard. */
   readonly records: ReadonlyMap<string, BootstrapRecord>;
   /** Shards in `records` that are committed to removal, even if the spec has changed since. */
@@ -170,31 +170,31 @@ export interface Observed {
   readonly retired: ReadonlyMap<string, BootstrapRecord>;
   /** True if the bootstrap records were recreated from adopted volumes. */
   readonly isAdopted: boolean;
-  readonly members: ReadonlyMap<string, MemberFacts>;
+  readonly members: ReadonlyMap<string, ObservedMember>;
   /** The zone of each node; empty if the operator may not read nodes. */
   readonly nodes: ReadonlyMap<string, string>;
   /** Zones of the nodes on which members may run. */
   readonly zones: readonly string[];
-  readonly acl: AclFacts;
+  readonly acl: ObservedAcl;
   /** The most recently stored settings, from their Secret; null before the first. */
   readonly settings: Settings | null;
   /** Pod failures of the first few members that are not running. */
-  readonly troubles: readonly Trouble[];
+  readonly podFailures: readonly PodFailure[];
   /** True if no other cluster of this operator is unhealthy or updating. */
   readonly othersCalm: boolean;
   /** The objects that act() could not write. */
-  readonly obstacles: readonly Obstacle[];
+  readonly applyErrors: readonly ApplyError[];
 }
 
 /** Why a member is not running, as Kubernetes reports it. */
-export interface Trouble {
+export interface PodFailure {
   readonly member: string;
   readonly reason: 'ImageUnavailable' | 'ContainerFailing' | 'PodRefused' | 'VolumeUnavailable';
   readonly message: string;
 }
 
 /** An object that cannot be written. */
-export interface Obstacle {
+export interface ApplyError {
   readonly reason: 'NameTaken' | 'Refused';
   /** As `Kind/name`. */
   readonly object: string;

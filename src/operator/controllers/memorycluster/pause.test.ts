@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import type { MovesStatus } from '#admin-client/wire.ts';
-import type { Gift } from '#operator/topology/balance.ts';
-import type { Observed, SnapshotFacts } from './observed.ts';
+import type { MigrationStatus } from '#admin-client/wire.ts';
+import type { SlotTransfer } from '#operator/topology/balance.ts';
+import type { Observed, SnapshotSummary } from './observed.ts';
 import { plan } from './plan.ts';
 import { changed, NOW, running, serving, withApplied, withMember } from './testing/observations.ts';
 
-const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
-const MAKING: SnapshotFacts = {
+const IDLE: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
+const MAKING: SnapshotSummary = {
   name: 'monday',
   uid: 'u',
   source: 'manual',
@@ -20,7 +20,7 @@ const MAKING: SnapshotFacts = {
   isCut: false,
   verify: false,
   verifiedAt: '',
-  verdict: { reason: 'NotAsked', message: '' },
+  verification: { reason: 'NotAsked', message: '' },
 };
 
 /** Returns two shards, of which the first has 1808 slots too many and reports `slotsToGo` slots left to migrate. */
@@ -31,15 +31,15 @@ function uneven(slotsToGo: number): Observed {
   for (const name of observed.members.keys()) {
     const isFirst = name.startsWith('shop-0001');
     const slots = [isFirst ? '0-9999' : '10000-16383'];
-    const moves = isFirst ? { ...STILL, slotsToGo } : STILL;
+    const moves = isFirst ? { ...IDLE, slotsToGo } : IDLE;
     observed = withMember(observed, changed(observed, name, { slots, moves }));
   }
   return observed;
 }
 
-function told(observed: Observed, snapshots: readonly SnapshotFacts[]) {
+function planned(observed: Observed, snapshots: readonly SnapshotSummary[]) {
   const { actions, status } = plan({ ...observed, snapshots }, NOW);
-  const goals = actions.flatMap((action): [string, readonly Gift[]][] =>
+  const goals = actions.flatMap((action): [string, readonly SlotTransfer[]][] =>
     action.type === 'put-moves' ? [[action.member, action.to]] : [],
   );
   return { goals, words: status.conditions.find(({ type }) => type === 'Reconciling')?.message };
@@ -51,17 +51,17 @@ test('slot migration pauses only while a backup is capturing the shards', () => 
     goals: [[first, [{ shard: '0002', slots: [[8192, 9999]] }]]],
     words: 'slots are migrating between shards',
   };
-  expect(told(uneven(0), [])).toEqual(moving);
+  expect(planned(uneven(0), [])).toEqual(moving);
   const words = 'slot migration is paused until Snapshot monday has captured every shard';
-  expect(told(uneven(0), [MAKING])).toEqual({ goals: [], words });
-  expect(told(uneven(1808), [MAKING])).toEqual({ goals: [[first, []]], words });
+  expect(planned(uneven(0), [MAKING])).toEqual({ goals: [], words });
+  expect(planned(uneven(1808), [MAKING])).toEqual({ goals: [[first, []]], words });
   for (const other of [
     { isCut: true },
     { copyOf: 'sunday' },
     { phase: 'available', reason: 'Complete' },
     { reason: 'Retrying', message: 'no node has room' },
   ]) {
-    expect({ ...other, ...told(uneven(1808), [{ ...MAKING, ...other }]) }).toEqual({
+    expect({ ...other, ...planned(uneven(1808), [{ ...MAKING, ...other }]) }).toEqual({
       ...other,
       ...moving,
     });

@@ -4,8 +4,8 @@ import { plan } from './plan.ts';
 import {
   changed,
   created,
-  inShort,
-  news,
+  summarizeActions,
+  plannedChanges,
   NOW,
   openSettings,
   running,
@@ -20,7 +20,7 @@ function condition(status: MemoryClusterStatus, type: string) {
 
 test('a new cluster gets its CAs and settings first, and no claim or pod before it has an ID', () => {
   const result = plan(created(), NOW);
-  expect(inShort(result)).toEqual([
+  expect(summarizeActions(result)).toEqual([
     'make-ca peer',
     'make-ca client',
     'store-settings 1',
@@ -38,16 +38,16 @@ test('a new cluster gets its CAs and settings first, and no claim or pod before 
 });
 
 test('the bootstrap record is created when every member responds, before any member is bootstrapped', () => {
-  expect(news(plan(running(), NOW)).filter((line) => !line.startsWith('put-peers'))).toEqual([
-    'create ConfigMap shop-0001-identity',
-  ]);
+  expect(
+    plannedChanges(plan(running(), NOW)).filter((line) => !line.startsWith('put-peers')),
+  ).toEqual(['create ConfigMap shop-0001-identity']);
 });
 
 test('a member that does not respond delays the bootstrap record', () => {
   const base = running();
-  const facts = changed(base, 'shop-0001-l01', {});
-  const result = plan(withMember(base, { ...facts, status: null }), NOW);
-  expect(news(result).some((line) => line.startsWith('create'))).toBe(false);
+  const observedMember = changed(base, 'shop-0001-l01', {});
+  const result = plan(withMember(base, { ...observedMember, status: null }), NOW);
+  expect(plannedChanges(result).some((line) => line.startsWith('create'))).toBe(false);
   expect(condition(result.status, 'SlotsAssigned')?.reason).toBe('Bootstrapping');
   expect(condition(result.status, 'MembersReachable')?.message).toContain('shop-0001-l01');
 });
@@ -56,7 +56,7 @@ test('a disk that ever belonged to a shard blocks the bootstrap record, with For
   const base = running();
   const disk = { everFormed: true, healthy: true, freeBytes: 1, totalBytes: 1 };
   const result = plan(withMember(base, changed(base, 'shop-0001-002', { disk })), NOW);
-  expect(news(result).some((line) => line.startsWith('create'))).toBe(false);
+  expect(plannedChanges(result).some((line) => line.startsWith('create'))).toBe(false);
   expect(condition(result.status, 'SlotsAssigned')?.reason).toBe('ForeignVolume');
   expect(condition(result.status, 'Stalled')).toMatchObject({
     status: 'True',
@@ -69,15 +69,15 @@ test('the bootstrap record is sent to the members that it names, even after a cr
   const whole = serving();
   const base = running();
   const half = withMember({ ...base, records: whole.records }, changed(whole, 'shop-0001-002', {}));
-  const told = news(plan(half, NOW)).filter((line) => line.startsWith('bootstrap'));
-  expect(told).toEqual(['bootstrap shop-0001-001', 'bootstrap shop-0001-l01']);
+  const planned = plannedChanges(plan(half, NOW)).filter((line) => line.startsWith('bootstrap'));
+  expect(planned).toEqual(['bootstrap shop-0001-001', 'bootstrap shop-0001-l01']);
 });
 
 test('an empty disk that the record does not name is not bootstrapped', () => {
   const base = serving();
   const status = { memberId: 'new', formed: false, role: 'unformed', ready: false } as const;
   const result = plan(withMember(base, changed(base, 'shop-0001-002', status)), NOW);
-  expect(news(result).some((line) => line.startsWith('bootstrap'))).toBe(false);
+  expect(plannedChanges(result).some((line) => line.startsWith('bootstrap'))).toBe(false);
   expect(condition(result.status, 'QuorumHealthy')).toMatchObject({
     status: 'True',
     reason: 'VoterMissing',
@@ -88,7 +88,7 @@ test('an empty disk that the record does not name is not bootstrapped', () => {
 test('a stable cluster plans no changes and returns the same status twice', () => {
   const observed = serving();
   const first = plan(observed, NOW);
-  expect(news(first)).toEqual([]);
+  expect(plannedChanges(first)).toEqual([]);
   const again = plan({ ...observed, previous: first.status }, '2027-01-01T00:00:00.000Z');
   expect(again.status).toEqual(first.status);
   expect(again.events).toEqual([]);
@@ -134,13 +134,13 @@ test('status of a stable cluster', () => {
 
 test('an expired user-supplied certificate is reported in TLSReady', () => {
   const base = serving({ spec: { tls: { secretName: 'ours' } } });
-  const judged = (notAfter: string) => {
+  const tlsReady = (notAfter: string) => {
     const shown = { namesMembers: true, notAfter };
     const certificates = { ...base.certificates, shown, given: { problem: null, ca: 'CA' } };
     return condition(plan({ ...base, certificates }, NOW).status, 'TLSReady');
   };
-  expect(judged('2026-01-01T00:00:01.000Z')).toMatchObject({ status: 'True', reason: 'Issued' });
-  expect(judged('2025-12-31T23:59:59.000Z')).toMatchObject({
+  expect(tlsReady('2026-01-01T00:00:01.000Z')).toMatchObject({ status: 'True', reason: 'Issued' });
+  expect(tlsReady('2025-12-31T23:59:59.000Z')).toMatchObject({
     status: 'False',
     reason: 'Expired',
     message: 'the certificate in Secret ours expired at 2025-12-31T23:59:59.000Z; renew it',
@@ -162,11 +162,11 @@ test('new users are stored before they are sent to the primary', () => {
     users: [{ name: 'app-user', uid: 'u1', setting }],
   } as const;
   const first = plan({ ...base, acl }, NOW);
-  expect(news(first)).toEqual(['store-settings 2']);
+  expect(plannedChanges(first)).toEqual(['store-settings 2']);
   const [store] = first.actions.filter((action) => action.type === 'store-settings');
   const stored = { ...base, acl, settings: store.settings };
   const second = plan(stored, NOW);
-  expect(news(second)).toEqual(['put-settings shop-0001-001']);
+  expect(plannedChanges(second)).toEqual(['put-settings shop-0001-001']);
   expect(condition(second.status, 'ACLSynced')?.reason).toBe('Applying');
   expect(store.settings.users.map(({ name, on }) => [name, on])).toEqual([
     ['app-user', true],
@@ -181,7 +181,7 @@ test('a missing ACL keeps the users applied last and never falls back to open ac
   const users = [{ name: 'default', uid: 'u1', setting: off }];
   const acl = { state: 'missing', name: 'gone', users } as const;
   const result = plan({ ...base, acl, settings: kept }, NOW);
-  expect(news(result)).toEqual([]);
+  expect(plannedChanges(result)).toEqual([]);
   expect(condition(result.status, 'ACLSynced')).toMatchObject({
     status: 'False',
     reason: 'ACLNotFound',
@@ -207,7 +207,7 @@ test('a user that a member rejects is reported with the unknown rule', () => {
 
 test('after the settings Secret is lost, the revision continues above the one that members report', () => {
   const result = plan({ ...serving({}, 7), settings: null }, NOW);
-  expect(news(result)).toContain('store-settings 8');
+  expect(plannedChanges(result)).toContain('store-settings 8');
 });
 
 test("a new primary updates the pods' role labels and lastFailover, and records an Event", () => {
@@ -220,7 +220,7 @@ test("a new primary updates the pods' role labels and lastFailover, and records 
   });
   const status = { role: 'primary', lease: true, term: 5 } as const;
   const result = plan(withMember(lost, changed(base, 'shop-0001-002', status)), NOW);
-  expect(news(result)).toEqual([
+  expect(plannedChanges(result)).toEqual([
     'label-pod shop-0001-001-0 replica',
     'label-pod shop-0001-002-0 primary',
   ]);
@@ -246,7 +246,7 @@ test('a lost majority sets Ready to False and Stalled to True, and restarts noth
   expect(result.status.phase).toBe('unavailable');
   expect(condition(result.status, 'QuorumHealthy')?.reason).toBe('MajorityLost');
   expect(condition(result.status, 'Stalled')?.reason).toBe('MajorityLost');
-  expect(news(result)).toEqual([]);
+  expect(plannedChanges(result)).toEqual([]);
   const again = plan({ ...lost, previous: result.status }, NOW);
   expect(again.status).toEqual(result.status);
 });
@@ -256,20 +256,29 @@ test('more memory restarts replicas first, then the primary after a switchover, 
   const base = serving();
   const asked = { ...base, ...pick(serving({ spec, generation: 2 })) };
   const first = plan(asked, NOW);
-  expect(news(first)).toEqual(['apply StatefulSet shop-0001-002', 'restart-pod shop-0001-002-0']);
+  expect(plannedChanges(first)).toEqual([
+    'apply StatefulSet shop-0001-002',
+    'restart-pod shop-0001-002-0',
+  ]);
   expect(first.status.pendingUpdates?.members).toEqual(['shop-0001-001', 'shop-0001-002']);
   expect(first.status.phase).toBe('updating');
   const applied = withApplied(asked, first.actions);
   const set = applied.live.get('StatefulSet/shop-0001-002');
   const specHash = hashOf(set);
-  const facts = changed(applied, 'shop-0001-002', {});
-  const away = withMember(applied, { ...facts, pod: null, status: null });
-  expect(news(plan(away, NOW))).toEqual([]);
-  const back = withMember(applied, { ...facts, pod: facts.pod && { ...facts.pod, specHash } });
-  expect(news(plan(back, NOW))).toEqual(['hand-over shop-0001-001']);
-  const just = { ...facts, pod: facts.pod && { ...facts.pod, specHash, readySince: NOW } };
+  const observedMember = changed(applied, 'shop-0001-002', {});
+  const away = withMember(applied, { ...observedMember, pod: null, status: null });
+  expect(plannedChanges(plan(away, NOW))).toEqual([]);
+  const back = withMember(applied, {
+    ...observedMember,
+    pod: observedMember.pod && { ...observedMember.pod, specHash },
+  });
+  expect(plannedChanges(plan(back, NOW))).toEqual(['hand-over shop-0001-001']);
+  const just = {
+    ...observedMember,
+    pod: observedMember.pod && { ...observedMember.pod, specHash, readySince: NOW },
+  };
   const early = plan(withMember(applied, just), NOW);
-  expect(news(early)).toEqual([]);
+  expect(plannedChanges(early)).toEqual([]);
   expect(early.status.pendingUpdates?.waitingFor).toBe('NamesKnown');
 });
 
@@ -280,10 +289,12 @@ test('a switchover does not wait for DNS if the target advertises its Service', 
   const applied = withApplied(asked, plan(asked, NOW).actions);
   const specHash = hashOf(applied.live.get('StatefulSet/shop-0001-002'));
   const after = (clientHost: string): readonly string[] => {
-    const { pod, ...facts } = changed(applied, 'shop-0001-002', { clientHost });
+    const { pod, ...observedMember } = changed(applied, 'shop-0001-002', { clientHost });
     const readySince = new Date(Date.parse(NOW) - 5000).toISOString();
-    const back = { ...facts, pod: pod && { ...pod, specHash, readySince } };
-    return news(plan(withMember(applied, back), NOW)).filter((line) => line.startsWith('hand'));
+    const back = { ...observedMember, pod: pod && { ...pod, specHash, readySince } };
+    return plannedChanges(plan(withMember(applied, back), NOW)).filter((line) =>
+      line.startsWith('hand'),
+    );
   };
   expect(after('shop-0001-002-0.shop-nodes.app.svc.cluster.local')).toEqual([]);
   expect(after('shop-0001-002.app.svc.cluster.local')).toEqual(['hand-over shop-0001-001']);
@@ -305,9 +316,9 @@ test('a healthy member is not restarted while another is not healthy', () => {
   const base = serving();
   const spec = { resources: { limits: { memory: '1Gi' } } };
   const asked = { ...base, ...pick(serving({ spec })) };
-  const facts = changed(asked, 'shop-0001-l01', { ready: false });
-  const result = plan(withMember(asked, facts), NOW);
-  expect(news(result)).toEqual([]);
+  const observedMember = changed(asked, 'shop-0001-l01', { ready: false });
+  const result = plan(withMember(asked, observedMember), NOW);
+  expect(plannedChanges(result)).toEqual([]);
   expect(result.status.pendingUpdates?.waitingFor).toBe('MembersHealthy');
 });
 
@@ -315,9 +326,9 @@ test('an unhealthy member with an old template is replaced at once', () => {
   const base = serving();
   const spec = { resources: { limits: { memory: '1Gi' } } };
   const asked = { ...base, ...pick(serving({ spec })) };
-  const facts = changed(asked, 'shop-0001-001', { ready: false });
-  const result = plan(withMember(asked, facts), NOW);
-  expect(news(result)).toEqual([
+  const observedMember = changed(asked, 'shop-0001-001', { ready: false });
+  const result = plan(withMember(asked, observedMember), NOW);
+  expect(plannedChanges(result)).toEqual([
     'apply StatefulSet shop-0001-001',
     'restart-pod shop-0001-001-0 force',
   ]);
@@ -341,7 +352,7 @@ test.each([
     expect(accepted).toMatchObject({ status: 'False', reason, observedGeneration: 2 });
     expect(accepted?.message).toContain(field);
     expect(result.status.effective?.numShards).toBe(1);
-    expect(news(result)).toContain('apply StatefulSet shop-0001-002');
+    expect(plannedChanges(result)).toContain('apply StatefulSet shop-0001-002');
   },
 );
 
@@ -355,7 +366,7 @@ test('suspended: StatefulSets are scaled to zero, regardless of their template',
   const base = serving();
   const { cluster, object } = created({ spec: { suspend: true }, generation: 2 });
   const result = plan({ ...base, cluster, object }, NOW);
-  expect(news(result)).toEqual([
+  expect(plannedChanges(result)).toEqual([
     'apply StatefulSet shop-0001-001',
     'apply StatefulSet shop-0001-002',
     'apply StatefulSet shop-0001-l01',
@@ -367,10 +378,10 @@ test('suspended: StatefulSets are scaled to zero, regardless of their template',
 test('the failover annotation causes one switchover for each token', () => {
   const annotations = { 'holdfast.dev/failover': '0001@42' };
   const base = serving({ annotations });
-  expect(news(plan(base, NOW))).toEqual(['hand-over shop-0001-001']);
+  expect(plannedChanges(plan(base, NOW))).toEqual(['hand-over shop-0001-001']);
   const run = { name: 'failover', token: '42', result: 'Done', refusedWriteMs: 61, time: NOW };
   const previous = { ...plan(base, NOW).status, commands: [run] };
-  expect(news(plan({ ...base, previous }, NOW))).toEqual([]);
+  expect(plannedChanges(plan({ ...base, previous }, NOW))).toEqual([]);
 });
 
 test('a spec that violates the schema is rejected, and the rest of the status is kept', () => {
@@ -388,6 +399,6 @@ test('a spec that violates the schema is rejected, and the rest of the status is
 test('an object name that is already in use sets Stalled', () => {
   const taken = { reason: 'NameTaken', message: 'Service shop exists' } as const;
   const obstacles = [{ object: 'Service/shop', ...taken }];
-  const result = plan({ ...running(), obstacles }, NOW);
+  const result = plan({ ...running(), applyErrors: obstacles }, NOW);
   expect(condition(result.status, 'Stalled')).toMatchObject({ status: 'True', ...taken });
 });

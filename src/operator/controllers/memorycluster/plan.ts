@@ -16,19 +16,19 @@ import { spreadOf } from './status/conditions.ts';
 import { planDeletion } from './storage/deletion.ts';
 import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { formationActions, peerActions, planSettings } from './membership/member-requests.ts';
-import { goneVolumes, replacementOf, tellOf } from './storage/lost-volumes.ts';
+import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
 import { foreignClaims, objectActions } from './objects.ts';
-import { moveActions, reshardingEvents } from './resharding/migration.ts';
-import type { Standing } from './rollout/fleet.ts';
+import { migrationActions, reshardingEvents } from './resharding/migration.ts';
+import type { UpgradeState } from './rollout/fleet.ts';
 import type { Observed } from './observed.ts';
-import { planOrders } from './rollout/requested-operations.ts';
+import { planOperations } from './rollout/requested-operations.ts';
 import { planVolumes } from './storage/undersized-volumes.ts';
 import { recoveryActions } from './membership/recovery.ts';
 import { report, reportUnreadable } from './status/report.ts';
 import { automaticSnapshots } from './backups/snapshots.ts';
 import { restoreActions } from './backups/restore.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
-import { planUpgrade, standingOf } from './rollout/upgrade.ts';
+import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
 
 export interface Plan {
   /** Sorted by phase; see {@link phaseOf}. */
@@ -42,7 +42,7 @@ export interface Plan {
   /** The new value of `metadata.finalizers`; null if unchanged. */
   readonly finalizers: readonly string[] | null;
   /** This cluster's state, which the upgrade plans of other clusters depend on. */
-  readonly standing: Standing;
+  readonly standing: UpgradeState;
 }
 
 /** Requeue delay while a change is in progress. */
@@ -50,7 +50,7 @@ const BUSY_MS = 500;
 const LEAST_IDLE_MS = 2000;
 /** The idle delay grows with the number of members, because polling a large cluster costs more. */
 const IDLE_PER_MEMBER_MS = 100;
-const ASLEEP_MS = 30_000;
+const INACTIVE_MS = 30_000;
 
 /** @param now RFC 3339 */
 export function plan(observed: Observed, now: string): Plan {
@@ -59,28 +59,28 @@ export function plan(observed: Observed, now: string): Plan {
   const { finalizers, heldBy } = deletion;
   if (view === null) {
     const status = reportUnreadable(observed, now);
-    const events = tell(observed, status);
+    const events = statusEvents(observed, status);
     return {
       actions: [],
       status,
       events,
       context: null,
-      requeueAfterMs: ASLEEP_MS,
+      requeueAfterMs: INACTIVE_MS,
       finalizers,
       standing: 'aside',
     };
   }
   const settings = planSettings(view);
-  const orders = planOrders(view);
-  const rollout = planRollout(view, orders.restarts, now);
+  const operations = planOperations(view);
+  const rollout = planRollout(view, operations.restarts, now);
   const upgrade = planUpgrade(view, rollout, now);
-  const standing = standingOf(view, rollout, upgrade);
+  const standing = upgradeStateOf(view, rollout, upgrade);
   const status = report(
-    { view, settings, orders, rollout, spread: spreadOf(view), upgrade, deletion },
+    { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion },
     now,
   );
   const follows = upgrade.image !== view.intent.image;
-  const events = [...tell(observed, status), ...rollout.events];
+  const events = [...statusEvents(observed, status), ...rollout.events];
   if (follows) {
     const note = `upgrading members one at a time to the operator's image ${upgrade.image}`;
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
@@ -88,15 +88,15 @@ export function plan(observed: Observed, now: string): Plan {
   const { context } = view;
   const deleting = observed.object.metadata.deletionTimestamp !== undefined && heldBy === null;
   if (deleting || context.spec.paused || view.intent.waits) {
-    const events = tell(observed, status);
+    const events = statusEvents(observed, status);
     // The spec may be waiting for a Secret, and Secrets are not watched.
-    const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? LEAST_IDLE_MS : ASLEEP_MS;
+    const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? LEAST_IDLE_MS : INACTIVE_MS;
     const { actions } = deletion;
     return { actions, status, events, context, requeueAfterMs, finalizers, standing };
   }
   const gone = goneVolumes(view, now);
-  const volumes = planVolumes(view, rollout, orders);
-  events.push(...gone.map(tellOf), ...volumes.events, ...rebuildEvents(view));
+  const volumes = planVolumes(view, rollout, operations);
+  events.push(...gone.map(goneVolumeEvent), ...volumes.events, ...rebuildEvents(view));
   const actions = [
     ...gone.map(replacementOf),
     ...volumes.actions,
@@ -106,7 +106,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...restoreActions(observed, view.restoration, now),
     ...formationActions(view),
     ...membershipActions(view, now),
-    ...moveActions(view, rollout),
+    ...migrationActions(view, rollout),
     ...peerActions(view),
     ...roleActions(view),
     ...commandActions(view),
@@ -166,12 +166,12 @@ function keepersOfCa({ observed, members, claimGenerations, context }: ClusterVi
 }
 
 function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
-  if (view.context.spec.suspend) return ASLEEP_MS;
+  if (view.context.spec.suspend) return INACTIVE_MS;
   const idleMs = Math.max(LEAST_IDLE_MS, view.members.length * IDLE_PER_MEMBER_MS);
   const calm = status.conditions.every(
     ({ type, status, reason }) =>
       (type !== 'Reconciling' && type !== 'MembersReachable') ||
-      status !== holds(type) ||
+      status !== attentionStatus(type) ||
       // Volume expansion may take hours, and claims are watched.
       reason === 'GrowingVolumes',
   );
@@ -180,12 +180,12 @@ function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
 }
 
 /** Returns the status value in which the condition `type` needs attention. */
-function holds(type: string): string {
+function attentionStatus(type: string): string {
   return type === 'Reconciling' ? 'True' : 'False';
 }
 
 /** Conditions whose changes are recorded as Events, each with its healthy status. */
-const TOLD: Readonly<Record<string, 'True' | 'False'>> = {
+const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   Accepted: 'True',
   Ready: 'True',
   QuorumHealthy: 'True',
@@ -210,7 +210,7 @@ const QUIET: ReadonlySet<string> = new Set([
   'NotYet',
 ]);
 
-function tell(observed: Observed, status: MemoryClusterStatus): readonly EventInput[] {
+function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly EventInput[] {
   const before = observed.previous?.conditions ?? [];
   const events = status.conditions.flatMap((condition) => {
     const event = eventOf(
@@ -231,7 +231,7 @@ function tell(observed: Observed, status: MemoryClusterStatus): readonly EventIn
       const note = `shard ${shard.name} is formed: ${shard.members.map(({ name }) => name).join(', ')}`;
       events.push({ type: 'Normal', reason: 'ShardFormed', action: 'Bootstrap', note });
     }
-    events.push(...replacements(observed, shard, was), ...departures(shard, was));
+    events.push(...newVoterEvents(observed, shard, was), ...removalEvents(shard, was));
     if (
       was?.primary !== undefined &&
       shard.primary !== undefined &&
@@ -245,7 +245,7 @@ function tell(observed: Observed, status: MemoryClusterStatus): readonly EventIn
 }
 
 /** Returns Events for added or replaced members that have just become voters. */
-function replacements(
+function newVoterEvents(
   observed: Observed,
   shard: ShardStatus,
   was: ShardStatus | undefined,
@@ -263,7 +263,7 @@ function replacements(
   });
 }
 
-function departures(shard: ShardStatus, was: ShardStatus | undefined): readonly EventInput[] {
+function removalEvents(shard: ShardStatus, was: ShardStatus | undefined): readonly EventInput[] {
   const names = new Set(shard.members.map(({ name }) => name));
   const gone = (was?.members ?? []).filter(({ name }) => !names.has(name));
   return gone.map(({ name }): EventInput => {
@@ -274,7 +274,7 @@ function departures(shard: ShardStatus, was: ShardStatus | undefined): readonly 
 
 function eventOf(condition: ConditionValue, before: ConditionValue | undefined): EventInput | null {
   const { type, status, reason, message } = condition;
-  const good = TOLD[type];
+  const good = EVENT_CONDITIONS[type];
   if (good === undefined || QUIET.has(reason)) return null;
   if (before?.status === status && before.reason === reason) return null;
   // A condition that is healthy from the start causes no Event, except for Ready.

@@ -16,15 +16,15 @@ export interface ShardSources {
   readonly context: ClusterContext;
   readonly clusterId: string;
   readonly planned: readonly PlannedShard[];
-  readonly roster: readonly Member[];
+  readonly memberList: readonly Member[];
   /** The digests of the initial snapshots of new shards. */
-  readonly seeds: Restoration['seeds'];
+  readonly snapshotDigests: Restoration['snapshotDigests'];
   /** RFC 3339. */
   readonly now: string;
 }
 
 export function viewShards(observed: Observed, sources: ShardSources): readonly ShardView[] {
-  const ofShard = Map.groupBy(sources.roster, (member) => member.shard);
+  const ofShard = Map.groupBy(sources.memberList, (member) => member.shard);
   const { previous, records } = observed;
   return viewAll(sources.planned, {
     isFormed: (shard) => records.has(shard),
@@ -37,7 +37,7 @@ export function viewShards(observed: Observed, sources: ShardSources): readonly 
 
 function viewOne(
   observed: Observed,
-  { context, clusterId, seeds, now }: ShardSources,
+  { context, clusterId, snapshotDigests, now }: ShardSources,
   { name: shard, slots, leaving }: PlannedShard,
   ofShard: readonly Member[],
   grants?: readonly SlotRange[] | null,
@@ -47,7 +47,7 @@ function viewOne(
     const status = observed.members.get(member.name)?.status ?? null;
     return { ...member, status, host: memberHost(context, member.name), peerPort: PEER_PORT };
   });
-  const facts = {
+  const shardState = {
     shard,
     members,
     leaving,
@@ -56,12 +56,12 @@ function viewOne(
     slots: slots ?? ALL_SLOTS,
     ...(grants === undefined ? {} : { grants }),
     adoptClusterId: spec.storage.adoptClusterId,
-    ...(seeds.has(shard) ? { seed: seeds.get(shard) ?? null } : {}),
+    ...(snapshotDigests.has(shard) ? { seed: snapshotDigests.get(shard) ?? null } : {}),
     remedies: {
       removeDisks: REMOVE_CLAIMS,
       beginEmpty: `set suspend to true, delete the ConfigMap ${identityConfigMapName(name, shard)}, and set suspend to false`,
     },
   };
-  const view = viewShard(facts, now);
+  const view = viewShard(shardState, now);
   return spec.suspend ? { ...view, membership: null, departed: [] } : view;
 }

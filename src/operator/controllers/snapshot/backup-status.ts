@@ -1,9 +1,12 @@
 /** Computes a Snapshot's Verified and Exported conditions while no backup job is verifying or exporting it. Pure. */
 import { isEncrypted } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
-import type { Said } from './step.ts';
+import type { ConditionOf } from './step.ts';
 
-export function wholeness({ spec, status }: Snapshot, isComplete: boolean): Said<'Verified'> {
+export function verifiedCondition(
+  { spec, status }: Snapshot,
+  isComplete: boolean,
+): ConditionOf<'Verified'> {
   const before = status?.conditions.find(({ type }) => type === 'Verified');
   if (spec.verify && before?.reason === 'Whole') {
     return { status: 'True', reason: 'Whole', message: before.message };
@@ -17,7 +20,10 @@ export function wholeness({ spec, status }: Snapshot, isComplete: boolean): Said
 }
 
 /** For a complete backup, the reason `NotYet` means that the RDB export is due. */
-export function rdbFile({ spec, status }: Snapshot, isComplete: boolean): Said<'Exported'> {
+export function exportedCondition(
+  { spec, status }: Snapshot,
+  isComplete: boolean,
+): ConditionOf<'Exported'> {
   const before = status?.conditions.find(({ type }) => type === 'Exported');
   if (status?.rdb !== undefined) {
     return { status: 'True', reason: 'Written', message: before?.message ?? '' };

@@ -1,14 +1,14 @@
 /** Tests the life cycle of a Snapshot against a fake API server, including an operator that crashes midway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { parseDefaultPlace } from '#api/default-location.ts';
+import { parseDefaultLocation } from '#api/default-location.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
-import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { worldOver } from '#operator/controllers/memorycluster/testing/context.ts';
-import type { World } from '#operator/controllers/context.ts';
+import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { KubeClient } from '#kube/client.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KindName } from '#kube/kinds.ts';
@@ -18,25 +18,25 @@ import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { inspect } from '#operator/pki/inspect.ts';
 import { SnapshotController } from './controller.ts';
 
-const COURIER = 'monday-backup-12345678';
+const BACKUP_JOB = 'monday-backup-12345678';
 const KEY = 'app/monday';
 
 let server: FakeApiServer;
 let client: KubeClient;
-let world: World;
+let env: ControllerEnv;
 let controller: SnapshotController;
 
 beforeEach(async () => {
   server = new FakeApiServer();
   await server.start();
   client = new KubeClient({ config: server.config() });
-  world = { ...worldOver(client), caches: emptyCaches() };
+  env = { ...envWithClient(client), caches: emptyCaches() };
   const observed = serving({ spec: { backups: { volumeClaim: { name: 'backups' } } } });
-  controller = new SnapshotController(world, observed.operator);
+  controller = new SnapshotController(env, observed.operator);
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
   const context = viewCluster(observed, NOW)?.context;
   if (context === undefined) throw new Error('the spec cannot be read');
-  await new CertificateStore(world, 'cluster.local').makeCa(context, 'peer', '');
+  await new CertificateStore(env, 'cluster.local').makeCa(context, 'peer', '');
   put('Snapshot', {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'Snapshot',
@@ -62,16 +62,18 @@ function at(kind: KindName, name: string): KubeObject | undefined {
 
 /** Copies an object from the API server to the cache, as a watch would. */
 function see(kind: KindName, name: string): void {
-  const cache = world.caches[kind as keyof World['caches']] as World['caches']['Pod'] | undefined;
+  const cache = env.caches[kind as keyof ControllerEnv['caches']] as
+    | ControllerEnv['caches']['Pod']
+    | undefined;
   const object = at(kind, name);
   if (object === undefined) cache?.remove(`app/${name}`);
   else cache?.set(object);
 }
 
-async function look(): Promise<number | null> {
+async function reconcile(): Promise<number | null> {
   const next = await controller.reconcile(KEY);
   see('Snapshot', 'monday');
-  see('NetworkPolicy', COURIER);
+  see('NetworkPolicy', BACKUP_JOB);
   return next;
 }
 
@@ -85,7 +87,7 @@ function ready(): string {
 
 /** Creates the Job's pod with the given `status`, as Kubernetes would. */
 function pod(name: string, status: object): void {
-  const job = at('Job', COURIER);
+  const job = at('Job', BACKUP_JOB);
   const uid = job?.metadata.uid ?? '';
   put('Pod', {
     apiVersion: 'v1',
@@ -94,8 +96,8 @@ function pod(name: string, status: object): void {
       name,
       namespace: 'app',
       creationTimestamp: `2026-01-01T00:00:0${name.at(-1)}Z`,
-      labels: { 'holdfast.dev/courier': COURIER },
-      ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name: COURIER, uid }],
+      labels: { 'holdfast.dev/courier': BACKUP_JOB },
+      ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name: BACKUP_JOB, uid }],
     },
     status,
   });
@@ -107,7 +109,7 @@ function ended(exitCode: number, reason: string, message: string): object {
 }
 
 function endJob(type: string): void {
-  const job = at('Job', COURIER);
+  const job = at('Job', BACKUP_JOB);
   if (job === undefined) throw new Error('there is no Job');
   const conditions = [{ type, status: 'True', lastTransitionTime: NOW, message: 'backoff limit' }];
   put('Job', { ...job, status: { conditions } });
@@ -130,9 +132,9 @@ const REPORT = {
 };
 
 test('the backup job gets its task and its own short-lived certificate', async () => {
-  await look();
+  await reconcile();
   expect(ready()).toContain('Creating');
-  const secret = at('Secret', COURIER);
+  const secret = at('Secret', BACKUP_JOB);
   const file = (name: string): string => atob(stringAt(secret, 'data', name));
   expect(JSON.parse(file('task.json'))).toMatchObject({
     task: 'backup',
@@ -141,7 +143,7 @@ test('the backup job gets its task and its own short-lived certificate', async (
   const { uris, notAfter } = inspect(file('tls.crt'));
   expect(uris).toEqual([expect.stringMatching(/^holdfast:\/\/[-0-9a-f]{36}\/courier$/)]);
   expect(notAfter.getTime() - Date.now()).toBeLessThan(3 * 86_400_000);
-  expect(at('Job', COURIER)?.metadata.ownerReferences?.[0]).toMatchObject({
+  expect(at('Job', BACKUP_JOB)?.metadata.ownerReferences?.[0]).toMatchObject({
     kind: 'Snapshot',
     name: 'monday',
   });
@@ -150,80 +152,80 @@ test('the backup job gets its task and its own short-lived certificate', async (
 test("a cluster without a backup location uses the operator's default", async () => {
   const observed = serving();
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
-  await look();
+  await reconcile();
   expect(ready()).toContain('NoPlace');
-  const place = parseDefaultPlace({ s3: { bucket: 'for-all' } });
+  const place = parseDefaultLocation({ s3: { bucket: 'for-all' } });
   const backups = place.ok ? place.value : null;
-  controller = new SnapshotController(world, { ...observed.operator, backups });
-  await look();
-  expect(atob(stringAt(at('Secret', COURIER), 'data', 'task.json'))).toContain('"for-all"');
+  controller = new SnapshotController(env, { ...observed.operator, backups });
+  await reconcile();
+  expect(atob(stringAt(at('Secret', BACKUP_JOB), 'data', 'task.json'))).toContain('"for-all"');
   expect(stringAt(at('Snapshot', 'monday'), 'status', 'backups', 's3', 'bucket')).toBe('for-all');
 });
 
 test("the job's progress is reported, and its objects are deleted after the result is in the status", async () => {
-  await look();
+  await reconcile();
   pod('pod-1', { phase: 'Running' });
   writeLog('{"type":"progress","doneBytes":5,"totalBytes":10}\n');
-  await look();
+  await reconcile();
   expect(at('Snapshot', 'monday')?.['status']).toMatchObject({ progressPercentage: 50 });
   pod('pod-1', ended(0, 'Completed', JSON.stringify(REPORT)));
   endJob('Complete');
-  await look();
+  await reconcile();
   expect(ready()).toContain('Complete');
-  expect(at('Job', COURIER)).toBeDefined();
-  await look();
+  expect(at('Job', BACKUP_JOB)).toBeDefined();
+  await reconcile();
   for (const kind of ['Job', 'Secret', 'NetworkPolicy'] as const) {
-    expect(at(kind, COURIER)).toBeUndefined();
+    expect(at(kind, BACKUP_JOB)).toBeUndefined();
   }
   const { length } = server.requests;
-  expect(await look()).toBeNull();
+  expect(await reconcile()).toBeNull();
   expect(server.requests).toHaveLength(length);
 });
 
 test('a report that is too long for the termination message is read from the log', async () => {
-  await look();
+  await reconcile();
   const text = JSON.stringify(REPORT);
   pod('pod-1', ended(0, 'Completed', text.slice(0, 60)));
   writeLog(`{"type":"progress","doneBytes":1,"totalBytes":1}\n${text}\n`);
   endJob('Complete');
-  await look();
+  await reconcile();
   expect(ready()).toContain('Complete');
 });
 
 test('a reconcile with a stale cache does not start a second backup job', async () => {
-  await look();
+  await reconcile();
   pod('pod-1', ended(0, 'Completed', JSON.stringify(REPORT)));
   endJob('Complete');
   await controller.reconcile(KEY);
   await expect(controller.reconcile(KEY)).rejects.toMatchObject({ status: 409 });
-  expect(at('Job', COURIER)?.['status']).toBeDefined();
+  expect(at('Job', BACKUP_JOB)?.['status']).toBeDefined();
 });
 
 test('the status reports the error of the last attempt, however it ended', async () => {
-  await look();
-  const words = {
+  await reconcile();
+  const failure = {
     type: 'failed',
     code: 'Denied',
     message: 's3://b: the keys have no right to this',
   };
   pod('pod-1', ended(137, 'OOMKilled', ''));
-  await look();
+  await reconcile();
   expect(ready()).toBe('Retrying: container terminated with OOMKilled, exit code 137');
-  pod('pod-2', ended(1, 'Error', JSON.stringify(words)));
+  pod('pod-2', ended(1, 'Error', JSON.stringify(failure)));
   endJob('Failed');
-  await look();
-  expect(ready()).toBe(`Failed: ${words.message}`);
-  await look();
-  expect(at('Job', COURIER)).toBeUndefined();
-  expect(ready()).toBe(`Failed: ${words.message}`);
+  await reconcile();
+  expect(ready()).toBe(`Failed: ${failure.message}`);
+  await reconcile();
+  expect(at('Job', BACKUP_JOB)).toBeUndefined();
+  expect(ready()).toBe(`Failed: ${failure.message}`);
 });
 
 test("the status reports why the job's pod cannot start", async () => {
-  await look();
+  await reconcile();
   const message = 'secret "bucket-keys" not found';
   const state = { waiting: { reason: 'CreateContainerConfigError', message } };
   pod('pod-1', { phase: 'Pending', containerStatuses: [{ state }] });
-  await look();
+  await reconcile();
   expect(ready()).toBe(`Retrying: ${message}`);
 });
 
@@ -238,7 +240,7 @@ test('a copy needs only the source Snapshot and the two backup locations, not th
     metadata: { name: 'far', namespace: 'app', uid: '87654321-9abc', generation: 1 },
     spec: { copyOf: 'monday', backups: { volumeClaim: { name: 'far-away' } } },
   });
-  world.caches.MemoryCluster.remove('app/shop');
+  env.caches.MemoryCluster.remove('app/shop');
   await controller.reconcile('app/far');
   const job = at('Job', 'far-copy-87654321');
   const volumes = fieldAt(job, 'spec', 'template', 'spec', 'volumes');
@@ -250,7 +252,7 @@ test('a copy needs only the source Snapshot and the two backup locations, not th
   );
   expect(at('Snapshot', 'far')?.['status']).toMatchObject({ clusterName: 'shop' });
   see('Snapshot', 'far');
-  expect(world.caches.Snapshot.by('refers', 'app/shop')).toHaveLength(2);
+  expect(env.caches.Snapshot.by('refers', 'app/shop')).toHaveLength(2);
 });
 
 test('the status reports that the operator may not create Jobs', async () => {
@@ -260,13 +262,13 @@ test('the status reports that the operator may not create Jobs', async () => {
     response.end(JSON.stringify({ kind: 'Status', message: 'cannot create resource "jobs"' }));
     return 'handled';
   };
-  expect(await look()).toBeGreaterThan(0);
+  expect(await reconcile()).toBeGreaterThan(0);
   expect(ready()).toBe('Refused: cannot create resource "jobs"');
 });
 
 test("deleting a backup job keeps another owner's object of the same name", async () => {
-  const metadata = { name: COURIER, namespace: 'app', uid: 'foreign' };
+  const metadata = { name: BACKUP_JOB, namespace: 'app', uid: 'foreign' };
   put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata });
-  await new Couriers(world).dismiss('app', COURIER);
-  expect(at('Secret', COURIER)).toBeDefined();
+  await new BackupJobs(env).delete('app', BACKUP_JOB);
+  expect(at('Secret', BACKUP_JOB)).toBeDefined();
 });

@@ -2,93 +2,96 @@
  * Reconciles one Snapshot. The result of a backup job is written to the status first, and the job is deleted only after
  * that status is read back. No result is lost and no task runs twice, even if the operator crashes.
  */
-import { withDefaultPlace } from '#api/default-location.ts';
+import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
-import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { parsed } from '#operator/controllers/context.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { isRefusal } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
 import { senderReference } from '#operator/resources/backup-job.ts';
-import type { CourierOrder } from '#operator/resources/backup-job.ts';
-import { courierName } from '#api/names.ts';
-import { clusterNameOf, errandOf } from './task.ts';
-import type { SnapshotErrand } from './task.ts';
+import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
+import { backupJobName } from '#api/names.ts';
+import { clusterNameOf, nextTask } from './task.ts';
+import type { SnapshotTask } from './task.ts';
 import { planSnapshot } from './plan.ts';
 import type { SnapshotPlan } from './plan.ts';
-import type { ObservedSnapshot, Sending } from './step.ts';
+import type { ObservedSnapshot, JobInput } from './step.ts';
 
-const ERRANDS: readonly SnapshotErrand[] = ['backup', 'copy', 'verify', 'export', 'remove'];
+const TASKS: readonly SnapshotTask[] = ['backup', 'copy', 'verify', 'export', 'remove'];
 
 export class SnapshotController {
-  readonly #world: World;
+  readonly #env: ControllerEnv;
   readonly #operator: OperatorConfig;
-  readonly #couriers: Couriers;
+  readonly #backupJobs: BackupJobs;
   readonly #certificates: CertificateStore;
 
-  constructor(world: World, operator: OperatorConfig) {
-    this.#world = world;
+  constructor(env: ControllerEnv, operator: OperatorConfig) {
+    this.#env = env;
     this.#operator = operator;
-    this.#couriers = new Couriers(world);
-    this.#certificates = new CertificateStore(world, operator.clusterDomain);
+    this.#backupJobs = new BackupJobs(env);
+    this.#certificates = new CertificateStore(env, operator.clusterDomain);
   }
 
   async reconcile(key: string): Promise<number | null> {
-    const object = this.#world.caches.Snapshot.get(key);
+    const object = this.#env.caches.Snapshot.get(key);
     if (object === undefined) return null;
     const observed = await this.#observe(object);
     const { snapshot } = observed;
-    const errand = snapshot.ok ? errandOf(snapshot.value) : null;
+    const task = snapshot.ok ? nextTask(snapshot.value) : null;
     const now = new Date().toISOString();
     let plan = planSnapshot(observed, now);
-    if (plan.send !== null && errand !== null) {
+    if (plan.send !== null && task !== null) {
       // The finalizer must exist before there is any backup to delete.
-      if (await this.#hold(object, plan)) return null;
-      const refusal = await this.#send(object, observed, errand, plan.send);
+      if (await this.#updateFinalizers(object, plan)) return null;
+      const refusal = await this.#startJob(object, observed, task, plan.send);
       if (refusal !== '') plan = planSnapshot({ ...observed, refusal }, now);
     }
-    if (await this.#hold(object, plan)) return null;
-    const { applier, recorder } = this.#world;
+    if (await this.#updateFinalizers(object, plan)) return null;
+    const { applier, recorder } = this.#env;
     await applier.patchStatus(object, plan.status);
     for (const event of plan.events) await recorder.record(object, event);
-    await this.#clearUp(object, plan.dismiss ? null : errand);
+    await this.#deleteFinishedJobs(object, plan.dismiss ? null : task);
     return plan.requeueAfterMs;
   }
 
   async #observe(object: KubeObject): Promise<ObservedSnapshot> {
-    const { caches } = this.#world;
+    const { caches } = this.#env;
     const { namespace = '', generation = 0 } = object.metadata;
     const snapshot = parsed('Snapshot', object);
     const original = caches.Snapshot.get(`${namespace}/${stringAt(object, 'spec', 'copyOf')}`);
     const source = original === undefined ? null : parsed('Snapshot', original);
     const clusterName = snapshot.ok ? clusterNameOf(snapshot.value, source) : '';
     const cluster = caches.MemoryCluster.get(`${namespace}/${clusterName}`);
-    const errand = snapshot.ok ? errandOf(snapshot.value) : null;
+    const task = snapshot.ok ? nextTask(snapshot.value) : null;
     return {
       generation,
       snapshot,
       cluster:
         cluster === undefined
           ? null
-          : withDefaultPlace(parsed('MemoryCluster', cluster), this.#operator.backups),
+          : withDefaultLocation(parsed('MemoryCluster', cluster), this.#operator.backups),
       source,
       clusterDomain: this.#operator.clusterDomain,
-      courier:
-        errand === null
+      backupJob:
+        task === null
           ? { state: 'absent' }
-          : (await this.#couriers.look(namespace, nameOf(object, errand))).facts,
+          : (await this.#backupJobs.observe(namespace, nameOf(object, task))).job,
       refusal: '',
     };
   }
 
   /** Writes the finalizers if they change, and returns true if so. The write triggers another reconcile. */
-  async #hold({ metadata }: KubeObject, { finalizers }: SnapshotPlan): Promise<boolean> {
+  async #updateFinalizers(
+    { metadata }: KubeObject,
+    { finalizers }: SnapshotPlan,
+  ): Promise<boolean> {
     if (finalizers === null) return false;
     const { name, namespace = '', uid = '', resourceVersion } = metadata;
-    await this.#world.applier.patchMetadata('Snapshot', namespace, name, {
+    await this.#env.applier.patchMetadata('Snapshot', namespace, name, {
       uid,
       finalizers,
       ...(resourceVersion === undefined ? {} : { resourceVersion }),
@@ -97,27 +100,27 @@ export class SnapshotController {
   }
 
   /** Creates the backup job. Returns the API server's rejection message, or '' on success. */
-  async #send(
+  async #startJob(
     object: KubeObject,
     { cluster }: ObservedSnapshot,
-    errand: SnapshotErrand,
-    sending: Sending,
+    task: SnapshotTask,
+    jobInput: JobInput,
   ): Promise<string> {
     const { namespace = '' } = object.metadata;
     const of = cluster?.ok === true ? cluster.value : null;
-    const visits = errand === 'backup' && of !== null ? await this.#visit(of) : null;
-    const order: CourierOrder = {
-      name: nameOf(object, errand),
+    const visits = task === 'backup' && of !== null ? await this.#clusterAccess(of) : null;
+    const request: BackupJobRequest = {
+      name: nameOf(object, task),
       namespace,
       sender: senderReference('Snapshot', object.metadata),
-      ...sending,
+      ...jobInput,
       visits,
       image: of?.spec.image || this.#operator.image || (of?.status?.effective?.image ?? ''),
       surroundings: of?.spec ?? null,
       userId: this.#operator.userId,
     };
     try {
-      await this.#couriers.send(order);
+      await this.#backupJobs.create(request);
       return '';
     } catch (error) {
       if (isRefusal(error)) return error.message;
@@ -125,9 +128,9 @@ export class SnapshotController {
     }
   }
 
-  async #visit({ metadata }: MemoryCluster): Promise<CourierOrder['visits']> {
+  async #clusterAccess({ metadata }: MemoryCluster): Promise<BackupJobRequest['visits']> {
     const { name, namespace = '', uid = '' } = metadata;
-    const identity = await this.#certificates.courier({ name, namespace, uid });
+    const identity = await this.#certificates.backupJobIdentity({ name, namespace, uid });
     if (identity === null) throw new Error(`cluster ${name} has no peer CA`);
     return { cluster: name, identity };
   }
@@ -137,16 +140,16 @@ export class SnapshotController {
    *
    * @param busy the task in progress, whose job is kept
    */
-  async #clearUp(object: KubeObject, busy: SnapshotErrand | null): Promise<void> {
+  async #deleteFinishedJobs(object: KubeObject, busy: SnapshotTask | null): Promise<void> {
     const { namespace = '' } = object.metadata;
-    for (const errand of ERRANDS) {
-      const name = nameOf(object, errand);
-      if (errand === busy || !this.#couriers.isThere(namespace, name)) continue;
-      await this.#couriers.dismiss(namespace, name);
+    for (const task of TASKS) {
+      const name = nameOf(object, task);
+      if (task === busy || !this.#backupJobs.exists(namespace, name)) continue;
+      await this.#backupJobs.delete(namespace, name);
     }
   }
 }
 
-function nameOf({ metadata }: KubeObject, errand: SnapshotErrand): string {
-  return courierName(metadata.name, errand, metadata.uid ?? '');
+function nameOf({ metadata }: KubeObject, task: SnapshotTask): string {
+  return backupJobName(metadata.name, task, metadata.uid ?? '');
 }

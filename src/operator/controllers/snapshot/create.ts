@@ -1,46 +1,46 @@
 /** Plans the next step in creating a Snapshot's backup, from a cluster or as a copy of another backup. Pure. */
 import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
-import { describePlace } from '#api/backups.ts';
+import { describeLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import { backupOrder, copyOrder } from './task.ts';
-import type { Hindrance } from './task.ts';
+import { backupJobInput, copyJobInput } from './task.ts';
+import type { Blocker } from './task.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
-import type { ObservedSnapshot, Said, Sending, Step } from './step.ts';
+import type { ObservedSnapshot, ConditionOf, JobInput, Step } from './step.ts';
 
 const WAITING_MS = 10_000;
 
 export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: string): Step {
-  const { courier, refusal } = observed;
+  const { backupJob, refusal } = observed;
   const startedAt = snapshot.status?.startedAt ?? now;
-  switch (courier.state) {
+  switch (backupJob.state) {
     case 'absent': {
       const { cluster, source, clusterDomain } = observed;
-      const order =
+      const jobInput =
         snapshot.spec.copyOf === ''
-          ? backupOrder(snapshot, cluster, clusterDomain)
-          : copyOrder(snapshot, source, cluster);
-      if (isHindrance(order))
-        return { ready: { status: 'False', ...order }, requeueAfterMs: WAITING_MS };
-      const { backups } = order;
-      const facts = { startedAt, backups, place: describePlace(backups) };
-      if (refusal !== '') return { ready: refused(refusal), facts, requeueAfterMs: REFUSED_MS };
-      return { ready: CREATING, facts, send: order, requeueAfterMs: BUSY_MS };
+          ? backupJobInput(snapshot, cluster, clusterDomain)
+          : copyJobInput(snapshot, source, cluster);
+      if (isBlocker(jobInput))
+        return { ready: { status: 'False', ...jobInput }, requeueAfterMs: WAITING_MS };
+      const { backups } = jobInput;
+      const fields = { startedAt, backups, place: describeLocation(backups) };
+      if (refusal !== '') return { ready: refused(refusal), fields, requeueAfterMs: REFUSED_MS };
+      return { ready: CREATING, fields, send: jobInput, requeueAfterMs: BUSY_MS };
     }
     case 'busy': {
-      const { percentage, trouble } = courier;
-      const facts = percentage === null ? {} : { progressPercentage: percentage };
+      const { percentage, problem } = backupJob;
+      const fields = percentage === null ? {} : { progressPercentage: percentage };
       return {
-        ready: trouble === '' ? CREATING : retrying(trouble),
-        facts,
+        ready: problem === '' ? CREATING : retrying(problem),
+        fields,
         requeueAfterMs: BUSY_MS,
       };
     }
     case 'done':
-      if (courier.result.type === 'backup') {
-        const { object, manifest } = courier.result;
-        return { ready: COMPLETE, facts: factsOf(object, manifest), requeueAfterMs: SOON_MS };
+      if (backupJob.result.type === 'backup') {
+        const { object, manifest } = backupJob.result;
+        return { ready: COMPLETE, fields: fieldsOf(object, manifest), requeueAfterMs: SOON_MS };
       }
       return { ready: CREATING, dismiss: true, requeueAfterMs: BUSY_MS };
     case 'speechless':
@@ -48,30 +48,30 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
       return { ready: CREATING, dismiss: true, requeueAfterMs: BUSY_MS };
     case 'failed':
       return {
-        ready: { status: 'False', reason: 'Failed', message: courier.message },
+        ready: { status: 'False', reason: 'Failed', message: backupJob.message },
         requeueAfterMs: SOON_MS,
       };
     default:
-      return courier satisfies never;
+      return backupJob satisfies never;
   }
 }
 
-function isHindrance(order: Sending | Hindrance): order is Hindrance {
-  return 'reason' in order;
+function isBlocker(jobInput: JobInput | Blocker): jobInput is Blocker {
+  return 'reason' in jobInput;
 }
 
-const CREATING: Said<'Ready'> = {
+const CREATING: ConditionOf<'Ready'> = {
   status: 'False',
   reason: 'Creating',
   message: 'the backup is being created',
 };
 
-function refused(message: string): Said<'Ready'> {
+function refused(message: string): ConditionOf<'Ready'> {
   return { status: 'False', reason: 'Refused', message };
 }
 
 /** Extracts the status fields from the backup's manifest, for `kubectl get`. */
-function factsOf(object: string, manifest: Manifest): Partial<SnapshotStatus> {
+function fieldsOf(object: string, manifest: Manifest): Partial<SnapshotStatus> {
   const { parts, startedAt, completedAt } = manifest;
   const times = parts.map(({ shardTimeMs }) => shardTimeMs);
   const { records, sizeBytes } = totalsOf(parts);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Manifest } from '#backup/catalog/manifest.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import type { CourierFacts } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { serving } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { planSnapshot } from './plan.ts';
@@ -14,14 +14,14 @@ const NOW = '2026-01-01T03:00:00.000Z';
 const LATER = '2026-01-01T03:10:00.000Z';
 const CLAIM = { volumeClaim: { name: 'backups', path: 'nightly' } };
 const FINALIZER = 'holdfast.dev/object-store';
-const ABSENT: CourierFacts = { state: 'absent' };
+const ABSENT: BackupJobState = { state: 'absent' };
 
 interface Input {
   readonly spec?: object;
   readonly metadata?: object;
   readonly status?: SnapshotStatus;
   readonly cluster?: object | null;
-  readonly courier?: CourierFacts;
+  readonly backupJob?: BackupJobState;
   readonly refusal?: string;
   readonly source?: ObservedSnapshot['source'];
 }
@@ -43,7 +43,7 @@ function observed(input: Input = {}): ObservedSnapshot {
     cluster: input.cluster === null ? null : cluster,
     source: input.source ?? null,
     clusterDomain: 'cluster.local',
-    courier: input.courier ?? ABSENT,
+    backupJob: input.backupJob ?? ABSENT,
     refusal: input.refusal ?? '',
   };
 }
@@ -85,7 +85,7 @@ const MANIFEST: Manifest = {
   furtherKeys: 0,
 };
 const OBJECT = 'shop/id/monday-12345678.json';
-const MADE: CourierFacts = {
+const MADE: BackupJobState = {
   state: 'done',
   result: { type: 'backup', object: OBJECT, manifest: MANIFEST },
 };
@@ -93,7 +93,7 @@ const MADE: CourierFacts = {
 /** The status of a Snapshot whose backup is complete. */
 function complete(): SnapshotStatus {
   const begun = planSnapshot(observed(), NOW).status;
-  return planSnapshot(observed({ status: begun, courier: MADE }), LATER).status;
+  return planSnapshot(observed({ status: begun, backupJob: MADE }), LATER).status;
 }
 
 test("the backup task contains the members' addresses and the backup location", () => {
@@ -135,9 +135,9 @@ test.each([
     { cluster: { backups: {} } },
     'NoPlace: no backup location: set spec.backups',
   ],
-])('with %s the Snapshot stays pending and reports why', (_, input, words) => {
+])('with %s the Snapshot stays pending and reports why', (_, input, expected) => {
   const waiting = planSnapshot(observed(input), NOW);
-  expect(condition(waiting, 'Ready')).toContain(`False ${words}`);
+  expect(condition(waiting, 'Ready')).toContain(`False ${expected}`);
   expect(waiting).toMatchObject({ send: null, status: { phase: 'pending' } });
   expect(waiting.requeueAfterMs).toBeGreaterThan(0);
 });
@@ -154,8 +154,8 @@ test("the Snapshot's backup location overrides the cluster's, and uses the clust
 
 test('a running backup reports its progress and the error of a failed attempt', () => {
   const { status } = planSnapshot(observed(), NOW);
-  const busy = (percentage: number | null, trouble: string): SnapshotPlan =>
-    planSnapshot(observed({ status, courier: { state: 'busy', percentage, trouble } }), LATER);
+  const busy = (percentage: number | null, problem: string): SnapshotPlan =>
+    planSnapshot(observed({ status, backupJob: { state: 'busy', percentage, problem } }), LATER);
   expect(busy(40, '').status).toMatchObject({ phase: 'creating', progressPercentage: 40 });
   expect(condition(busy(null, 'no bucket'), 'Ready')).toBe('False Retrying: no bucket');
   expect(busy(null, 'no bucket').events).toMatchObject([{ type: 'Warning', reason: 'Retrying' }]);
@@ -183,8 +183,8 @@ test('the status contains the values from the manifest', () => {
 
 test("a failure is final and keeps the backup job's error message", () => {
   const { status: begun } = planSnapshot(observed(), NOW);
-  const courier: CourierFacts = { state: 'failed', message: 'the disk is full', endedAt: NOW };
-  const failed = planSnapshot(observed({ status: begun, courier }), NOW);
+  const backupJob: BackupJobState = { state: 'failed', message: 'the disk is full', endedAt: NOW };
+  const failed = planSnapshot(observed({ status: begun, backupJob }), NOW);
   expect(failed.status.phase).toBe('failed');
   const after = planSnapshot(observed({ status: failed.status }), LATER);
   expect(condition(after, 'Ready')).toBe('False Failed: the disk is full');
@@ -193,7 +193,7 @@ test("a failure is final and keeps the backup job's error message", () => {
 
 test('a backup job whose final report is lost is run again', () => {
   const { status } = planSnapshot(observed(), NOW);
-  const lost = planSnapshot(observed({ status, courier: { state: 'speechless' } }), NOW);
+  const lost = planSnapshot(observed({ status, backupJob: { state: 'speechless' } }), NOW);
   expect(lost).toMatchObject({ dismiss: true, status: { phase: 'creating' } });
   expect(planSnapshot(observed({ status: lost.status }), NOW).send?.task.task).toBe('backup');
 });
@@ -216,20 +216,24 @@ test('a backup is verified once, on request', () => {
     manifest: OBJECT,
   });
   expect(condition(begun, 'Ready')).toContain('True Complete');
-  const courier: CourierFacts = {
+  const backupJob: BackupJobState = {
     state: 'done',
     result: { type: 'verified', records: 30, sizeBytes: 3_000_000 },
   };
-  const whole = planSnapshot(observed({ ...asked, status: begun.status, courier }), LATER);
+  const whole = planSnapshot(observed({ ...asked, status: begun.status, backupJob }), LATER);
   expect(condition(whole, 'Verified')).toContain('True Whole');
   expect(whole.status.verifiedAt).toBe(LATER);
   expect(planSnapshot(observed({ ...asked, status: whole.status }), LATER).send).toBeNull();
 });
 
 test('a failed verification keeps its message until verification is requested again', () => {
-  const courier: CourierFacts = { state: 'failed', message: 'block 7 is damaged', endedAt: NOW };
+  const backupJob: BackupJobState = {
+    state: 'failed',
+    message: 'block 7 is damaged',
+    endedAt: NOW,
+  };
   const spec = { verify: true };
-  const { status } = planSnapshot(observed({ spec, status: complete(), courier }), LATER);
+  const { status } = planSnapshot(observed({ spec, status: complete(), backupJob }), LATER);
   const after = planSnapshot(observed({ spec, status }), LATER);
   expect(condition(after, 'Verified')).toBe('False NotWhole: block 7 is damaged');
   expect(after.send).toBeNull();
@@ -238,7 +242,7 @@ test('a failed verification keeps its message until verification is requested ag
   expect(planSnapshot(observed({ spec, status: off.status }), LATER).send).not.toBeNull();
 });
 
-const EXPORTED: CourierFacts = {
+const EXPORTED: BackupJobState = {
   state: 'done',
   result: { type: 'exported', object: 'shop/id/monday-12345678.rdb', sizeBytes: 9, leftOut: [] },
 };
@@ -248,11 +252,11 @@ test('an RDB file is exported on request, after verification', () => {
   const first = planSnapshot(observed({ ...both, status: complete() }), LATER);
   expect(first.send?.task.task).toBe('verify');
   expect(condition(first, 'Exported')).toContain('Unknown NotYet');
-  const courier: CourierFacts = {
+  const backupJob: BackupJobState = {
     state: 'done',
     result: { type: 'verified', records: 30, sizeBytes: 3_000_000 },
   };
-  const { status } = planSnapshot(observed({ ...both, status: first.status, courier }), LATER);
+  const { status } = planSnapshot(observed({ ...both, status: first.status, backupJob }), LATER);
   const writing = planSnapshot(observed({ ...both, status }), LATER);
   expect(writing.send).toMatchObject({
     task: { task: 'export', manifest: OBJECT, version: 10 },
@@ -260,7 +264,7 @@ test('an RDB file is exported on request, after verification', () => {
   });
   expect(condition(writing, 'Exported')).toContain('Unknown Writing');
   const done = planSnapshot(
-    observed({ ...both, status: writing.status, courier: EXPORTED }),
+    observed({ ...both, status: writing.status, backupJob: EXPORTED }),
     LATER,
   );
   expect(done.status.rdb).toBe('shop/id/monday-12345678.rdb');
@@ -276,16 +280,16 @@ test('the status lists data that an RDB file cannot represent', () => {
   const input: Input = {
     spec: { rdb: true },
     status: complete(),
-    courier: { state: 'done', result },
+    backupJob: { state: 'done', result },
   } as const;
   const said = 'True Written: the RDB file is complete; omitted: when fields of 2 hashes expire';
   expect(condition(planSnapshot(observed(input), LATER), 'Exported')).toBe(said);
 });
 
 test('a failed export keeps its message until the export is requested again', () => {
-  const courier: CourierFacts = { state: 'failed', message: 'the disk is full', endedAt: NOW };
+  const backupJob: BackupJobState = { state: 'failed', message: 'the disk is full', endedAt: NOW };
   const spec = { rdb: true };
-  const { status } = planSnapshot(observed({ spec, status: complete(), courier }), LATER);
+  const { status } = planSnapshot(observed({ spec, status: complete(), backupJob }), LATER);
   const after = planSnapshot(observed({ spec, status }), LATER);
   expect(condition(after, 'Exported')).toBe('False Failed: the disk is full');
   expect(after).toMatchObject({ send: null, status: { phase: 'available' } });
@@ -325,7 +329,7 @@ test("a copy goes from the source's backup location to another one, and inherits
     source: CLAIM,
   });
   expect(status).toMatchObject({ phase: 'creating', clusterName: 'shop', place: 's3://far-away' });
-  const done = planSnapshot(copied(complete(), { status, courier: MADE, source: null }), LATER);
+  const done = planSnapshot(copied(complete(), { status, backupJob: MADE, source: null }), LATER);
   expect(done.status).toMatchObject({ phase: 'available', clusterName: 'shop', keys: 30 });
   expect(planSnapshot(copied(undefined, { status: done.status }), LATER).send).toBeNull();
 });
@@ -337,9 +341,9 @@ test.each([
     'SourceNotFound: Snapshot monday not found',
   ],
   ['is not complete', copied(undefined), 'SourceNotReady: Snapshot monday has no complete'],
-])('a copy waits for a Snapshot that %s', (_, input, words) => {
+])('a copy waits for a Snapshot that %s', (_, input, expected) => {
   const waiting = planSnapshot(input, NOW);
-  expect(condition(waiting, 'Ready')).toContain(`False ${words}`);
+  expect(condition(waiting, 'Ready')).toContain(`False ${expected}`);
   expect(waiting).toMatchObject({ send: null, status: { phase: 'pending' } });
   expect(waiting.requeueAfterMs).toBeGreaterThan(0);
 });
@@ -351,7 +355,7 @@ test('if two locations use different ServiceAccounts, one of them needs access k
   const first = observed({ spec: { backups: bucket('here') } });
   const begun = planSnapshot(first, NOW).status;
   const status = planSnapshot(
-    { ...first, ...observed({ status: begun, courier: MADE }) },
+    { ...first, ...observed({ status: begun, backupJob: MADE }) },
     NOW,
   ).status;
   const to = (backups: object) =>
@@ -371,19 +375,19 @@ test('deletionPolicy Delete keeps the Snapshot until its backup is deleted', () 
   const removing = planSnapshot(observed(going), LATER);
   expect(removing).toMatchObject({ finalizers: null, status: { phase: 'deleting' } });
   expect(removing.send?.task).toMatchObject({ task: 'remove', manifest: OBJECT });
-  const courier: CourierFacts = { state: 'done', result: { type: 'removed' } };
-  expect(planSnapshot(observed({ ...going, courier }), LATER).finalizers).toEqual(['other']);
+  const backupJob: BackupJobState = { state: 'done', result: { type: 'removed' } };
+  expect(planSnapshot(observed({ ...going, backupJob }), LATER).finalizers).toEqual(['other']);
 });
 
 test('a failed backup deletion is retried, or skipped if the policy changes to Retain', () => {
   const status = complete();
   const going = { ...DELETE, status, metadata: GOING };
-  const courier: CourierFacts = { state: 'failed', message: 'denied', endedAt: NOW };
-  const failed = planSnapshot(observed({ ...going, courier }), NOW);
+  const backupJob: BackupJobState = { state: 'failed', message: 'denied', endedAt: NOW };
+  const failed = planSnapshot(observed({ ...going, backupJob }), NOW);
   expect(failed).toMatchObject({ finalizers: null, dismiss: false });
   expect(condition(failed, 'Ready')).toBe('False RemovalFailed: denied');
-  expect(planSnapshot(observed({ ...going, courier }), LATER).dismiss).toBe(true);
-  const kept = observed({ ...going, spec: { deletionPolicy: 'Retain' }, courier });
+  expect(planSnapshot(observed({ ...going, backupJob }), LATER).dismiss).toBe(true);
+  const kept = observed({ ...going, spec: { deletionPolicy: 'Retain' }, backupJob });
   expect(planSnapshot(kept, NOW)).toMatchObject({ finalizers: ['other'], send: null });
 });
 

@@ -10,19 +10,19 @@ import type { SnapshotStatus } from '#api/snapshot.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import { FINALIZERS } from '#api/names.ts';
-import { clusterNameOf, errandOf } from './task.ts';
+import { clusterNameOf, nextTask } from './task.ts';
 import { exportRdb } from './export.ts';
 import { backUp } from './create.ts';
 import { verify } from './verify.ts';
 import { remove } from './delete.ts';
 import { COMPLETE } from './step.ts';
-import { rdbFile, wholeness } from './backup-status.ts';
-import type { Intent, ObservedSnapshot, Sending, Step } from './step.ts';
+import { exportedCondition, verifiedCondition } from './backup-status.ts';
+import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
 
 export interface SnapshotPlan {
   /** null if unchanged. Finalizers are written before anything else. */
   readonly finalizers: readonly string[] | null;
-  readonly send: Sending | null;
+  readonly send: JobInput | null;
   /**
    * True if the current backup job must be deleted. (A finished job is deleted once its result is read back from the
    * status.)
@@ -39,16 +39,16 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
   if (!snapshot.ok) return unreadable(observed, now);
   const { spec, status: before, metadata } = snapshot.value;
   const step = nextStep(observed, snapshot.value, now);
-  const facts: Partial<SnapshotStatus> = { ...before, ...step.facts };
-  const isComplete = facts.completedAt !== undefined;
+  const fields: Partial<SnapshotStatus> = { ...before, ...step.fields };
+  const isComplete = fields.completedAt !== undefined;
   const intents: readonly Intent[] = [
     { type: 'Accepted', status: 'True', reason: 'Accepted', message: 'the snapshot is valid' },
     { type: 'Ready', ...step.ready },
-    { type: 'Verified', ...(step.verified ?? wholeness(snapshot.value, isComplete)) },
-    { type: 'Exported', ...(step.exported ?? rdbFile(snapshot.value, isComplete)) },
+    { type: 'Verified', ...(step.verified ?? verifiedCondition(snapshot.value, isComplete)) },
+    { type: 'Exported', ...(step.exported ?? exportedCondition(snapshot.value, isComplete)) },
   ];
-  const { progressPercentage: _, ...lasting } = facts;
-  const progress = step.facts?.progressPercentage;
+  const { progressPercentage: _, ...lasting } = fields;
+  const progress = step.fields?.progressPercentage;
   const clusterName = clusterNameOf(snapshot.value, observed.source);
   const status: SnapshotStatus = {
     ...lasting,
@@ -56,7 +56,7 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
     phase: phaseOf(snapshot.value, step, isComplete),
     source: sourceOf(metadata.labels),
     ...(clusterName === '' ? {} : { clusterName }),
-    shards: facts.shards ?? [],
+    shards: fields.shards ?? [],
     ...(progress === undefined ? {} : { progressPercentage: progress }),
     conditions: mergeConditions<typeof SNAPSHOT_CONDITIONS>(
       before?.conditions ?? [],
@@ -94,8 +94,8 @@ function unreadable({ generation, snapshot }: ObservedSnapshot, now: string): Sn
 }
 
 function nextStep(observed: ObservedSnapshot, snapshot: Snapshot, now: string): Step {
-  const errand = errandOf(snapshot);
-  switch (errand) {
+  const task = nextTask(snapshot);
+  switch (task) {
     case 'backup':
     case 'copy':
       return backUp(observed, snapshot, now);
@@ -111,19 +111,19 @@ function nextStep(observed: ObservedSnapshot, snapshot: Snapshot, now: string): 
       return { ready: snapshot.status?.completedAt === undefined ? failed : COMPLETE };
     }
     default:
-      return errand satisfies never;
+      return task satisfies never;
   }
 }
 
 function phaseOf(
   { metadata, status }: Snapshot,
-  { ready, facts }: Step,
+  { ready, fields }: Step,
   isComplete: boolean,
 ): NonNullable<SnapshotStatus['phase']> {
   if (metadata.deletionTimestamp !== undefined) return 'deleting';
   if (isComplete) return 'available';
   if (ready.reason === 'Failed') return 'failed';
-  const hasBegun = (facts?.startedAt ?? status?.startedAt) !== undefined;
+  const hasBegun = (fields?.startedAt ?? status?.startedAt) !== undefined;
   return hasBegun && ready.reason !== 'Refused' ? 'creating' : 'pending';
 }
 
@@ -142,7 +142,8 @@ function eventsOf(
   return ['Ready', 'Verified', 'Exported'].flatMap((type): EventInput[] => {
     const now = find(status, type);
     const reason = now?.reason ?? '';
-    if (now === undefined || !TOLD.has(reason) || find(before, type)?.reason === reason) return [];
+    if (now === undefined || !EVENT_REASONS.has(reason) || find(before, type)?.reason === reason)
+      return [];
     const note = `${type}: ${now.message}`;
     const kind = now.status === 'True' ? 'Normal' : 'Warning';
     return [{ type: kind, reason, action: 'Backup', note }];
@@ -150,7 +151,7 @@ function eventsOf(
 }
 
 /** Reasons that are recorded as Events. The others are normal intermediate states. */
-const TOLD: ReadonlySet<string> = new Set([
+const EVENT_REASONS: ReadonlySet<string> = new Set([
   'Complete',
   'Failed',
   'Refused',

@@ -7,8 +7,8 @@ import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import type { CourierFacts } from '#operator/controllers/backup-job/job-state.ts';
-import type { CourierOrder } from '#operator/resources/backup-job.ts';
+import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 
 export interface ObservedSnapshot {
   readonly generation: number;
@@ -18,23 +18,26 @@ export interface ObservedSnapshot {
   /** The Snapshot that `copyOf` names; null if the field is empty or the Snapshot does not exist. */
   readonly source: Parsed<Snapshot> | null;
   readonly clusterDomain: string;
-  /** The state of the backup job for the task that `errandOf` returns. */
-  readonly courier: CourierFacts;
+  /** The state of the backup job for the task that `nextTask` returns. */
+  readonly backupJob: BackupJobState;
   /** Why the API server rejected the job's objects; '' if it accepted them or none were sent. */
   readonly refusal: string;
 }
 
 export type Intent = ConditionIntent<typeof SNAPSHOT_CONDITIONS>;
-export type Said<T extends Intent['type']> = Omit<Extract<Intent, { readonly type: T }>, 'type'>;
+export type ConditionOf<T extends Intent['type']> = Omit<
+  Extract<Intent, { readonly type: T }>,
+  'type'
+>;
 
-export type Sending = Pick<CourierOrder, 'task' | 'backups' | 'source' | 'heldBytes'>;
+export type JobInput = Pick<BackupJobRequest, 'task' | 'backups' | 'source' | 'heldBytes'>;
 
 export interface Step {
-  readonly ready: Said<'Ready'>;
-  readonly verified?: Said<'Verified'>;
-  readonly exported?: Said<'Exported'>;
-  readonly facts?: Partial<SnapshotStatus>;
-  readonly send?: Sending | null;
+  readonly ready: ConditionOf<'Ready'>;
+  readonly verified?: ConditionOf<'Verified'>;
+  readonly exported?: ConditionOf<'Exported'>;
+  readonly fields?: Partial<SnapshotStatus>;
+  readonly send?: JobInput | null;
   readonly dismiss?: boolean;
   readonly requeueAfterMs?: number;
 }
@@ -44,7 +47,7 @@ export const SOON_MS = 300;
 export const BUSY_MS = 2000;
 export const REFUSED_MS = 30_000;
 
-export const COMPLETE: Said<'Ready'> = {
+export const COMPLETE: ConditionOf<'Ready'> = {
   status: 'True',
   reason: 'Complete',
   message: 'the backup is complete',

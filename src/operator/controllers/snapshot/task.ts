@@ -3,24 +3,24 @@
  * Pure.
  */
 import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
-import { isPlace } from '#api/backups.ts';
+import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import { clusterAccess, identitiesOf } from '#operator/resources/backup-job.ts';
-import type { Errand } from '#api/names.ts';
+import type { BackupTaskKind } from '#api/names.ts';
 import { parseSlotRange } from '#operator/topology/slots.ts';
-import type { Sending } from './step.ts';
-import { rdbFile, wholeness } from './backup-status.ts';
+import type { JobInput } from './step.ts';
+import { exportedCondition, verifiedCondition } from './backup-status.ts';
 
 /** The oldest RDB version that supports functions. Redis 7.0 and later and Valkey can read it. */
 const RDB_VERSION = 10;
 
-export type SnapshotErrand = Exclude<Errand, 'restore'>;
+export type SnapshotTask = Exclude<BackupTaskKind, 'restore'>;
 
 /** Returns the Snapshot's next task, or null if it needs no backup job. */
-export function errandOf(snapshot: Snapshot): SnapshotErrand | null {
+export function nextTask(snapshot: Snapshot): SnapshotTask | null {
   const { spec, status, metadata } = snapshot;
   const isComplete = status?.completedAt !== undefined;
   if (metadata.deletionTimestamp !== undefined) {
@@ -30,12 +30,12 @@ export function errandOf(snapshot: Snapshot): SnapshotErrand | null {
     if (status?.phase === 'failed') return null;
     return spec.copyOf === '' ? 'backup' : 'copy';
   }
-  if (spec.verify && wholeness(snapshot, true).reason === 'NotAsked') return 'verify';
-  return rdbFile(snapshot, true).reason === 'NotYet' ? 'export' : null;
+  if (spec.verify && verifiedCondition(snapshot, true).reason === 'NotAsked') return 'verify';
+  return exportedCondition(snapshot, true).reason === 'NotYet' ? 'export' : null;
 }
 
 /** Why the backup cannot start now, as a reason and message for the Ready condition. */
-export interface Hindrance {
+export interface Blocker {
   readonly reason:
     | 'ClusterNotFound'
     | 'ClusterNotReady'
@@ -51,23 +51,23 @@ export function backupName({ name, uid = '' }: Snapshot['metadata']): string {
   return `${name}-${uid.replaceAll('-', '').slice(0, 8)}`;
 }
 
-export function backupOrder(
+export function backupJobInput(
   snapshot: Snapshot,
   cluster: Parsed<MemoryCluster> | null,
   clusterDomain: string,
-): Sending | Hindrance {
+): JobInput | Blocker {
   const { spec, metadata } = snapshot;
   if (cluster === null) {
     return { reason: 'ClusterNotFound', message: `MemoryCluster ${spec.clusterName} not found` };
   }
-  const notReady = (why: string): Hindrance => {
+  const notReady = (why: string): Blocker => {
     return { reason: 'ClusterNotReady', message: `MemoryCluster ${spec.clusterName} ${why}` };
   };
   if (!cluster.ok) return notReady('has an invalid spec');
   const { spec: of, status } = cluster.value;
   if (of.suspend) return notReady('is suspended');
-  const backups = isPlace(spec.backups) ? spec.backups : of.backups;
-  if (!isPlace(backups)) {
+  const backups = hasLocation(spec.backups) ? spec.backups : of.backups;
+  if (!hasLocation(backups)) {
     const message = 'no backup location: set spec.backups on the Snapshot or the MemoryCluster';
     return { reason: 'NoPlace', message };
   }
@@ -75,14 +75,14 @@ export function backupOrder(
   const formed = shards.every((shard) => shard.bootstrapped && shard.slots.length > 0);
   if (clusterId === '' || shards.length === 0 || !formed)
     return notReady('has a shard that is not formed or owns no slots yet');
-  const place = { ...cluster.value.metadata, namespace: metadata.namespace ?? '', clusterDomain };
+  const scope = { ...cluster.value.metadata, namespace: metadata.namespace ?? '', clusterDomain };
   const task: BackupTask = {
     task: 'backup',
     ...accessTo(backups),
     backup: backupName(metadata),
     source: sourceOf(metadata.labels),
     cluster: clusterAccess(
-      { ...place, clusterId },
+      { ...scope, clusterId },
       shards.map((shard) => ({
         ...shard,
         slots: shard.slots.map(parseSlotRange),
@@ -99,11 +99,11 @@ export function backupOrder(
 }
 
 /** @param cluster the backup's cluster, whose ServiceAccount authenticates to the stores; null if it was deleted */
-export function copyOrder(
+export function copyJobInput(
   { spec, metadata }: Snapshot,
   source: Parsed<Snapshot> | null,
   cluster: Parsed<MemoryCluster> | null,
-): Sending | Hindrance {
+): JobInput | Blocker {
   const { copyOf } = spec;
   if (source === null) {
     return { reason: 'SourceNotFound', message: `Snapshot ${copyOf} not found` };
@@ -115,20 +115,20 @@ export function copyOrder(
     return { reason: 'SourceNotReady', message };
   }
   const serviceAccountName = cluster?.ok === true ? cluster.value.spec.serviceAccountName : '';
-  const order = { backups: withIdentity(spec.backups, serviceAccountName), source: from };
-  const [one, other] = identitiesOf(order);
+  const locations = { backups: withIdentity(spec.backups, serviceAccountName), source: from };
+  const [one, other] = identitiesOf(locations);
   if (other !== undefined) {
     const message = `the two backup locations need different ServiceAccounts (${one} and ${other}), but a pod has only one: set s3.secretName for one location`;
     return { reason: 'TwoIdentities', message };
   }
   const task: CopyTask = {
     task: 'copy',
-    ...accessTo(order.backups, 'target'),
+    ...accessTo(locations.backups, 'target'),
     from: accessTo(from, 'source'),
     manifest,
     backup: backupName(metadata),
   };
-  return { task, ...order };
+  return { task, ...locations };
 }
 
 /** Returns the name of the backup's cluster; '' while it is unknown. */
@@ -141,10 +141,10 @@ export function clusterNameOf(
 }
 
 /** Builds the job input for a task that operates on a complete backup. */
-export function readingOrder(
+export function existingBackupJobInput(
   { status }: Snapshot,
   task: 'verify' | 'export' | 'remove',
-): Sending | null {
+): JobInput | null {
   const { backups, manifest, shards = [] } = status ?? {};
   if (backups === undefined || manifest === undefined) return null;
   const at = { ...accessTo(backups), manifest };

@@ -21,7 +21,7 @@ export type Password =
 
 export type UserIntent = ConditionIntent<typeof USER_CONDITIONS>;
 
-export interface UserVerdict {
+export interface UserEvaluation {
   /** null if the user cannot be applied. */
   readonly setting: UserSetting | null;
   readonly accepted: UserIntent;
@@ -33,7 +33,7 @@ export interface UserVerdict {
 }
 
 /** Evaluates `user` with the passwords from its Secrets, which are in the order of its spec. */
-export function judgeUser(user: Parsed<User>, passwords: readonly Password[]): UserVerdict {
+export function evaluateUser(user: Parsed<User>, passwords: readonly Password[]): UserEvaluation {
   if (!user.ok) return refused('Invalid', describeErrors(user.errors));
   const { metadata, spec } = user.value;
   const rules = parseAccessString(spec.accessString, REDIS_CATALOG);
@@ -86,7 +86,7 @@ function needsSelectors(accessString: string): boolean {
   return /[(%]/.test(accessString);
 }
 
-function refused(reason: 'Invalid' | 'AccessStringInvalid', message: string): UserVerdict {
+function refused(reason: 'Invalid' | 'AccessStringInvalid', message: string): UserEvaluation {
   return {
     setting: null,
     accepted: { type: 'Accepted', status: 'False', reason, message },

@@ -4,34 +4,34 @@
 import { createHash } from 'node:crypto';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { parsed } from '#operator/controllers/context.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { passwordOddity, passwordProblem } from '#operator/resources/password.ts';
-import { judgeUser } from './evaluate.ts';
-import type { Password, UserVerdict } from './evaluate.ts';
+import { passwordWarning, passwordProblem } from '#operator/resources/password.ts';
+import { evaluateUser } from './evaluate.ts';
+import type { Password, UserEvaluation } from './evaluate.ts';
 
 /** Evaluates the User `object` with the current content of its Secrets. */
 export async function observeUser(
-  world: Pick<World, 'secrets'>,
+  env: Pick<ControllerEnv, 'secrets'>,
   object: KubeObject,
-): Promise<UserVerdict> {
+): Promise<UserEvaluation> {
   const user = parsed('User', object);
-  if (!user.ok) return judgeUser(user, []);
+  if (!user.ok) return evaluateUser(user, []);
   const { namespace = '' } = object.metadata;
   const passwords: Password[] = [];
   for (const reference of user.value.spec.authenticationMode.passwords) {
-    passwords.push(await readPassword(world, namespace, reference));
+    passwords.push(await readPassword(env, namespace, reference));
   }
-  return judgeUser(user, passwords);
+  return evaluateUser(user, passwords);
 }
 
 async function readPassword(
-  world: Pick<World, 'secrets'>,
+  env: Pick<ControllerEnv, 'secrets'>,
   namespace: string,
   reference: { readonly name: string; readonly key: string },
 ): Promise<Password> {
   const { name, key } = reference;
-  const secret = await world.secrets.read(namespace, name, REFERENCED_SECRET_MS);
+  const secret = await env.secrets.read(namespace, name, REFERENCED_SECRET_MS);
   if (secret === null) {
     return { state: 'SecretNotFound', message: `Secret ${name} not found` };
   }
@@ -42,7 +42,7 @@ async function readPassword(
   const where = `Secret ${name}, key ${key}`;
   const problem = passwordProblem(password);
   if (problem !== null) return { state: 'PasswordLength', message: `${where}: ${problem}` };
-  const oddity = passwordOddity(password);
+  const oddity = passwordWarning(password);
   return {
     state: 'ok',
     sha256: createHash('sha256').update(password).digest('hex'),

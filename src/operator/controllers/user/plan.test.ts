@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
-import { judgeUser } from './evaluate.ts';
+import { evaluateUser } from './evaluate.ts';
 import type { Password } from './evaluate.ts';
 import { planUser } from './plan.ts';
 
@@ -26,59 +26,76 @@ function user(accessString: string, passwords = 1) {
 }
 
 test("a user's setting contains only the digests of its passwords", () => {
-  const verdict = judgeUser(user('on ~* +@all', 2), [OK, { state: 'ok', sha256: 'bb' }]);
-  expect(verdict.setting).toEqual({
+  const evaluation = evaluateUser(user('on ~* +@all', 2), [OK, { state: 'ok', sha256: 'bb' }]);
+  expect(evaluation.setting).toEqual({
     name: 'app-user',
     on: true,
     passwordSha256: ['aa', 'bb'],
     noPassword: false,
     accessString: 'on ~* +@all',
   });
-  expect(verdict.passwordCount).toBe(2);
-  expect(verdict.accessString).toMatch(/^on ~\* /);
+  expect(evaluation.passwordCount).toBe(2);
+  expect(evaluation.accessString).toMatch(/^on ~\* /);
 });
 
 test('a user whose access string lacks "on" is disabled', () => {
-  expect(judgeUser(user('~* +@all', 0), []).setting).toMatchObject({ on: false, noPassword: true });
+  expect(evaluateUser(user('~* +@all', 0), []).setting).toMatchObject({
+    on: false,
+    noPassword: true,
+  });
 });
 
 test('a rule may name any Redis command, and an unknown command is reported with its rule', () => {
-  expect(judgeUser(user('on ~* +@all -config -eval'), [OK])).toMatchObject({
+  expect(evaluateUser(user('on ~* +@all -config -eval'), [OK])).toMatchObject({
     accessString: 'on ~* resetchannels +@all -config -eval',
     ready: { status: 'True' },
   });
-  const { setting, accepted } = judgeUser(user('on ~* +@all -json.get'), [OK]);
+  const { setting, accepted } = evaluateUser(user('on ~* +@all -json.get'), [OK]);
   expect(setting).toBeNull();
   expect(accepted.message).toContain("modifier '-json.get': Unknown command");
 });
 
 test('a warning about a password is reported, and the user is still ready', () => {
   const oddity = 'Secret s, key password: the password ends with a line end';
-  const { ready } = judgeUser(user('on ~* +@all'), [{ ...OK, oddity }]);
+  const { ready } = evaluateUser(user('on ~* +@all'), [{ ...OK, oddity }]);
   expect(ready).toMatchObject({ status: 'True', message: `ready for use by ACLs; ${oddity}` });
 });
 
 test('selectors and key permissions need 7.0', () => {
-  expect(judgeUser(user('on %R~a* +@read'), [OK]).minimumEngineVersion).toBe('7.0');
-  expect(judgeUser(user('on ~a* +@read'), [OK]).minimumEngineVersion).toBe('6.2');
+  expect(evaluateUser(user('on %R~a* +@read'), [OK]).minimumEngineVersion).toBe('7.0');
+  expect(evaluateUser(user('on ~a* +@read'), [OK]).minimumEngineVersion).toBe('6.2');
 });
 
 test.each([
-  ['SecretNotFound', 'Ready', judgeUser(user('on'), [{ state: 'SecretNotFound', message: 'm' }])],
+  [
+    'SecretNotFound',
+    'Ready',
+    evaluateUser(user('on'), [{ state: 'SecretNotFound', message: 'm' }]),
+  ],
   [
     'SecretKeyMissing',
     'Ready',
-    judgeUser(user('on'), [{ state: 'SecretKeyMissing', message: 'm' }]),
+    evaluateUser(user('on'), [{ state: 'SecretKeyMissing', message: 'm' }]),
   ],
-  ['PasswordLength', 'Ready', judgeUser(user('on'), [{ state: 'PasswordLength', message: 'm' }])],
-  ['AccessStringInvalid', 'Accepted', judgeUser(user('on +@nonsense'), [OK])],
-  ['Invalid', 'Accepted', judgeUser(user('on >secret'), [OK])],
+  [
+    'PasswordLength',
+    'Ready',
+    evaluateUser(user('on'), [{ state: 'PasswordLength', message: 'm' }]),
+  ],
+  ['AccessStringInvalid', 'Accepted', evaluateUser(user('on +@nonsense'), [OK])],
+  ['Invalid', 'Accepted', evaluateUser(user('on >secret'), [OK])],
 ])(
   '%s: the user is failed, with the reason in condition %s and in an Event',
-  (reason, type, verdict) => {
-    expect(verdict.setting).toBeNull();
+  (reason, type, evaluation) => {
+    expect(evaluation.setting).toBeNull();
     const { status, events } = planUser(
-      { generation: 3, status: undefined, verdict, aclNames: ['b', 'a'], refusals: [] },
+      {
+        generation: 3,
+        status: undefined,
+        evaluation: evaluation,
+        aclNames: ['b', 'a'],
+        refusals: [],
+      },
       NOW,
     );
     expect(status.phase).toBe('failed');
@@ -93,17 +110,17 @@ test.each([
 );
 
 test("a user that a member rejects is failed, with the member's message", () => {
-  const verdict = judgeUser(user('on ~* +@all'), [OK]);
+  const evaluation = evaluateUser(user('on ~* +@all'), [OK]);
   const refusals = ['shop-0001-001 rejected user app-user: …'];
-  const observed = { generation: 1, status: undefined, verdict, aclNames: ['a'], refusals };
+  const observed = { generation: 1, status: undefined, evaluation, aclNames: ['a'], refusals };
   const { status, events } = planUser(observed, NOW);
   expect(status.phase).toBe('failed');
   expect(events).toMatchObject([{ type: 'Warning', reason: 'Refused', note: refusals[0] }]);
 });
 
 test('an unchanged status records no Event and keeps its timestamps', () => {
-  const verdict = judgeUser(user('on ~* +@all'), [OK]);
-  const observed = { generation: 1, status: undefined, verdict, aclNames: [], refusals: [] };
+  const evaluation = evaluateUser(user('on ~* +@all'), [OK]);
+  const observed = { generation: 1, status: undefined, evaluation, aclNames: [], refusals: [] };
   const first = planUser(observed, NOW);
   const second = planUser({ ...observed, status: first.status }, '2027-01-01T00:00:00Z');
   expect(first.events).toMatchObject([{ type: 'Normal', reason: 'Active' }]);

@@ -1,15 +1,15 @@
 /** Computes the status and Events of a User from its evaluation result. Pure. */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import type { UserStatus } from '#api/user.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import type { UserIntent, UserVerdict } from './evaluate.ts';
+import type { UserIntent, UserEvaluation } from './evaluate.ts';
 
 export interface ObservedUser {
   readonly generation: number;
   readonly status: UserStatus | undefined;
-  readonly verdict: UserVerdict;
+  readonly evaluation: UserEvaluation;
   /** ACLs that name the user. */
   readonly aclNames: readonly string[];
   /** The error messages of members that rejected the user. */
@@ -23,12 +23,17 @@ export interface UserPlan {
 
 /** @param now RFC 3339 */
 export function planUser(observed: ObservedUser, now: string): UserPlan {
-  const { verdict, generation, refusals } = observed;
-  const { accepted } = verdict;
+  const { evaluation, generation, refusals } = observed;
+  const { accepted } = evaluation;
   const ready: UserIntent =
-    verdict.setting === null || refusals.length === 0
-      ? verdict.ready
-      : { type: 'Ready', status: 'False', reason: 'Refused', message: andMore(refusals, '; ') };
+    evaluation.setting === null || refusals.length === 0
+      ? evaluation.ready
+      : {
+          type: 'Ready',
+          status: 'False',
+          reason: 'Refused',
+          message: truncatedList(refusals, '; '),
+        };
   const before = observed.status?.conditions ?? [];
   const conditions = mergeConditions<typeof USER_CONDITIONS>(
     before,
@@ -39,9 +44,9 @@ export function planUser(observed: ObservedUser, now: string): UserPlan {
   const status: UserStatus = {
     observedGeneration: generation,
     phase: ready.status === 'True' ? 'active' : 'failed',
-    ...(verdict.accessString === '' ? {} : { accessString: verdict.accessString }),
-    passwordCount: verdict.passwordCount,
-    minimumEngineVersion: verdict.minimumEngineVersion,
+    ...(evaluation.accessString === '' ? {} : { accessString: evaluation.accessString }),
+    passwordCount: evaluation.passwordCount,
+    minimumEngineVersion: evaluation.minimumEngineVersion,
     aclNames: observed.aclNames.toSorted(),
     conditions,
   };

@@ -1,22 +1,25 @@
 /** Reads a cluster's Snapshots from the cache, including the one that `finalSnapshotName` names. */
 import { INDEX } from '#operator/controllers/context.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
-import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 
-export function snapshotFacts({ caches }: World, cluster: KubeObject): readonly SnapshotFacts[] {
+export function observeSnapshots(
+  { caches }: ControllerEnv,
+  cluster: KubeObject,
+): readonly SnapshotSummary[] {
   const found = new Set(caches.Snapshot.by(INDEX.refers, keyOf(cluster)));
   const last = stringAt(cluster, 'spec', 'finalSnapshotName');
   const named = caches.Snapshot.get(`${cluster.metadata.namespace ?? ''}/${last}`);
   if (named !== undefined) found.add(named);
-  return [...found].map(factsOf);
+  return [...found].map(summarize);
 }
 
-function factsOf(snapshot: KubeObject): SnapshotFacts {
+function summarize(snapshot: KubeObject): SnapshotSummary {
   const { name, uid = '', labels, annotations, creationTimestamp = '' } = snapshot.metadata;
-  const said = (type: string) => {
+  const conditionOf = (type: string) => {
     const conditions = listAt(snapshot, 'status', 'conditions');
     const condition = conditions.find((one) => stringAt(one, 'type') === type);
     return { reason: stringAt(condition, 'reason'), message: stringAt(condition, 'message') };
@@ -30,17 +33,17 @@ function factsOf(snapshot: KubeObject): SnapshotFacts {
     phase: stringAt(snapshot, 'status', 'phase'),
     createdAt: creationTimestamp,
     completedAt: stringAt(snapshot, 'status', 'completedAt'),
-    ...said('Ready'),
+    ...conditionOf('Ready'),
     copyOf: stringAt(snapshot, 'spec', 'copyOf'),
     isCut: fieldAt(snapshot, 'status', 'progressPercentage') !== undefined,
     verify: fieldAt(snapshot, 'spec', 'verify') === true,
     verifiedAt: stringAt(snapshot, 'status', 'verifiedAt'),
-    verdict: said('Verified'),
+    verification: conditionOf('Verified'),
   };
 }
 
 /** Returns whether a Snapshot with these labels is manual, automated or final. */
-export function sourceOf(labels: Readonly<Record<string, string>> = {}): SnapshotFacts['source'] {
+export function sourceOf(labels: Readonly<Record<string, string>> = {}): SnapshotSummary['source'] {
   const source = labels[LABELS.source];
   return source === 'automated' || source === 'final' ? source : 'manual';
 }

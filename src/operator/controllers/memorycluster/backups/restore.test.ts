@@ -2,21 +2,24 @@
  * Tests restoring a new cluster from a backup: the backup job's task, and that partly restored data is never served.
  */
 import { expect, test } from 'vitest';
-import type { CourierFacts, CourierSight } from '#operator/controllers/backup-job/job-state.ts';
-import type { Seed } from '#admin-client/wire.ts';
-import { errandHash } from '#operator/resources/backup-job.ts';
+import type {
+  BackupJobState,
+  ObservedBackupJob,
+} from '#operator/controllers/backup-job/job-state.ts';
+import type { InitialSnapshot } from '#admin-client/wire.ts';
+import { taskHash } from '#operator/resources/backup-job.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
-  MemberFacts,
+  ObservedMember,
   Observed,
-  RestoreFacts,
+  RestoreState,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
   created,
-  news,
+  plannedChanges,
   NOW,
   running,
   serving,
@@ -26,57 +29,60 @@ const LATER = '2026-01-01T00:10:00.000Z';
 const SPEC = { numShards: 2, snapshotName: 'monday' };
 const SHARDS = ['0001', '0002'];
 const MANIFEST = 'old/id/monday.json';
-const NOBODY: CourierSight = { facts: { state: 'absent' }, errand: '' };
+const NO_BACKUP_JOB: ObservedBackupJob = { job: { state: 'absent' }, taskHash: '' };
 
-const ORIGIN: RestoreFacts['origin'] = {
+const ORIGIN: RestoreState['origin'] = {
   backups: { volumeClaim: { name: 'backups', path: '' }, encryption: { secretName: '' } },
   manifest: MANIFEST,
 };
 
-/** Returns two unformed shards whose members run. Each member reports the initial snapshot that `seedOf` returns. */
+/** Returns two unformed shards whose members run. Each member reports the initial snapshot that `initialSnapshotOf` returns. */
 function waiting(
-  courier: CourierSight = NOBODY,
-  seedOf: (member: string) => Seed | null | undefined = () => null,
+  backupJob: ObservedBackupJob = NO_BACKUP_JOB,
+  initialSnapshotOf: (member: string) => InitialSnapshot | null | undefined = () => null,
   spec: object = SPEC,
 ): Observed {
   const observed = running({ spec });
-  const members = [...observed.members.keys()].map((name): [string, MemberFacts] => {
-    const content = seedOf(name);
+  const members = [...observed.members.keys()].map((name): [string, ObservedMember] => {
+    const content = initialSnapshotOf(name);
     if (content === undefined) return [name, member(observed, name)];
-    const seed = content === null ? null : { ...content, voters: beside(observed, name) };
+    const seed = content === null ? null : { ...content, voters: memberIdsOfShard(observed, name) };
     return [name, changed(observed, name, { seed })];
   });
-  const restore: RestoreFacts = {
+  const restore: RestoreState = {
     origin: ORIGIN,
     problem: '',
-    courier,
-    hasCourier: courier !== NOBODY,
+    backupJob,
+    hasBackupJob: backupJob !== NO_BACKUP_JOB,
   };
   return { ...observed, members: new Map(members), restore };
 }
 
 /** Returns the memberIds of the member's shard. */
-function beside({ members }: Observed, name: string): string[] {
+function memberIdsOfShard({ members }: Observed, name: string): string[] {
   const shard = name.slice(0, name.lastIndexOf('-'));
   const all = [...members].filter(([other]) => other.startsWith(shard));
   return all.map(([, { status }]) => status?.memberId ?? '');
 }
 
-function member({ members }: Observed, name: string): MemberFacts {
-  const facts = members.get(name);
-  if (facts === undefined) throw new Error(`there is no ${name}`);
-  return facts;
+function member({ members }: Observed, name: string): ObservedMember {
+  const state = members.get(name);
+  if (state === undefined) throw new Error(`there is no ${name}`);
+  return state;
 }
 
-function sent(observed: Observed, now = NOW): Extract<Action, { type: 'send-courier' }>['order'] {
+function requestedJob(
+  observed: Observed,
+  now = NOW,
+): Extract<Action, { type: 'send-courier' }>['jobRequest'] {
   const action = plan(observed, now).actions.find(({ type }) => type === 'send-courier');
   if (action?.type !== 'send-courier') throw new Error('no backup job is started');
-  return action.order;
+  return action.jobRequest;
 }
 
 /** Returns a backup job whose task matches the cluster's current spec. */
-function courier(facts: CourierFacts): CourierSight {
-  return { facts, errand: errandHash(sent(waiting()).task) };
+function backupJob(state: BackupJobState): ObservedBackupJob {
+  return { job: state, taskHash: taskHash(requestedJob(waiting()).task) };
 }
 
 const RESTORED = {
@@ -86,9 +92,9 @@ const RESTORED = {
     leftOut: ['3 keys of the module type ReJSON-RL'],
     seeds: SHARDS.map((shard) => ({ shard, digest: `digest-${shard}`, records: 3 })),
   },
-} as const satisfies CourierFacts;
+} as const satisfies BackupJobState;
 
-function seedOf(name: string): Seed {
+function initialSnapshotOf(name: string): InitialSnapshot {
   return { digest: `digest-${name.split('-')[1]}`, records: 3 };
 }
 
@@ -104,7 +110,7 @@ function records(observed: Observed): readonly unknown[] {
 }
 
 test('the restore task lists the first members of all shards, and no shard is formed before it ends', () => {
-  const { task } = sent(waiting());
+  const { task } = requestedJob(waiting());
   expect(task).toMatchObject({
     task: 'restore',
     manifest: MANIFEST,
@@ -118,7 +124,7 @@ test('the restore task lists the first members of all shards, and no shard is fo
     },
   });
   const planned = plan(waiting(), NOW);
-  expect(news(planned).filter((line) => /create|bootstrap/.test(line))).toEqual([]);
+  expect(plannedChanges(planned).filter((line) => /create|bootstrap/.test(line))).toEqual([]);
   expect(condition(planned, 'Ready')).toContain('False Restoring');
   expect(planned.status).toMatchObject({
     phase: 'creating',
@@ -128,67 +134,76 @@ test('the restore task lists the first members of all shards, and no shard is fo
 
 test('expiry times can be shifted, by the same amount in all attempts of a backup job', () => {
   const restoreFrom = { snapshotName: 'monday', expiry: 'shift' };
-  const observed = waiting(NOBODY, () => null, { numShards: 2, restoreFrom });
-  const [first, second] = [sent(observed), sent(observed, LATER)];
+  const observed = waiting(NO_BACKUP_JOB, () => null, { numShards: 2, restoreFrom });
+  const [first, second] = [requestedJob(observed), requestedJob(observed, LATER)];
   expect(first.task).toMatchObject({ expiry: 'shift', nowMs: Date.parse(NOW) });
   expect(second.task).toMatchObject({ nowMs: Date.parse(LATER) });
   // The hash ignores the time, so the job that was started first continues.
-  expect(errandHash(second.task)).toBe(errandHash(first.task));
-  expect(errandHash(second.task)).not.toBe(errandHash(sent(waiting()).task));
+  expect(taskHash(second.task)).toBe(taskHash(first.task));
+  expect(taskHash(second.task)).not.toBe(taskHash(requestedJob(waiting()).task));
 });
 
 test('all shards are formed when the job reports success and every member has its initial snapshot', () => {
-  const done = courier(RESTORED);
-  expect(records(waiting(done, seedOf))).toMatchObject(
+  const done = backupJob(RESTORED);
+  expect(records(waiting(done, initialSnapshotOf))).toMatchObject(
     SHARDS.map((shard) => ({ shard, seed: { digest: `digest-${shard}` } })),
   );
   const { leftOut } = RESTORED.result;
-  expect(plan(waiting(done, seedOf), NOW).status).toMatchObject({ restore: { leftOut } });
-  const lacks = (name: string) => (name === 'shop-0002-l01' ? null : seedOf(name));
+  expect(plan(waiting(done, initialSnapshotOf), NOW).status).toMatchObject({
+    restore: { leftOut },
+  });
+  const lacks = (name: string) => (name === 'shop-0002-l01' ? null : initialSnapshotOf(name));
   expect(records(waiting(done, lacks))).toEqual([]);
 });
 
 test('initial snapshots from an earlier attempt do not form a shard', () => {
-  const busy = courier({ state: 'busy', percentage: 40, trouble: '' });
-  const observed = waiting(busy, seedOf);
+  const busy = backupJob({ state: 'busy', percentage: 40, problem: '' });
+  const observed = waiting(busy, initialSnapshotOf);
   expect(records(observed)).toEqual([]);
   expect(plan(observed, NOW).status.restore?.progressPercentage).toBe(40);
-  expect(records(waiting({ ...courier(RESTORED), errand: 'another' }, seedOf))).toEqual([]);
+  expect(
+    records(waiting({ ...backupJob(RESTORED), taskHash: 'another' }, initialSnapshotOf)),
+  ).toEqual([]);
 });
 
 test('once one shard is formed, the others are formed without a report from the job', () => {
-  const observed = waiting(NOBODY, seedOf);
+  const observed = waiting(NO_BACKUP_JOB, initialSnapshotOf);
   const [record] = serving({ spec: SPEC }).records;
   const half = { ...observed, records: new Map([record]) };
   expect(records(half)).toMatchObject([{ shard: '0002', seed: { digest: 'digest-0002' } }]);
-  expect(news(plan(half, NOW))).not.toContain('send-courier');
+  expect(plannedChanges(plan(half, NOW))).not.toContain('send-courier');
 });
 
 test('a failed restore reports its cause and is retried after a delay or a spec change', () => {
   const message = 'shard 0001 needs 900 MiB, and its members have room for 320';
-  const failed = courier({ state: 'failed', message, endedAt: NOW });
+  const failed = backupJob({ state: 'failed', message, endedAt: NOW });
   const planned = plan(waiting(failed), NOW);
   expect(planned.status.phase).toBe('restore-failed');
   expect(condition(planned, 'Stalled')).toBe(`True RestoreFailed: ${message}`);
-  expect(news(planned)).not.toContain('dismiss-courier');
-  expect(news(plan(waiting(failed), LATER))).toContain('dismiss-courier');
-  const other = plan(waiting({ ...failed, errand: 'with less memory' }), NOW);
-  expect(news(other)).toContain('dismiss-courier');
+  expect(plannedChanges(planned)).not.toContain('dismiss-courier');
+  expect(plannedChanges(plan(waiting(failed), LATER))).toContain('dismiss-courier');
+  const other = plan(waiting({ ...failed, taskHash: 'with less memory' }), NOW);
+  expect(plannedChanges(other)).toContain('dismiss-courier');
   expect(other.status.phase).toBe('creating');
 });
 
 test('a member whose image cannot load an initial snapshot is named in the status', () => {
   const planned = plan(
-    waiting(NOBODY, () => undefined),
+    waiting(NO_BACKUP_JOB, () => undefined),
     NOW,
   );
   expect(condition(planned, 'Stalled')).toContain('the image of shop-0001-001 is too old');
-  expect(news(planned)).not.toContain('send-courier');
+  expect(plannedChanges(planned)).not.toContain('send-courier');
 });
 
 test('nothing is created while the Snapshot is incomplete', () => {
   const problem = 'Snapshot monday is not complete';
-  const restore: RestoreFacts = { origin: null, problem, courier: NOBODY, hasCourier: false };
+  const restore: RestoreState = {
+    origin: null,
+    problem,
+    backupJob: NO_BACKUP_JOB,
+    hasBackupJob: false,
+  };
   const planned = plan({ ...created({ spec: SPEC }), restore }, NOW);
   expect(planned.actions).toEqual([]);
   expect(condition(planned, 'Accepted')).toBe(`False SnapshotNotReady: snapshotName: ${problem}`);
@@ -203,15 +218,15 @@ test('a cluster that has served and lost all data is formed empty, not restored 
 
 test('a restored cluster no longer needs its Snapshot and keeps status.restore', () => {
   const observed = serving({ spec: SPEC });
-  const restore: RestoreFacts = {
+  const restore: RestoreState = {
     origin: null,
     problem: 'there is none',
-    courier: NOBODY,
-    hasCourier: true,
+    backupJob: NO_BACKUP_JOB,
+    hasBackupJob: true,
   };
   const previous = { ...plan(observed, NOW).status, restore: { place: 'p', manifest: 'm' } };
   const planned = plan({ ...observed, restore, previous }, NOW);
-  expect(news(planned)).toEqual(['dismiss-courier']);
+  expect(plannedChanges(planned)).toEqual(['dismiss-courier']);
   expect(planned.status).toMatchObject({ phase: 'available', restore: { place: 'p' } });
   expect(condition(planned, 'Accepted')).toContain('True');
 });

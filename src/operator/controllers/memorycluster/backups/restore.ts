@@ -4,32 +4,32 @@
  * served. Pure.
  */
 import type { RestoreTask } from '#backup/catalog/task.ts';
-import { describePlace } from '#api/backups.ts';
+import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
-import { clusterAccess, errandHash } from '#operator/resources/backup-job.ts';
+import { clusterAccess, taskHash } from '#operator/resources/backup-job.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { commonSeed } from '#operator/topology/formation.ts';
+import { commonInitialSnapshot } from '#operator/topology/formation.ts';
 import { memberCounts, shardMembers, shardNames } from '#operator/topology/members.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import type { Observed, RestoreFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 
-export type RestoreOrder = Extract<Action, { readonly type: 'send-courier' }>['order'];
+export type RestoreRequest = Extract<Action, { readonly type: 'send-courier' }>['jobRequest'];
 
 export interface Restoration {
   /** The backup job to run; null if no job is needed yet, or any longer. */
-  readonly order: RestoreOrder | null;
+  readonly jobRequest: RestoreRequest | null;
   /** The digest of the initial snapshot of each unformed shard; null if not known yet. */
-  readonly seeds: ReadonlyMap<string, string | null>;
+  readonly snapshotDigests: ReadonlyMap<string, string | null>;
   /** Why the restore is blocked; '' if it is not. */
-  readonly trouble: string;
+  readonly problem: string;
 }
 
 /** Delay before a failed restore is retried. */
-const AGAIN_MS = 300_000;
+const RETRY_MS = 300_000;
 /** Maximum number of entries in `status.restore.leftOut`. */
 const MOST_LEFT_OUT = 20;
 
@@ -44,7 +44,7 @@ interface NewShard {
   }[];
 }
 
-interface Terms extends Pick<RestoreTask, 'maxmemoryBytes'> {
+interface RestoreInputs extends Pick<RestoreTask, 'maxmemoryBytes'> {
   /** '' if not known yet. */
   readonly clusterId: string;
   /** RFC 3339. */
@@ -55,45 +55,50 @@ interface Terms extends Pick<RestoreTask, 'maxmemoryBytes'> {
 export function planRestoration(
   observed: Observed,
   context: ClusterContext,
-  terms: Terms,
+  inputs: RestoreInputs,
 ): Restoration | null {
   const { restore, records } = observed;
   if (restore === null || hasServed(observed.previous)) return null;
   const shards = newShards(observed, context);
   if (shards.length === 0) return null;
-  const seeds = (of: (shard: NewShard) => string | null): Restoration['seeds'] =>
-    new Map(shards.map((shard) => [shard.name, of(shard)]));
+  const snapshotDigests = (
+    of: (shard: NewShard) => string | null,
+  ): Restoration['snapshotDigests'] => new Map(shards.map((shard) => [shard.name, of(shard)]));
   // If any bootstrap record exists, the initial snapshots of all shards were complete when it was created.
-  const held = seeds(({ members }) => commonSeed(members));
+  const held = snapshotDigests(({ members }) => commonInitialSnapshot(members));
   if (records.size > 0 && [...held.values()].every((digest) => digest !== null)) {
-    return { order: null, seeds: held, trouble: '' };
+    return { jobRequest: null, snapshotDigests: held, problem: '' };
   }
-  const unknown = seeds(() => null);
-  if (restore.origin === null) return { order: null, seeds: unknown, trouble: restore.problem };
+  const unknown = snapshotDigests(() => null);
+  if (restore.origin === null)
+    return { jobRequest: null, snapshotDigests: unknown, problem: restore.problem };
   const waits = shards.some(({ members }) => members.some(({ status }) => status === null));
-  if (terms.clusterId === '' || waits) return { order: null, seeds: unknown, trouble: '' };
+  if (inputs.clusterId === '' || waits)
+    return { jobRequest: null, snapshotDigests: unknown, problem: '' };
   const old = shards.flatMap(({ members }) =>
     members.filter(({ status }) => status?.seed === undefined),
   );
   if (old.length > 0) {
-    const trouble = `the image of ${old[0].name} is too old to restore a backup`;
-    return { order: null, seeds: unknown, trouble };
+    const problem = `the image of ${old[0].name} is too old to restore a backup`;
+    return { jobRequest: null, snapshotDigests: unknown, problem };
   }
-  const order = orderOf(restore.origin, context, shards, terms);
-  const { courier } = restore;
-  const isItsOwn = courier.errand === errandHash(order.task);
-  const { facts } = courier;
-  if (isItsOwn && facts.state === 'done' && facts.result.type === 'restored') {
-    const given = new Map(facts.result.seeds.map(({ shard, digest }) => [shard, digest]));
-    const isWhole = shards.every((shard) => commonSeed(shard.members) === given.get(shard.name));
-    return { order, seeds: isWhole ? held : unknown, trouble: '' };
+  const jobRequest = jobRequestOf(restore.origin, context, shards, inputs);
+  const { backupJob } = restore;
+  const isItsOwn = backupJob.taskHash === taskHash(jobRequest.task);
+  const { job } = backupJob;
+  if (isItsOwn && job.state === 'done' && job.result.type === 'restored') {
+    const given = new Map(job.result.seeds.map(({ shard, digest }) => [shard, digest]));
+    const allUploaded = shards.every(
+      (shard) => commonInitialSnapshot(shard.members) === given.get(shard.name),
+    );
+    return { jobRequest, snapshotDigests: allUploaded ? held : unknown, problem: '' };
   }
-  return { order, seeds: unknown, trouble: isItsOwn ? troubleOf(restore) : '' };
+  return { jobRequest, snapshotDigests: unknown, problem: isItsOwn ? problemOf(restore) : '' };
 }
 
-function troubleOf({ courier: { facts } }: RestoreFacts): string {
-  if (facts.state === 'failed') return facts.message;
-  return facts.state === 'busy' ? facts.trouble : '';
+function problemOf({ backupJob: { job } }: RestoreState): string {
+  if (job.state === 'failed') return job.message;
+  return job.state === 'busy' ? job.problem : '';
 }
 
 function statusOf({ members }: Observed, name: string) {
@@ -113,12 +118,12 @@ function newShards(observed: Observed, { name, spec }: ClusterContext): readonly
   });
 }
 
-function orderOf(
-  { backups, manifest }: NonNullable<RestoreFacts['origin']>,
+function jobRequestOf(
+  { backups, manifest }: NonNullable<RestoreState['origin']>,
   context: ClusterContext,
   shards: readonly NewShard[],
-  { clusterId, maxmemoryBytes, now }: Terms,
-): RestoreOrder {
+  { clusterId, maxmemoryBytes, now }: RestoreInputs,
+): RestoreRequest {
   const { spec } = context;
   const task: RestoreTask = {
     task: 'restore',
@@ -153,15 +158,14 @@ export function restoreActions(
   if (restore === null) return [];
   const dismiss: Action = { type: 'dismiss-courier' };
   // All shards are formed.
-  if (restoration === null) return restore.hasCourier ? [dismiss] : [];
-  const { order } = restoration;
-  if (order === null) return [];
-  const { facts, errand } = restore.courier;
-  if (facts.state === 'absent') return [{ type: 'send-courier', order }];
-  const isOver =
-    facts.state === 'failed' && Date.parse(now) - Date.parse(facts.endedAt) >= AGAIN_MS;
-  const isOther = errand !== errandHash(order.task);
-  return isOver || isOther || facts.state === 'speechless' ? [dismiss] : [];
+  if (restoration === null) return restore.hasBackupJob ? [dismiss] : [];
+  const { jobRequest } = restoration;
+  if (jobRequest === null) return [];
+  const { job, taskHash: errand } = restore.backupJob;
+  if (job.state === 'absent') return [{ type: 'send-courier', jobRequest }];
+  const isOver = job.state === 'failed' && Date.parse(now) - Date.parse(job.endedAt) >= RETRY_MS;
+  const isOther = errand !== taskHash(jobRequest.task);
+  return isOver || isOther || job.state === 'speechless' ? [dismiss] : [];
 }
 
 /** Returns `status.restore`, which identifies the restored backup. It is kept after the restore has ended. */
@@ -173,13 +177,13 @@ export function reportRestore({
   if (restore === null || origin === null || hasServed(previous)) {
     return previous?.restore === undefined ? {} : { restore: previous.restore };
   }
-  const { facts } = restore.courier;
-  const percentage = facts.state === 'busy' ? facts.percentage : null;
-  const isDone = facts.state === 'done' && facts.result.type === 'restored';
-  const leftOut = isDone ? facts.result.leftOut.slice(0, MOST_LEFT_OUT) : [];
+  const { job } = restore.backupJob;
+  const percentage = job.state === 'busy' ? job.percentage : null;
+  const isDone = job.state === 'done' && job.result.type === 'restored';
+  const leftOut = isDone ? job.result.leftOut.slice(0, MOST_LEFT_OUT) : [];
   return {
     restore: {
-      place: describePlace(origin.backups),
+      place: describeLocation(origin.backups),
       manifest: origin.manifest,
       ...(percentage === null ? {} : { progressPercentage: percentage }),
       ...(leftOut.length === 0 ? {} : { leftOut }),
@@ -193,7 +197,7 @@ export function hasServed(status: MemoryClusterStatus | undefined): boolean {
 }
 
 /** Returns true if a new cluster with this spec is restored from a backup. */
-export function beginsWithBackup(spec: MemoryClusterSpec): boolean {
+export function isRestoredFromBackup(spec: MemoryClusterSpec): boolean {
   const isAsked = spec.snapshotName !== '' || spec.restoreFrom !== undefined;
   return isAsked && spec.storage.adoptClusterId === '';
 }

@@ -2,12 +2,12 @@
  * Tests a cluster's automatic Snapshots: the daily schedule, retention, copies, verification and the final Snapshot.
  */
 import { expect, test } from 'vitest';
-import type { SnapshotFacts, Observed } from '#operator/controllers/memorycluster/observed.ts';
+import type { SnapshotSummary, Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   CLUSTER_ID,
-  news,
+  plannedChanges,
   reasonOf,
   running,
   serving,
@@ -21,17 +21,17 @@ const SPEC = {
 const NIGHT = '2026-01-10T03:10:00.000Z';
 const DAY = '2026-01-10T12:00:00.000Z';
 
-function snapshot(createdAt: string, phase: string, more: Partial<SnapshotFacts> = {}) {
+function snapshot(createdAt: string, phase: string, more: Partial<SnapshotSummary> = {}) {
   const name = `s-${createdAt}`;
   const message = phase === 'failed' ? 'the disk is full' : '';
   const reason = phase === 'failed' ? 'Failed' : '';
-  const facts = { name, uid: 'u', source: 'automated', clusterId: CLUSTER_ID, message } as const;
-  const read = { verify: false, verifiedAt: '', verdict: { reason: 'NotAsked', message: '' } };
+  const summary = { name, uid: 'u', source: 'automated', clusterId: CLUSTER_ID, message } as const;
+  const read = { verify: false, verifiedAt: '', verification: { reason: 'NotAsked', message: '' } };
   const rest = { copyOf: '', isCut: false, completedAt: '' };
-  return { ...facts, ...read, ...rest, reason, phase, createdAt, ...more };
+  return { ...summary, ...read, ...rest, reason, phase, createdAt, ...more };
 }
 
-function at(now: string, snapshots: readonly SnapshotFacts[], spec: object = {}): Plan {
+function at(now: string, snapshots: readonly SnapshotSummary[], spec: object = {}): Plan {
   return plan({ ...serving({ spec: { ...SPEC, ...spec } }), snapshots }, now);
 }
 
@@ -42,7 +42,7 @@ function health({ status }: Plan): string {
 
 test('a cluster creates one Snapshot in its window, without an owner reference', () => {
   const planned = at(NIGHT, []);
-  expect(news(planned)).toEqual(['create Snapshot shop-auto-20260110']);
+  expect(plannedChanges(planned)).toEqual(['create Snapshot shop-auto-20260110']);
   const made = planned.actions.find(({ type }) => type === 'create');
   expect(made).toMatchObject({
     manifest: {
@@ -51,21 +51,21 @@ test('a cluster creates one Snapshot in its window, without an owner reference',
     },
   });
   expect(made).not.toHaveProperty('manifest.metadata.ownerReferences');
-  expect(news(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')]))).toEqual([]);
-  expect(news(at(DAY, []))).toEqual([]);
-  expect(news(at(NIGHT, [], { snapshotRetentionLimit: 0 }))).toEqual([]);
+  expect(plannedChanges(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')]))).toEqual([]);
+  expect(plannedChanges(at(DAY, []))).toEqual([]);
+  expect(plannedChanges(at(NIGHT, [], { snapshotRetentionLimit: 0 }))).toEqual([]);
 });
 
 test('a nightly snapshot gets another name if an earlier cluster has used its name', () => {
   const earlier = snapshot(NIGHT, 'available', { name: 'shop-auto-20260110', clusterId: 'other' });
-  expect(news(at(NIGHT, [earlier]))).toEqual(['create Snapshot shop-auto-20260110-2']);
+  expect(plannedChanges(at(NIGHT, [earlier]))).toEqual(['create Snapshot shop-auto-20260110-2']);
 });
 
 test('a failed Snapshot is retried after a delay, with three attempts per window', () => {
   const failed = (minute: number) => snapshot(`2026-01-10T03:0${minute}:00Z`, 'failed');
-  expect(news(at(NIGHT, [failed(5)]))).toEqual([]);
-  expect(news(at(NIGHT, [failed(0)]))).toEqual(['create Snapshot shop-auto-20260110-2']);
-  expect(news(at(NIGHT, [failed(0), failed(0), failed(0)]))).toEqual([]);
+  expect(plannedChanges(at(NIGHT, [failed(5)]))).toEqual([]);
+  expect(plannedChanges(at(NIGHT, [failed(0)]))).toEqual(['create Snapshot shop-auto-20260110-2']);
+  expect(plannedChanges(at(NIGHT, [failed(0), failed(0), failed(0)]))).toEqual([]);
 });
 
 test('retention deletes old Snapshots, but not the newest good one or any that this cluster did not create automatically', () => {
@@ -77,14 +77,14 @@ test('retention deletes old Snapshots, but not the newest good one or any that t
     snapshot(old[0], 'available', { source: 'final' }),
   ];
   const failed = snapshot('2026-01-04T03:00:00Z', 'failed');
-  expect(news(at(DAY, [...others, ...good, failed]))).toEqual([
+  expect(plannedChanges(at(DAY, [...others, ...good, failed]))).toEqual([
     `delete-snapshot s-${failed.createdAt}`,
     `delete-snapshot s-${old[1]}`,
     `delete-snapshot s-${old[0]}`,
   ]);
-  expect(news(at(DAY, [snapshot('2026-01-08T03:00:00Z', 'available'), good[0]]))).toEqual([
-    `delete-snapshot s-${old[0]}`,
-  ]);
+  expect(plannedChanges(at(DAY, [snapshot('2026-01-08T03:00:00Z', 'available'), good[0]]))).toEqual(
+    [`delete-snapshot s-${old[0]}`],
+  );
 });
 
 test.each([
@@ -101,14 +101,14 @@ test.each([
 const FAR = { backupCopies: { s3: { bucket: 'far-away' } } };
 const GOOD = snapshot('2026-01-10T03:00:00Z', 'available', { name: 'shop-auto-20260110' });
 
-function copy(createdAt: string, phase: string, copyOf = GOOD.name): SnapshotFacts {
+function copy(createdAt: string, phase: string, copyOf = GOOD.name): SnapshotSummary {
   return snapshot(createdAt, phase, { name: `copy-${createdAt}`, copyOf });
 }
 
 test('with backupCopies, each automatic Snapshot is copied when it is complete', () => {
-  expect(news(at(DAY, [GOOD]))).toEqual([]);
+  expect(plannedChanges(at(DAY, [GOOD]))).toEqual([]);
   const planned = at(DAY, [GOOD], FAR);
-  expect(news(planned)).toEqual(['create Snapshot shop-auto-20260110-copy']);
+  expect(plannedChanges(planned)).toEqual(['create Snapshot shop-auto-20260110-copy']);
   expect(planned.actions.find(({ type }) => type === 'create')).toMatchObject({
     manifest: {
       metadata: { labels: { 'holdfast.dev/source': 'automated' } },
@@ -121,25 +121,29 @@ test('with backupCopies, each automatic Snapshot is copied when it is complete',
   });
   const young = '2026-01-10T11:55:00Z';
   const failed = copy('2026-01-10T11:00:00Z', 'failed');
-  expect(news(at(DAY, [GOOD, copy(young, 'creating')], FAR))).toEqual([]);
-  expect(news(at(DAY, [GOOD, copy(young, 'failed')], FAR))).toEqual([]);
-  expect(news(at(DAY, [GOOD, failed], FAR))).toEqual(['create Snapshot shop-auto-20260110-copy-2']);
-  expect(news(at(DAY, [GOOD, failed, failed, failed], FAR))).toEqual([]);
-  expect(news(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')], FAR))).toEqual([]);
+  expect(plannedChanges(at(DAY, [GOOD, copy(young, 'creating')], FAR))).toEqual([]);
+  expect(plannedChanges(at(DAY, [GOOD, copy(young, 'failed')], FAR))).toEqual([]);
+  expect(plannedChanges(at(DAY, [GOOD, failed], FAR))).toEqual([
+    'create Snapshot shop-auto-20260110-copy-2',
+  ]);
+  expect(plannedChanges(at(DAY, [GOOD, failed, failed, failed], FAR))).toEqual([]);
+  expect(plannedChanges(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')], FAR))).toEqual(
+    [],
+  );
 });
 
 test('retention also applies to copies, and no Snapshot is deleted while it is being copied', () => {
   const days = ['2026-01-03', '2026-01-02', '2026-01-01'].map((day) => `${day}T03:00:00Z`);
   const originals = days.map((time) => snapshot(time, 'available'));
   const copies = days.map((time) => copy(time, 'available', `s-${time}`));
-  expect(news(at(DAY, [...originals, ...copies]))).toEqual([
+  expect(plannedChanges(at(DAY, [...originals, ...copies]))).toEqual([
     `delete-snapshot s-${days[1]}`,
     `delete-snapshot s-${days[2]}`,
     `delete-snapshot copy-${days[1]}`,
     `delete-snapshot copy-${days[2]}`,
   ]);
   const byHand = snapshot(DAY, 'creating', { source: 'manual', copyOf: `s-${days[2]}` });
-  expect(news(at(DAY, [...originals, byHand]))).toEqual([`delete-snapshot s-${days[1]}`]);
+  expect(plannedChanges(at(DAY, [...originals, byHand]))).toEqual([`delete-snapshot s-${days[1]}`]);
 });
 
 const WEEKLY = { snapshotVerifyDays: 7 };
@@ -148,30 +152,30 @@ test('the newest automatic Snapshot is verified if none was verified within snap
   const read = (verifiedAt: string) =>
     snapshot('2026-01-03T03:00:00Z', 'available', { name: 'old', verify: true, verifiedAt });
   const asked = [`verify-snapshot ${GOOD.name}`];
-  expect(news(at(DAY, [GOOD]))).toEqual([]);
-  expect(news(at(DAY, [GOOD], WEEKLY))).toEqual(asked);
-  expect(news(at(DAY, [GOOD, read('2026-01-03T12:00:00Z')], WEEKLY))).toEqual(
+  expect(plannedChanges(at(DAY, [GOOD]))).toEqual([]);
+  expect(plannedChanges(at(DAY, [GOOD], WEEKLY))).toEqual(asked);
+  expect(plannedChanges(at(DAY, [GOOD, read('2026-01-03T12:00:00Z')], WEEKLY))).toEqual(
     expect.not.arrayContaining(asked),
   );
-  expect(news(at(DAY, [GOOD, read('2026-01-03T11:59:59Z')], WEEKLY))).toEqual(
+  expect(plannedChanges(at(DAY, [GOOD, read('2026-01-03T11:59:59Z')], WEEKLY))).toEqual(
     expect.arrayContaining(asked),
   );
-  expect(news(at(DAY, [{ ...GOOD, verify: true }], WEEKLY))).toEqual([]);
-  expect(news(at(DAY, [snapshot(DAY, 'creating')], WEEKLY))).toEqual([]);
+  expect(plannedChanges(at(DAY, [{ ...GOOD, verify: true }], WEEKLY))).toEqual([]);
+  expect(plannedChanges(at(DAY, [snapshot(DAY, 'creating')], WEEKLY))).toEqual([]);
 });
 
 test('if the newest Snapshot fails verification, the previous one is kept too', () => {
-  const verdict = { reason: 'NotWhole', message: 'block 7 is damaged' };
+  const verification = { reason: 'NotWhole', message: 'block 7 is damaged' };
   const days = ['2026-01-04', '2026-01-03', '2026-01-02'].map((day) => `${day}T03:00:00Z`);
   const [bad, good, old] = days.map((time) => snapshot(time, 'available'));
-  const planned = at(DAY, [{ ...bad, verify: true, verdict }, good, old]);
-  expect(news(planned)).toEqual([`delete-snapshot ${old.name}`]);
+  const planned = at(DAY, [{ ...bad, verify: true, verification: verification }, good, old]);
+  expect(plannedChanges(planned)).toEqual([`delete-snapshot ${old.name}`]);
 });
 
 test.each([
   [
     'failed verification',
-    [{ ...GOOD, verdict: { reason: 'NotWhole', message: 'block 7 is damaged' } }],
+    [{ ...GOOD, verification: { reason: 'NotWhole', message: 'block 7 is damaged' } }],
     'NotWhole',
     'shop-auto-20260110 failed verification: block 7 is damaged',
   ],
@@ -201,12 +205,12 @@ test('backupCopies and snapshotVerifyDays are listed as inactive without automat
 const FINALIZER = 'holdfast.dev/final-snapshot';
 const LAST = { finalSnapshotName: 'goodbye', backups: SPEC.backups };
 
-function deleted(observed: Observed, snapshots: readonly SnapshotFacts[] = []): Observed {
+function deleted(observed: Observed, snapshots: readonly SnapshotSummary[] = []): Observed {
   const metadata = { ...observed.object.metadata, deletionTimestamp: DAY, finalizers: [FINALIZER] };
   return { ...observed, snapshots, object: { ...observed.object, metadata } };
 }
 
-function goodbye(phase: string, more: Partial<SnapshotFacts> = {}): SnapshotFacts {
+function goodbye(phase: string, more: Partial<SnapshotSummary> = {}): SnapshotSummary {
   return snapshot(DAY, phase, { name: 'goodbye', source: 'final', ...more });
 }
 
@@ -224,7 +228,7 @@ test('a deleted cluster keeps running until its final Snapshot is complete', () 
   const observed = serving({ spec: LAST });
   const first = plan(deleted(observed), DAY);
   expect(first).toMatchObject({ finalizers: null, status: { phase: 'snapshotting' } });
-  expect(news(first)).toContain('create Snapshot goodbye');
+  expect(plannedChanges(first)).toContain('create Snapshot goodbye');
   const making = plan(deleted(observed, [goodbye('creating')]), DAY);
   expect(making).toMatchObject({ finalizers: null, status: { phase: 'snapshotting' } });
   expect(making.actions.length).toBeGreaterThan(0);
@@ -247,12 +251,12 @@ test.each([
   ],
   ['belongs to another cluster', goodbye('available', { clusterId: 'other' }), 'already exists'],
   ['is a copy', goodbye('available', { copyOf: 'monday' }), 'already exists'],
-])('a final Snapshot that %s is reported and blocks the deletion', (_, found, words) => {
+])('a final Snapshot that %s is reported and blocks the deletion', (_, found, expected) => {
   const planned = plan(deleted(serving({ spec: LAST }), [found]), DAY);
   expect(planned.finalizers).toBeNull();
   const stalled = planned.status.conditions.find(({ type }) => type === 'Stalled');
   expect(stalled).toMatchObject({ reason: 'FinalSnapshotMissing' });
-  expect(stalled?.message).toContain(words);
+  expect(stalled?.message).toContain(expected);
 });
 
 test('without a backup location, finalSnapshotName is listed as inactive and does not block the deletion', () => {
@@ -269,7 +273,7 @@ test('deletion does not wait for a final Snapshot if the cluster has no data or 
   expect(plan(deleted(running({ spec: LAST })), DAY).finalizers).toEqual([]);
   const message = 'snapshots "goodbye" is forbidden: namespace app is being terminated';
   const refused = { reason: 'Refused', object: 'Snapshot/goodbye', message } as const;
-  const going: Observed = { ...deleted(serving({ spec: LAST })), obstacles: [refused] };
+  const going: Observed = { ...deleted(serving({ spec: LAST })), applyErrors: [refused] };
   expect(plan(going, DAY).finalizers).toEqual([]);
   const begun = goodbye('pending', { reason: 'Refused', message });
   expect(plan(deleted(serving({ spec: LAST }), [begun]), DAY).finalizers).toEqual([]);
@@ -294,8 +298,10 @@ test('a protected cluster that is deleted keeps running, and takes its final sna
   const held = plan(gone(observed), DAY);
   expect(held).toMatchObject({ finalizers: null, status: { phase: 'available' } });
   expect(reasonOf(held.status, 'Stalled')).toBe('DeletionProtected');
-  expect(news(held)).toEqual([]);
-  expect(news(plan(gone(serving({ spec: LAST })), DAY))).toEqual(['create Snapshot goodbye']);
+  expect(plannedChanges(held)).toEqual([]);
+  expect(plannedChanges(plan(gone(serving({ spec: LAST })), DAY))).toEqual([
+    'create Snapshot goodbye',
+  ]);
   expect(plan(gone(serving()), DAY).finalizers).toEqual([]);
 });
 

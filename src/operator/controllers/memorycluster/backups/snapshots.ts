@@ -3,7 +3,7 @@
  * copy in another backup location. Retention never deletes a manual Snapshot, a Snapshot of an earlier cluster with the
  * same name, or the newest good Snapshot. Pure.
  */
-import { isPlace } from '#api/backups.ts';
+import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import { OPERATOR_NAME, ANNOTATIONS, LABELS } from '#api/names.ts';
@@ -11,7 +11,7 @@ import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 
 const DAY_MS = 86_400_000;
 /** Maximum number of attempts in one window. */
@@ -33,14 +33,18 @@ export function automaticSnapshots(view: ClusterView, now: string): readonly Act
   );
   return [
     ...old.map(({ name, uid }): Action => ({ type: 'delete-snapshot', name, uid })),
-    ...(isPlace(backups) ? tonight(view, originals, now) : []),
+    ...(hasLocation(backups) ? scheduledSnapshot(view, originals, now) : []),
     ...copying(view, now),
-    ...readingBack(view, now),
+    ...verification(view, now),
   ];
 }
 
 /** Creates the Snapshot of the current window, if the window is open and one is due. */
-function tonight(view: ClusterView, own: readonly SnapshotFacts[], now: string): readonly Action[] {
+function scheduledSnapshot(
+  view: ClusterView,
+  own: readonly SnapshotSummary[],
+  now: string,
+): readonly Action[] {
   const { context, shards } = view;
   const { openedAtMs, isOpen } = lastOpening(windowOf(context), now);
   if (!isOpen || !shards.every(({ serves }) => serves)) return [];
@@ -57,7 +61,7 @@ function copying(view: ClusterView, now: string): readonly Action[] {
   const { backupCopies: backups } = view.context.spec;
   const { originals, copies } = automatic(view);
   const newest = originals.find(isGood);
-  if (!isPlace(backups) || newest === undefined) return [];
+  if (!hasLocation(backups) || newest === undefined) return [];
   const tries = copies.filter(({ copyOf }) => copyOf === newest.name);
   if (!isDue(tries, now)) return [];
   const name = freeName(view, `${newest.name}-copy`, tries);
@@ -66,7 +70,7 @@ function copying(view: ClusterView, now: string): readonly Action[] {
 }
 
 /** Requests verification of the newest backup if none was verified within `snapshotVerifyDays`. */
-function readingBack(view: ClusterView, now: string): readonly Action[] {
+function verification(view: ClusterView, now: string): readonly Action[] {
   const { snapshotVerifyDays: days } = view.context.spec;
   const { originals } = automatic(view);
   const newest = originals.find(({ phase }) => phase === 'available');
@@ -78,7 +82,7 @@ function readingBack(view: ClusterView, now: string): readonly Action[] {
 }
 
 /** @param tries the earlier attempts at the same Snapshot, newest first */
-function isDue(tries: readonly SnapshotFacts[], now: string): boolean {
+function isDue(tries: readonly SnapshotSummary[], now: string): boolean {
   const [last] = tries;
   if (last === undefined) return true;
   const restedMs = Date.parse(now) - Date.parse(last.createdAt);
@@ -89,7 +93,7 @@ function isDue(tries: readonly SnapshotFacts[], now: string): boolean {
 function freeName(
   { observed }: ClusterView,
   base: string,
-  tries: readonly SnapshotFacts[],
+  tries: readonly SnapshotSummary[],
 ): string {
   for (let number = tries.length + 1; ; number++) {
     const name = number === 1 ? base : `${base}-${number}`;
@@ -103,8 +107,8 @@ function windowOf({ spec, uid }: ClusterContext): string {
 
 /** Returns the automatic Snapshots that have this cluster's ID, newest first. */
 function automatic({ observed, clusterId }: ClusterView): {
-  readonly originals: readonly SnapshotFacts[];
-  readonly copies: readonly SnapshotFacts[];
+  readonly originals: readonly SnapshotSummary[];
+  readonly copies: readonly SnapshotSummary[];
 } {
   const own = observed.snapshots
     .filter((one) => one.source === 'automated' && one.clusterId === clusterId)
@@ -115,15 +119,15 @@ function automatic({ observed, clusterId }: ClusterView): {
   return { originals, copies };
 }
 
-function isGood({ phase, verdict }: SnapshotFacts): boolean {
+function isGood({ phase, verification: verdict }: SnapshotSummary): boolean {
   return phase === 'available' && verdict.reason !== 'NotWhole';
 }
 
 function expired(
-  own: readonly SnapshotFacts[],
+  own: readonly SnapshotSummary[],
   days: number,
   now: string,
-): readonly SnapshotFacts[] {
+): readonly SnapshotSummary[] {
   // A backup that failed verification may still be intact, for example if the store did not respond.
   const kept = [own.find(isGood), own.find(({ phase }) => phase === 'available')];
   return own.filter((one) => {
@@ -165,12 +169,13 @@ export function backupHealth(view: ClusterView, now: string): Health {
     const message = 'automatic snapshots are disabled';
     return { status: 'Unknown', reason: 'NotConfigured', message };
   }
-  if (!isPlace(backups)) {
+  if (!hasLocation(backups)) {
     const message = 'automatic snapshots are enabled but have no backup location: set spec.backups';
     return { status: 'False', reason: 'NoPlace', message };
   }
   const { originals, copies } = automatic(view);
-  const isOver = ({ phase }: SnapshotFacts): boolean => phase === 'available' || phase === 'failed';
+  const isOver = ({ phase }: SnapshotSummary): boolean =>
+    phase === 'available' || phase === 'failed';
   const last = originals.find(isOver);
   if (last === undefined) {
     const message = `the first automatic snapshot will be taken in the window ${windowOf(view.context)}`;
@@ -183,12 +188,14 @@ export function backupHealth(view: ClusterView, now: string): Health {
     const message = `automatic snapshots are overdue: the last one is ${last.name}`;
     return { status: 'False', reason: 'Overdue', message };
   }
-  const read = originals.find(({ verdict }) => ['Whole', 'NotWhole'].includes(verdict.reason));
-  if (read?.verdict.reason === 'NotWhole') {
-    const message = `${read.name} failed verification: ${read.verdict.message}`;
+  const read = originals.find(({ verification: verdict }) =>
+    ['Whole', 'NotWhole'].includes(verdict.reason),
+  );
+  if (read?.verification.reason === 'NotWhole') {
+    const message = `${read.name} failed verification: ${read.verification.message}`;
     return { status: 'False', reason: 'NotWhole', message };
   }
-  const copy = (isPlace(backupCopies) ? copies : []).find(
+  const copy = (hasLocation(backupCopies) ? copies : []).find(
     (one) => isOver(one) || Date.parse(now) - Date.parse(one.createdAt) > DAY_MS,
   );
   if (copy !== undefined && copy.phase !== 'available') {

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { PeerHint } from '#admin-client/wire.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
-import { whyHidden } from './addresses.ts';
+import { whyUnreachableByClients } from './addresses.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
-  inShort,
+  summarizeActions,
   NOW,
   serving,
   withApplied,
@@ -27,7 +27,7 @@ function withAll(observed: Observed, status: Partial<MemberStatus>): Observed {
 }
 
 /** Returns a cluster whose members can advertise a Service and present the certificate that is in the Secret. */
-function able(spec: object = {}): Observed {
+function withServiceSupport(spec: object = {}): Observed {
   const observed = serving({ spec });
   const clientNotAfter = observed.certificates.shown?.notAfter ?? '';
   return withAll(observed, {
@@ -37,19 +37,19 @@ function able(spec: object = {}): Observed {
 }
 
 function memberServices(observed: Observed): readonly string[] {
-  return inShort(plan(observed, NOW)).filter((line) => /Service shop-\d/.test(line));
+  return summarizeActions(plan(observed, NOW)).filter((line) => /Service shop-\d/.test(line));
 }
 
 /** Returns the peer hint for shop-0001-002 that is sent to the members. */
 function hint(observed: Observed): PeerHint | undefined {
-  const told = plan(observed, NOW).actions.find((action) => action.type === 'put-peers');
-  return told?.type === 'put-peers'
-    ? told.peers.find(({ name }) => name === 'shop-0001-002')
+  const hints = plan(observed, NOW).actions.find((action) => action.type === 'put-peers');
+  return hints?.type === 'put-peers'
+    ? hints.peers.find(({ name }) => name === 'shop-0001-002')
     : undefined;
 }
 
 test('each data member gets a Service, which is advertised to clients once it exists', () => {
-  const before = able();
+  const before = withServiceSupport();
   expect(memberServices(before)).toEqual([FIRST, SECOND]);
   expect(hint(before)?.clientHost).toBeUndefined();
   const after = withApplied(before, plan(before, NOW).actions);
@@ -64,7 +64,7 @@ test('members of the previous version keep advertising their pod names', () => {
 });
 
 test('a member gets its Service only when it presents a certificate with the Service name', () => {
-  const observed = able();
+  const observed = withServiceSupport();
   const certificates = { clientNotAfter: '2026-01-02T00:00:00.000Z', peerNotAfter: '' };
   const late = withMember(observed, changed(observed, 'shop-0001-002', { certificates }));
   expect(memberServices(late)).toEqual([FIRST]);
@@ -74,7 +74,7 @@ test('a member gets its Service only when it presents a certificate with the Ser
 });
 
 test('a renewed certificate keeps the advertised Service, and a certificate without its name does not', () => {
-  const observed = able();
+  const observed = withServiceSupport();
   const there = withApplied(observed, plan(observed, NOW).actions);
   const showing = (namesMembers: boolean): Observed => {
     const shown = { namesMembers, notAfter: '2027-01-01T00:00:00.000Z' };
@@ -85,13 +85,13 @@ test('a renewed certificate keeps the advertised Service, and a certificate with
 });
 
 test('without TLS a member needs no certificate for its Service', () => {
-  const observed = able({ tlsEnabled: false });
+  const observed = withServiceSupport({ tlsEnabled: false });
   const bare = { ...observed, certificates: { ...observed.certificates, shown: null } };
   expect(memberServices(bare)).toEqual([FIRST, SECOND]);
 });
 
 test('a Service of the same name with another owner is not advertised', () => {
-  const observed = able();
+  const observed = withServiceSupport();
   const there = withApplied(observed, plan(observed, NOW).actions);
   const key = 'Service/shop-0001-002';
   const theirs = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'shop-0001-002' } };
@@ -101,30 +101,34 @@ test('a Service of the same name with another owner is not advertised', () => {
 
 test('peer hints contain the pod addresses of all shards, and are not sent again when an address changes', () => {
   const observed = serving({ spec: { numShards: 2 } });
-  const told = (peersHash: string, ip: string) => {
+  const hints = (peersHash: string, ip: string) => {
     const known = [...observed.members.values()].reduce(
-      (sum, facts) =>
-        withMember(sum, { ...facts, pod: facts.pod && { ...facts.pod, ip }, peersHash }),
+      (sum, observedMember) =>
+        withMember(sum, {
+          ...observedMember,
+          pod: observedMember.pod && { ...observedMember.pod, ip },
+          peersHash,
+        }),
       observed,
     );
     return plan(known, NOW).actions.flatMap((action) =>
       action.type === 'put-peers' ? [action] : [],
     );
   };
-  const news = told('', '10.0.0.1').find(({ member }) => member === 'shop-0002-001');
+  const news = hints('', '10.0.0.1').find(({ member }) => member === 'shop-0002-001');
   expect(news?.peers).toHaveLength(6);
   expect(news?.peers.filter(({ address }) => address !== '10.0.0.1')).toEqual([]);
-  expect(told(news?.hash ?? '', '10.0.0.9')).toEqual([]);
+  expect(hints(news?.hash ?? '', '10.0.0.9')).toEqual([]);
 });
 
 test('a new shard receives slots only when clients can resolve its primary', () => {
   const observed = serving();
   const why = (secondsReady: number, status: Partial<MemberStatus>): string | undefined => {
-    const { pod, ...facts } = changed(observed, 'shop-0001-001', status);
+    const { pod, ...observedMember } = changed(observed, 'shop-0001-001', status);
     const readySince = new Date(Date.parse(NOW) - secondsReady * 1000).toISOString();
-    const seen = withMember(observed, { ...facts, pod: pod && { ...pod, readySince } });
+    const seen = withMember(observed, { ...observedMember, pod: pod && { ...pod, readySince } });
     const view = viewCluster(seen, NOW);
-    return view === null ? undefined : whyHidden(view, view.shards, NOW);
+    return view === null ? undefined : whyUnreachableByClients(view, view.shards, NOW);
   };
   const clientHost = 'shop-0001-001.app.svc.cluster.local';
   expect(why(1, { slots: [], clientHost })).toContain('until clients can reach shop-0001-001');

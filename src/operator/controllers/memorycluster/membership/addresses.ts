@@ -31,7 +31,10 @@ export function memberServiceActions(
   view: Seen & { readonly members: readonly Member[] },
 ): readonly Action[] {
   return view.members
-    .filter((member) => member.kind === 'data' && (isThere(view, member) || mayHave(view, member)))
+    .filter(
+      (member) =>
+        member.kind === 'data' && (hasService(view, member) || canUseService(view, member)),
+    )
     .map((member) => ({ type: 'apply', manifest: memberService(view.context, member) }));
 }
 
@@ -39,13 +42,15 @@ export function memberServiceActions(
 export function clientHostOf(view: Seen, member: Member): string | undefined {
   const { shown } = view.observed.certificates;
   const named = !view.context.spec.tlsEnabled || shown?.namesMembers === true;
-  return named && isThere(view, member) ? memberServiceHost(view.context, member.name) : undefined;
+  return named && hasService(view, member)
+    ? memberServiceHost(view.context, member.name)
+    : undefined;
 }
 
 /** Returns true if `member` advertises its stable Service address. */
-export function isFoundForGood({ observed, context }: Seen, member: string): boolean {
-  const told = observed.members.get(member)?.status?.clientHost;
-  return told === memberServiceHost(context, member);
+export function hasStableAddress({ observed, context }: Seen, member: string): boolean {
+  const advertised = observed.members.get(member)?.status?.clientHost;
+  return advertised === memberServiceHost(context, member);
 }
 
 /**
@@ -53,9 +58,9 @@ export function isFoundForGood({ observed, context }: Seen, member: string): boo
  *
  * @param now RFC 3339
  */
-export function isNew(view: Seen, name: string, now: string): boolean {
+export function isAddressPropagating(view: Seen, name: string, now: string): boolean {
   const since = view.observed.members.get(name)?.pod?.readySince ?? '';
-  const knownMs = isFoundForGood(view, name) ? ROUTES_KNOWN_MS : NAMES_KNOWN_MS;
+  const knownMs = hasStableAddress(view, name) ? ROUTES_KNOWN_MS : NAMES_KNOWN_MS;
   return since !== '' && Date.parse(now) - Date.parse(since) < knownMs;
 }
 
@@ -65,23 +70,27 @@ export function isNew(view: Seen, name: string, now: string): boolean {
  *
  * @param now RFC 3339
  */
-export function whyHidden(view: Seen, shards: readonly ShardView[], now: string): string {
+export function whyUnreachableByClients(
+  view: Seen,
+  shards: readonly ShardView[],
+  now: string,
+): string {
   for (const { primary, leaving } of shards) {
     if (leaving || primary === undefined || primary.status.slots.length > 0) continue;
     const pod = view.observed.members.get(primary.name)?.pod;
-    if (pod?.ready === true && !isNew(view, primary.name, now)) continue;
+    if (pod?.ready === true && !isAddressPropagating(view, primary.name, now)) continue;
     return `slot migration is paused until clients can reach ${primary.name}`;
   }
   return '';
 }
 
-function isThere({ observed, context }: Seen, member: Member): boolean {
+function hasService({ observed, context }: Seen, member: Member): boolean {
   const live = observed.live.get(`Service/${memberServiceName(member.name)}`);
   return live !== undefined && ownedBy(context.uid)(live);
 }
 
 /** Returns true if the member can advertise its Service and its certificate is valid for the Service name. */
-function mayHave({ observed, context }: Seen, member: Member): boolean {
+function canUseService({ observed, context }: Seen, member: Member): boolean {
   const status = observed.members.get(member.name)?.status;
   if (status?.clientHost === undefined) return false;
   if (!context.spec.tlsEnabled) return true;

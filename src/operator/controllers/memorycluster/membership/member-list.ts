@@ -19,13 +19,13 @@ import { claimsOf, clusterIdOf } from '#operator/controllers/memorycluster/stora
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 type Known = Pick<Observed, 'live' | 'object' | 'records' | 'retiring' | 'retired' | 'isAdopted'>;
-type Wish = Pick<MemoryClusterSpec, 'numShards' | 'storage'>;
+type Desired = Pick<MemoryClusterSpec, 'numShards' | 'storage'>;
 
-export function shardsFor(known: Known, wish: Wish): readonly PlannedShard[] {
-  return planShards(wish.numShards, shardRecords(known, wish));
+export function shardsFor(known: Known, desired: Desired): readonly PlannedShard[] {
+  return planShards(desired.numShards, shardRecords(known, desired));
 }
 
-export function shardRecords(known: Known, { storage }: Pick<Wish, 'storage'>): ShardRecords {
+export function shardRecords(known: Known, { storage }: Pick<Desired, 'storage'>): ShardRecords {
   const { records, retiring, retired, isAdopted } = known;
   const id = storage.adoptClusterId;
   return {
@@ -49,7 +49,7 @@ export function heldShards(known: Pick<Observed, 'live'>, id: string): readonly 
  *
  * @param shards defaults to the shards that the spec requests, before validation
  */
-export function rosterOf(
+export function memberListOf(
   observed: Known,
   spec: MemoryClusterSpec,
   shards: readonly PlannedShard[] = shardsFor(observed, spec),

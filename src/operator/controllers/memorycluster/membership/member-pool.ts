@@ -4,7 +4,7 @@
 import { errorCode, errorMessage } from '#kube/errors.ts';
 import { NodeClient } from '#admin-client/client.ts';
 import { ADMIN_PORT } from '#api/names.ts';
-import type { MemberFacts, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { ObservedMember, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 
 /** The client certificate that the operator presents to the members of one cluster. */
 export interface OperatorIdentity {
@@ -35,13 +35,13 @@ export class MemberPool {
   }
 
   /** Fetches the member's status. On failure, `status` is null and `error` has the reason. */
-  async ask(
+  async fetchStatus(
     cluster: string,
     name: string,
-    pod: PodFacts | null,
+    pod: ObservedPod | null,
     clusterId: string | undefined,
-  ): Promise<MemberFacts> {
-    const nothing = (error: string): MemberFacts => ({
+  ): Promise<ObservedMember> {
+    const nothing = (error: string): ObservedMember => ({
       name,
       pod,
       status: null,
@@ -63,12 +63,12 @@ export class MemberPool {
     }
   }
 
-  /** Returns the connection of the last {@link ask}, or null if there is none. */
+  /** Returns the connection of the last {@link fetchStatus}, or null if there is none. */
   client(cluster: string, name: string): NodeClient | null {
     return this.#connections.get(`${cluster}/${name}`)?.client ?? null;
   }
 
-  toldPeers(cluster: string, name: string, hash: string): void {
+  recordPeersSent(cluster: string, name: string, hash: string): void {
     const connection = this.#connections.get(`${cluster}/${name}`);
     if (connection !== undefined) connection.peersHash = hash;
   }
@@ -82,7 +82,7 @@ export class MemberPool {
     }
   }
 
-  #connect(key: string, pod: PodFacts, identity: OperatorIdentity): Connection {
+  #connect(key: string, pod: ObservedPod, identity: OperatorIdentity): Connection {
     const fingerprint = [pod.ip, pod.uid, identity.certificate, identity.ca].join('\0');
     const kept = this.#connections.get(key);
     if (kept?.fingerprint === fingerprint) return kept;

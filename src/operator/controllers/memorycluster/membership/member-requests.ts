@@ -55,16 +55,22 @@ export function peerActions(view: ClusterView): readonly Action[] {
     };
   });
   const hash = JSON.stringify(peers);
-  const news = view.members.filter(({ name }) => {
-    const facts = observed.members.get(name);
-    return facts !== undefined && facts.status !== null && facts.peersHash !== hash;
+  const outdated = view.members.filter(({ name }) => {
+    const observedMember = observed.members.get(name);
+    return (
+      observedMember !== undefined &&
+      observedMember.status !== null &&
+      observedMember.peersHash !== hash
+    );
   });
-  if (news.length === 0) return [];
+  if (outdated.length === 0) return [];
   const found = peers.map((peer) => {
     const address = addressOf(view, peer.name);
     return address === '' ? peer : { ...peer, address };
   });
-  return news.map(({ name }): Action => ({ type: 'put-peers', member: name, hash, peers: found }));
+  return outdated.map(
+    ({ name }): Action => ({ type: 'put-peers', member: name, hash, peers: found }),
+  );
 }
 
 /**

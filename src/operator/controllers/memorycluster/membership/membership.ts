@@ -2,13 +2,13 @@
  * Turns each shard's next membership step (replacing a lost disk, adding a member or removing one) into an action.
  * `#operator/topology/membership.ts` chooses the step, for both the operator and local mode. Pure.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { MembershipStep } from '#operator/topology/membership.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { isNew } from './addresses.ts';
+import { isAddressPropagating } from './addresses.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
 /**
@@ -25,7 +25,7 @@ export function membershipActions(view: ClusterView, now: string): readonly Acti
       return [{ type: 'set-aside', member, memberId, reason, configIndex, term }];
     }
     if (step.step === 'hand-over') {
-      if (isNew(view, step.member, now)) return [];
+      if (isAddressPropagating(view, step.member, now)) return [];
       const { leader, memberId, configIndex, term } = step;
       const command = null;
       return [{ type: 'hand-over', member: leader, configIndex, term, target: memberId, command }];
@@ -73,9 +73,9 @@ export function replacing(shard: ShardView): string | null {
   const { membership, newcomers, departed } = shard;
   const step = membership === null ? null : describe(membership, shard);
   if (step !== null || !isReshaping(shard)) return step;
-  if (newcomers.length > 0) return `${andMore(newcomers)} is being created`;
+  if (newcomers.length > 0) return `${truncatedList(newcomers)} is being created`;
   return departed.length > 0
-    ? `${andMore(departed)} has left its shard and is being deleted`
+    ? `${truncatedList(departed)} has left its shard and is being deleted`
     : null;
 }
 

@@ -6,7 +6,7 @@ import type { KubeClient } from '#kube/client.ts';
 import { ApiError } from '#kube/errors.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { NodeFacts } from '#operator/topology/eligible-nodes.ts';
+import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const FRESH_MS = 60_000;
@@ -17,9 +17,9 @@ const PAGE = 100;
 
 export class NodeReader {
   readonly #client: Pick<KubeClient, 'pages'>;
-  #nodes: ReadonlyMap<string, NodeFacts> = new Map();
+  #nodes: ReadonlyMap<string, ObservedNode> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
-  #reading: Promise<ReadonlyMap<string, NodeFacts>> | null = null;
+  #reading: Promise<ReadonlyMap<string, ObservedNode>> | null = null;
 
   constructor(client: Pick<KubeClient, 'pages'>) {
     this.#client = client;
@@ -29,7 +29,7 @@ export class NodeReader {
    * Returns the nodes by name, at most a minute old. If the caller `chooses` zones, the list is at most a second old,
    * so that it includes new nodes.
    */
-  async read(chooses = false): Promise<ReadonlyMap<string, NodeFacts>> {
+  async read(chooses = false): Promise<ReadonlyMap<string, ObservedNode>> {
     const ageMs = performance.now() - this.#readAtMs;
     if (ageMs < (chooses ? JUST_NOW_MS : FRESH_MS)) return this.#nodes;
     this.#reading ??= this.#list().finally(() => {
@@ -38,11 +38,11 @@ export class NodeReader {
     return this.#reading;
   }
 
-  async #list(): Promise<ReadonlyMap<string, NodeFacts>> {
-    const nodes = new Map<string, NodeFacts>();
+  async #list(): Promise<ReadonlyMap<string, ObservedNode>> {
+    const nodes = new Map<string, ObservedNode>();
     try {
       for await (const { items } of this.#client.pages('Node', '', { limit: PAGE })) {
-        for (const node of items) nodes.set(node.metadata.name, factsOf(node));
+        for (const node of items) nodes.set(node.metadata.name, observeNode(node));
       }
       this.#nodes = nodes;
     } catch (error) {
@@ -53,7 +53,7 @@ export class NodeReader {
   }
 }
 
-function factsOf(node: KubeObject): NodeFacts {
+function observeNode(node: KubeObject): ObservedNode {
   const { labels = {} } = node.metadata;
   return {
     zone: labels[ZONE] ?? '',

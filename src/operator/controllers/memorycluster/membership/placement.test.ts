@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import type { KubeObject } from '#kube/object.ts';
-import type { Observed, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { Observed, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
@@ -83,22 +83,22 @@ test('a member keeps its zone if its volume exists or is being provisioned, or i
 test('a member is reassigned if its volume was provisioned in another zone', () => {
   const base = seen(withChangedClaims(running(), withVolume));
   const name = 'shop-0001-l01';
-  const look = (observed: Observed, pod: Partial<PodFacts>): Observed => {
-    const facts = changed(observed, name, {});
-    if (facts.pod === null) throw new Error(`${name} has no pod`);
-    return withMember(observed, { ...facts, pod: { ...facts.pod, ...pod } });
+  const withPod = (observed: Observed, pod: Partial<ObservedPod>): Observed => {
+    const observedMember = changed(observed, name, {});
+    if (observedMember.pod === null) throw new Error(`${name} has no pod`);
+    return withMember(observed, { ...observedMember, pod: { ...observedMember.pod, ...pod } });
   };
   const unschedulable = '0/3 nodes are available: 1 node(s) had volume node affinity conflict';
-  const stuck = look(base, { zone: '', unschedulable });
+  const stuck = withPod(base, { zone: '', unschedulable });
   const freed = placement(stuck);
   expect(freed.zones[`${name}-1`]).toBeUndefined();
   expect(freed.restarted).toEqual([`${name}-0`]);
   expect(JSON.stringify(freed.sets[0])).not.toContain('nodeAffinity');
   // The member has no zone until its pod is scheduled.
   const applied = withChangedClaims(withApplied(stuck, plan(stuck, NOW).actions), withVolume);
-  const waiting = placement(look(applied, { zone: '', unschedulable: '' }));
+  const waiting = placement(withPod(applied, { zone: '', unschedulable: '' }));
   expect(waiting.zones[`${name}-1`]).toBeUndefined();
-  const found = placement(look(applied, { zone: 'zone-b', unschedulable: '' }));
+  const found = placement(withPod(applied, { zone: 'zone-b', unschedulable: '' }));
   expect(found.zones[`${name}-1`]).toBe('zone-b');
 });
 
@@ -131,10 +131,10 @@ test("a voter that is bound to a different zone than its volume is reassigned to
   });
   // The pod runs, so its volume is accessible from both zones.
   expect(placement(base)).toEqual({ zones: ZONES, sets: [], restarted: [] });
-  const { pod, ...facts } = changed(base, name, {});
+  const { pod, ...observedMember } = changed(base, name, {});
   const unschedulable = "1 node(s) didn't match PersistentVolume's node affinity";
   const pending = pod && { ...pod, ip: '', ready: false, zone: '', unschedulable };
-  const stuck = withMember(base, { ...facts, status: null, pod: pending });
+  const stuck = withMember(base, { ...observedMember, status: null, pod: pending });
   const { zones, sets, restarted } = placement(stuck);
   expect(zones).toEqual({ ...ZONES, [`${name}-1`]: 'zone-b' });
   expect(JSON.stringify(sets)).toContain('"values":["zone-b"]');

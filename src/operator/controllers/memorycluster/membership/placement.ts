@@ -7,7 +7,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { ANNOTATIONS } from '#api/names.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { assignZones, usableZones } from '#operator/topology/zones.ts';
-import type { Intent } from '#operator/controllers/memorycluster/accept.ts';
+import type { DesiredState } from '#operator/controllers/memorycluster/accept.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 /** Matches the message of older and newer schedulers when a volume is not accessible from a node. */
@@ -16,15 +16,15 @@ export const VOLUME_ELSEWHERE = /volume node affinity|PersistentVolume's node af
 /** Returns the zones by member name. A member without an entry runs where its volume is, or anywhere. */
 export function placeMembers(
   observed: Observed,
-  { spec, zoneSpread }: Intent,
-  roster: readonly Member[],
+  { spec, zoneSpread }: DesiredState,
+  memberList: readonly Member[],
   claimOf: (member: Member) => KubeObject | undefined,
 ): ReadonlyMap<string, string> {
   if (zoneSpread === 'Disabled') return new Map();
   const usable = usableZones(spec.topology.zones, observed.zones);
   const fixed = new Map<string, string>();
   // Leaving members do not count, so new members can use their zones.
-  const members = roster.filter(({ leaving = false }) => !leaving);
+  const members = memberList.filter(({ leaving = false }) => !leaving);
   const free = members.filter((member) => {
     const claim = claimOf(member);
     const zone = zoneOf(claim);
@@ -34,12 +34,12 @@ export function placeMembers(
       }
       return true;
     }
-    const place = zoneOfVolume(observed, member, claim);
-    if (place !== '') fixed.set(member.name, place);
-    return place !== '';
+    const volumeZone = zoneOfVolume(observed, member, claim);
+    if (volumeZone !== '') fixed.set(member.name, volumeZone);
+    return volumeZone !== '';
   });
   const assigned = assignZones(free, usable, fixed);
-  const leaving = roster.filter((member) => member.leaving === true && zoneOf(claimOf(member)));
+  const leaving = memberList.filter((member) => member.leaving === true && zoneOf(claimOf(member)));
   if (leaving.length === 0) return assigned;
   return new Map([...assigned, ...leaving.map((one) => [one.name, zoneOf(claimOf(one))] as const)]);
 }

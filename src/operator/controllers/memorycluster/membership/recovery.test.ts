@@ -102,8 +102,11 @@ test('a shard that recovers with only a log member has a valid status', () => {
   let observed = lost();
   const { memberId = '' } = serving().members.get(alone)?.status ?? {};
   for (const { name } of observed.members.values()) {
-    const facts = changed(serving(), name, { voters: [memberId], leader: memberId });
-    observed = withMember(observed, name === alone ? facts : { ...facts, status: null });
+    const observedMember = changed(serving(), name, { voters: [memberId], leader: memberId });
+    observed = withMember(
+      observed,
+      name === alone ? observedMember : { ...observedMember, status: null },
+    );
   }
   const { status } = plan(observed, NOW);
   const parsed = parseManifest('MemoryCluster', { ...observed.object, status });

@@ -3,7 +3,7 @@
  * administrator forces a shard that has permanently lost its majority to continue with one surviving member. The
  * condition that reports the loss contains the exact annotation to set. Pure.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import {
   describeRemainder,
   planRecovery,
@@ -59,12 +59,12 @@ export function describeLoss(view: ClusterView, lost: readonly ShardView[]): str
   const texts = lost.map((shard) => {
     const remainder = remainderOf(shard);
     if (remainder === null) return `shard ${shard.name} has lost its majority`;
-    const order = (argument: string): string =>
+    const instruction = (argument: string): string =>
       `annotate the MemoryCluster with holdfast.dev/${RECOVER}=${argument}@${token}`;
-    return `shard ${shard.name} ${describeRemainder(remainder, shard.name, order)}`;
+    return `shard ${shard.name} ${describeRemainder(remainder, shard.name, instruction)}`;
   });
   for (const { plan } of givenRecoveries(view)) {
     if ('waitsFor' in plan) texts.unshift(`the recovery request is waiting for ${plan.waitsFor}`);
   }
-  return andMore(texts, '; ');
+  return truncatedList(texts, '; ');
 }

@@ -9,7 +9,7 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
-  news,
+  plannedChanges,
   NOW,
   serving,
   withMember,
@@ -95,9 +95,9 @@ const STAGES: readonly [string, Stage, readonly string[], number][] = [
 test.each(STAGES)('%s', (_, stage, expected, minAvailable) => {
   const observed = at(stage);
   const result = plan(observed, NOW);
-  const told = news(result).filter((line) => !line.startsWith('put-peers'));
+  const planned = plannedChanges(result).filter((line) => !line.startsWith('put-peers'));
   expect(
-    told.map((line) => line.replace('change-membership shop-0001-001 ', 'change-membership ')),
+    planned.map((line) => line.replace('change-membership shop-0001-001 ', 'change-membership ')),
   ).toEqual(expected);
   expect(budget(result)).toBe(minAvailable);
   expect(condition(result.status, 'Reconciling')).toMatchObject({
@@ -108,7 +108,7 @@ test.each(STAGES)('%s', (_, stage, expected, minAvailable) => {
   expect(result.requeueAfterMs).toBeLessThan(1000);
   // An operator that starts here without the previous status plans the same actions.
   const again = plan({ ...observed, previous: undefined }, NOW);
-  expect(news(again)).toEqual(news(result));
+  expect(plannedChanges(again)).toEqual(plannedChanges(result));
 });
 
 test('after the old memberId is removed, the status differs only in the memberId and an Event is recorded', () => {
@@ -119,7 +119,7 @@ test('after the old memberId is removed, the status differs only in the memberId
   expect(before.status.shards[0].state).toBe('degraded');
   const after = at({ newcomer: { ready: true, voters }, voters }, base);
   const result = plan({ ...after, previous: before.status }, NOW);
-  expect(news(result).filter((line) => !line.startsWith('put-peers'))).toEqual([]);
+  expect(plannedChanges(result).filter((line) => !line.startsWith('put-peers'))).toEqual([]);
   expect(budget(result)).toBe(2);
   expect(condition(result.status, 'Reconciling')).toBeUndefined();
   expect(condition(result.status, 'QuorumHealthy')?.reason).toBe('AllVotersHealthy');
@@ -138,8 +138,8 @@ test('a deleted claim is recreated with the same name, and its StatefulSet is un
   const base = serving();
   const live = new Map(base.live);
   live.delete(`PersistentVolumeClaim/${LOST}-1`);
-  const facts = changed(base, LOST, {});
-  const away = withMember({ ...base, live }, { ...facts, pod: null, status: null });
+  const observedMember = changed(base, LOST, {});
+  const away = withMember({ ...base, live }, { ...observedMember, pod: null, status: null });
   const result = plan(away, NOW);
   const claims = result.actions.flatMap((action) =>
     action.type === 'apply' && action.manifest.kind === 'PersistentVolumeClaim'
@@ -149,7 +149,7 @@ test('a deleted claim is recreated with the same name, and its StatefulSet is un
   const claim = claims.find(({ metadata }) => metadata.name === `${LOST}-1`);
   expect(claim?.metadata.annotations).not.toHaveProperty('holdfast.dev/member-id');
   expect(claim?.metadata.annotations).toMatchObject({ 'holdfast.dev/zone': 'zone-b' });
-  expect(news(result)).toEqual([]);
+  expect(plannedChanges(result)).toEqual([]);
 });
 
 test('no member joins without a leader, and a failover is not reported as a replacement', () => {
@@ -159,7 +159,7 @@ test('no member joins without a leader, and a failover is not reported as a repl
     changed(base, 'shop-0001-001', { role: 'replica', lease: false, leader: '' }),
   );
   const result = plan(observed, NOW);
-  expect(news(result).filter((line) => !line.startsWith('put-peers'))).toEqual([]);
+  expect(plannedChanges(result).filter((line) => !line.startsWith('put-peers'))).toEqual([]);
   expect(condition(result.status, 'Reconciling')).toBeUndefined();
 });
 
@@ -182,7 +182,7 @@ test('a data member joins while a log member is the leader', () => {
     changed(base, 'shop-0001-001', empty),
   );
   const result = plan(observed, NOW);
-  expect(news(result)).toContain('join shop-0001-001');
+  expect(plannedChanges(result)).toContain('join shop-0001-001');
   expect(condition(result.status, 'Ready')?.reason).toBe('ShardUnavailable');
   expect(condition(result.status, 'QuorumHealthy')?.reason).toBe('VoterMissing');
   expect(result.status.shards[0].members[0].voter).toBe(false);
@@ -191,14 +191,14 @@ test('a data member joins while a log member is the leader', () => {
 test('a removed member that returns is instructed to archive its data', () => {
   const voters = [FIRST[0], FIRST[2], NEW];
   const result = plan(at({ newcomer: { memberId: OLD, voters: FIRST }, voters }), NOW);
-  expect(news(result)).toContain(`set-aside ${LOST} removed`);
+  expect(plannedChanges(result)).toContain(`set-aside ${LOST} removed`);
 });
 
 test('no member is replaced while the cluster is suspended', () => {
   const base = serving();
   const { cluster, object } = serving({ spec: { suspend: true }, generation: 2 });
   const observed = { ...at({ newcomer: EMPTY, voters: FIRST }, base), cluster, object };
-  expect(news(plan(observed, NOW)).some((line) => line.startsWith('join'))).toBe(false);
+  expect(plannedChanges(plan(observed, NOW)).some((line) => line.startsWith('join'))).toBe(false);
 });
 
 const DAMAGED = {

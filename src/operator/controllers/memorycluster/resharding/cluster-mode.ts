@@ -14,25 +14,25 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
  *
  * @param sets the members' StatefulSets
  */
-export function whyStillPlain(
+export function whyStillStandalone(
   { members }: Pick<Observed, 'members'>,
   sets: readonly KubeObject[],
 ): string | null {
   const data = sets.filter(({ metadata }) => metadata.labels?.[LABELS.component] === 'data');
-  const plain = data.filter(isPlain);
-  if (plain.length === 0) return null;
+  const standalone = data.filter(isStandalone);
+  if (standalone.length === 0) return null;
   const statuses = data.flatMap(({ metadata }) => members.get(metadata.name)?.status ?? []);
   const keys = Math.max(0, ...statuses.map(({ furtherKeys = 0 }) => furtherKeys));
   if (keys > 0) {
     return `clusterMode stays false: databases 1 to 15 have ${keys} keys that would be inaccessible in cluster mode; move or delete them`;
   }
-  const hasBegun = plain.length < data.length;
+  const hasBegun = standalone.length < data.length;
   if (hasBegun || statuses.some(({ role }) => role === 'primary')) return null;
   return 'clusterMode stays false until a primary reports that databases 1 to 15 are empty';
 }
 
 /** Returns true in standalone mode. The option is rendered only in that mode. */
-export function isPlain(set: KubeObject): boolean {
+export function isStandalone(set: KubeObject): boolean {
   const [container] = listAt(set, 'spec', 'template', 'spec', 'containers');
   return listAt(container, 'args').includes(`--${optionName('clusterMode')}`);
 }

@@ -2,7 +2,7 @@
  * Produces the actions, status messages and Events for slot migration and for the removal of empty shards.
  * `#operator/topology/resharding.ts` decides which slots go to which shard. Pure.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
@@ -16,19 +16,22 @@ import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/ro
 
 type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
 
-export function moveActions(view: ClusterView, { holdsSlots }: RolloutPlan): readonly Action[] {
+export function migrationActions(
+  view: ClusterView,
+  { holdsSlots }: RolloutPlan,
+): readonly Action[] {
   const { shards, resharding, context } = view;
   if (context.spec.suspend) return [];
-  if (holdsSlots) return giveAway({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) });
+  if (holdsSlots) return exportActions({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) });
   const { toDivide } = resharding;
   if (toDivide !== undefined) {
     const members = shards.flatMap(({ primary }) => primary?.name ?? []);
-    return [...giveAway(view), { type: 'divide-slots', members, shards: toDivide }];
+    return [...exportActions(view), { type: 'divide-slots', members, shards: toDivide }];
   }
-  return giveAway(view);
+  return exportActions(view);
 }
 
-function giveAway({ shards, resharding, context, observed }: ClusterView): readonly Action[] {
+function exportActions({ shards, resharding, context, observed }: ClusterView): readonly Action[] {
   return shards.flatMap(({ name, primary }): readonly Action[] => {
     const to = resharding.goals.get(name);
     if (primary === undefined) return [];
@@ -64,11 +67,11 @@ export function leftovers(view: ClusterView): readonly Action[] {
 /** Returns true while shards are being added or removed, or slots are migrating. */
 export function isResharding(view: ClusterView): boolean {
   const { observed, shards, settled, resharding } = view;
-  const isOnItsWay = (resharding.slotsToGo ?? 0) > 0;
+  const isMigrating = (resharding.slotsToGo ?? 0) > 0;
   const isUnknown =
     resharding.slotsToGo === null && observed.previous?.pendingUpdates?.resharding !== undefined;
   return (
-    isOnItsWay ||
+    isMigrating ||
     isUnknown ||
     settled.length < shards.length ||
     shards.some(({ leaving }) => leaving) ||
@@ -97,18 +100,18 @@ function goneShards({ departed, shards }: ClusterView): readonly string[] {
 }
 
 /** Describes the resharding in progress, for the Reconciling condition. */
-export function describeMoves(view: ClusterView): string {
+export function describeResharding(view: ClusterView): string {
   const { shards, settled, resharding } = view;
   const names = (those: readonly { readonly name: string }[]): string =>
-    andMore(those.map(({ name }) => name));
+    truncatedList(those.map(({ name }) => name));
   const added = shards.filter((shard) => !shard.serves && !settled.includes(shard));
   const leaving = shards.filter((shard) => shard.leaving);
   const gone = goneShards(view);
   const parts = [
     ...(added.length > 0 ? [`shard ${names(added)} is being formed`] : []),
     ...(leaving.length > 0 ? [`shard ${names(leaving)} is being emptied`] : []),
-    ...(gone.length > 0 ? [`shard ${andMore(gone)} is being removed`] : []),
-    ...(resharding.trouble === '' ? [] : [resharding.trouble]),
+    ...(gone.length > 0 ? [`shard ${truncatedList(gone)} is being removed`] : []),
+    ...(resharding.blocker === '' ? [] : [resharding.blocker]),
   ];
   if (parts.length === 0 && resharding.toDivide !== undefined) {
     return 'measuring slot sizes';

@@ -6,12 +6,12 @@ import type { MemberStatus } from '#admin-client/wire.ts';
 import { ANNOTATIONS } from '#api/names.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { rosterOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
+import { memberListOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import {
   CLUSTER_ID,
   changed,
   created,
-  news,
+  plannedChanges,
   NOW,
   running,
   serving,
@@ -34,15 +34,15 @@ function budget({ actions }: Plan): number {
 }
 
 /** Returns the planned changes, without peer hints. */
-function told(result: Plan): readonly string[] {
-  return news(result).filter((line) => !line.startsWith('put-peers'));
+function planned(result: Plan): readonly string[] {
+  return plannedChanges(result).filter((line) => !line.startsWith('put-peers'));
 }
 
 /** Returns the cluster with a new spec and with the objects that are created for that spec. */
 function asked(base: Observed, spec: object): Observed {
   const { cluster, object } = created({ spec, generation: 2 });
-  const wished = { ...base, cluster, object };
-  return withApplied(wished, plan(wished, NOW).actions);
+  const desired = { ...base, cluster, object };
+  return withApplied(desired, plan(desired, NOW).actions);
 }
 
 /** Makes the leader report these voters and learners. */
@@ -61,7 +61,7 @@ function configured(
 /** Adds a newly created member that reports this status. */
 function withNew(observed: Observed, name: string, status: Partial<MemberStatus> = {}): Observed {
   const all = running({ spec: { numReplicasPerShard: name.includes('-l') ? 0 : 2 } });
-  const facts = changed(all, name, status);
+  const observedMember = changed(all, name, status);
   const set = observed.live.get(`StatefulSet/${name}`);
   const specHash = stringAt(
     set,
@@ -73,8 +73,8 @@ function withNew(observed: Observed, name: string, status: Partial<MemberStatus>
   );
   const roleLabel = name.includes('-l') ? '' : 'replica';
   return withMember(observed, {
-    ...facts,
-    pod: facts.pod && { ...facts.pod, specHash, roleLabel },
+    ...observedMember,
+    pod: observedMember.pod && { ...observedMember.pod, specHash, roleLabel },
   });
 }
 
@@ -95,7 +95,7 @@ test('an added replica is created, catches up and is promoted, and then a log me
   });
   const certificates = { ...base.certificates, peers };
   const first = plan({ ...base, cluster, object, certificates }, NOW);
-  expect(told(first)).toEqual(['issue shop-0001-003', 'apply StatefulSet shop-0001-003']);
+  expect(planned(first)).toEqual(['issue shop-0001-003', 'apply StatefulSet shop-0001-003']);
   expect(condition(first.status, 'Accepted')?.status).toBe('True');
   expect(condition(first.status, 'Ready')?.status).toBe('True');
   expect(condition(first.status, 'QuorumHealthy')?.reason).toBe('AllVotersHealthy');
@@ -107,37 +107,40 @@ test('an added replica is created, catches up and is promoted, and then a log me
   expect(first.status.shards[0].state).toBe('available');
   expect(budget(first)).toBe(2);
 
-  const wished = asked(base, { numReplicasPerShard: 2 });
-  const empty = plan(withNew(wished, 'shop-0001-003'), NOW);
-  expect(told(empty)).toEqual(['join shop-0001-003']);
+  const desired = asked(base, { numReplicasPerShard: 2 });
+  const empty = plan(withNew(desired, 'shop-0001-003'), NOW);
+  expect(planned(empty)).toEqual(['join shop-0001-003']);
 
-  const joined = withNew(wished, 'shop-0001-003', JOINED);
+  const joined = withNew(desired, 'shop-0001-003', JOINED);
   const id = 'id-shop-0001-003';
-  expect(told(plan(configured(joined, FIRST), NOW))).toEqual([
+  expect(planned(plan(configured(joined, FIRST), NOW))).toEqual([
     `change-membership shop-0001-001 add-learner ${id}`,
   ]);
   const promoting = plan(configured(joined, FIRST, [id]), NOW);
-  expect(told(promoting)).toEqual([`change-membership shop-0001-001 promote ${id}`]);
+  expect(planned(promoting)).toEqual([`change-membership shop-0001-001 promote ${id}`]);
   expect(budget(promoting)).toBe(3);
 
   const four = configured(joined, [...FIRST, id]);
   const sending = plan({ ...four, previous: promoting.status }, NOW);
-  expect(told(sending)).toEqual([`change-membership shop-0001-001 remove ${FIRST[2]}`]);
+  expect(planned(sending)).toEqual([`change-membership shop-0001-001 remove ${FIRST[2]}`]);
   expect(budget(sending)).toBe(3);
   expect(sending.status.shards[0].members.map(({ state }) => state)).toContain('deleting');
   expect(sending.events.map(({ reason }) => reason)).toContain('MemberAdded');
 
   const left = configured(joined, [FIRST[0], FIRST[1], id]);
   const removing = plan({ ...left, previous: sending.status }, NOW);
-  expect(told(removing)).toEqual(['mark-retired shop-0001-l01-1', 'remove-member shop-0001-l01']);
+  expect(planned(removing)).toEqual([
+    'mark-retired shop-0001-l01-1',
+    'remove-member shop-0001-l01',
+  ]);
   expect(budget(removing), 'its pod still runs').toBe(3);
   // An operator that starts here without the previous status plans the same actions.
-  expect(told(plan({ ...left, previous: undefined }, NOW))).toEqual(told(removing));
+  expect(planned(plan({ ...left, previous: undefined }, NOW))).toEqual(planned(removing));
 
   const live = new Map(left.live);
   live.delete('StatefulSet/shop-0001-l01');
   const done = plan({ ...left, live, previous: removing.status }, NOW);
-  expect(told(done)).toEqual([]);
+  expect(planned(done)).toEqual([]);
   expect(budget(done)).toBe(2);
   expect(condition(done.status, 'Reconciling')).toBeUndefined();
   expect(done.events.map(({ reason }) => reason)).toContain('MemberRemoved');
@@ -151,7 +154,7 @@ test('an added replica is created, catches up and is promoted, and then a log me
 test('when replicas are removed, a leaving primary switches over first, and reclaimPolicy Delete deletes its claim', () => {
   const spec = { numReplicasPerShard: 0, storage: { reclaimPolicy: 'Delete' } };
   const ids = [...FIRST, 'id-shop-0001-l02'];
-  const wished = withNew(asked(serving(), spec), 'shop-0001-l02', {
+  const desired = withNew(asked(serving(), spec), 'shop-0001-l02', {
     ...JOINED,
     kind: 'log',
     role: 'log',
@@ -164,10 +167,10 @@ test('when replicas are removed, a leaving primary switches over first, and recl
   }));
   const second = { role: 'primary', lease: true, leader: ids[1], term: 5 } as const;
   const config = { voters: ids, learners: [], configIndex: 7, commitIndex: 9 };
-  const replica = changed(wished, 'shop-0001-001', { role: 'replica', lease: false });
+  const replica = changed(desired, 'shop-0001-001', { role: 'replica', lease: false });
   const leads = withMember(
-    withMember(wished, replica),
-    changed(wished, 'shop-0001-002', { ...second, ...config, followers }),
+    withMember(desired, replica),
+    changed(desired, 'shop-0001-002', { ...second, ...config, followers }),
   );
   const result = plan(leads, NOW);
   expect(result.actions.find(({ type }) => type === 'hand-over')).toMatchObject({
@@ -178,8 +181,8 @@ test('when replicas are removed, a leaving primary switches over first, and recl
     'shop-0001-002 is switching over to shop-0001-001 before it leaves its shard',
   );
 
-  const without = plan(configured(wished, [ids[0], ids[2], ids[3]]), NOW);
-  expect(told(without)).toEqual(['remove-member shop-0001-002']);
+  const without = plan(configured(desired, [ids[0], ids[2], ids[3]]), NOW);
+  expect(planned(without)).toEqual(['remove-member shop-0001-002']);
   const action = without.actions.find(({ type }) => type === 'remove-member');
   expect(action).toMatchObject({
     objects: [{ kind: 'PersistentVolumeClaim', name: 'shop-0001-002-1' }],
@@ -209,13 +212,13 @@ test('a member that is added again gets a new claim and does not reuse the retir
 test('members that are removed from the spec before the shard is formed are deleted', () => {
   const base = running();
   const { cluster, object } = created({ spec: { numReplicasPerShard: 0 }, generation: 2 });
-  const wished = { ...base, cluster, object };
-  const result = plan(wished, NOW);
-  expect(told(result)).toContain('remove-member shop-0001-002');
+  const desired = { ...base, cluster, object };
+  const result = plan(desired, NOW);
+  expect(planned(result)).toContain('remove-member shop-0001-002');
   expect(result.actions.find(({ type }) => type === 'remove-member')).toMatchObject({
     unless: 'shop-0001-identity',
   });
-  expect(rosterOf(wished, result.context?.spec ?? never()).map(({ name }) => name)).toEqual([
+  expect(memberListOf(desired, result.context?.spec ?? never()).map(({ name }) => name)).toEqual([
     'shop-0001-001',
     'shop-0001-002',
     'shop-0001-l01',
@@ -227,8 +230,8 @@ test('suspending a cluster also stops its leaving members', () => {
   const spec = { numReplicasPerShard: 0, suspend: true };
   const { cluster, object } = created({ spec, generation: 2 });
   const result = plan({ ...serving(), cluster, object }, NOW);
-  expect(told(result)).toContain('apply StatefulSet shop-0001-002');
-  expect(told(result).some((line) => line.startsWith('remove'))).toBe(false);
+  expect(planned(result)).toContain('apply StatefulSet shop-0001-002');
+  expect(planned(result).some((line) => line.startsWith('remove'))).toBe(false);
 });
 
 function never(): never {

@@ -5,17 +5,17 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
-import type { BootstrapRecord, MemberStatus, MovesStatus } from '#admin-client/wire.ts';
+import type { BootstrapRecord, MemberStatus, MigrationStatus } from '#admin-client/wire.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
-import { countSlots, type Gift } from '#operator/topology/balance.ts';
+import { countSlots, type SlotTransfer } from '#operator/topology/balance.ts';
 import { divide } from '#operator/topology/slot-assignment.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import { slotRangeText, type SlotRange } from '#operator/topology/slots.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { divisionConfigMap } from './slot-assignment.ts';
-import type { MemberFacts, Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { assignmentConfigMap } from './slot-assignment.ts';
+import type { ObservedMember, Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { rosterOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
+import { memberListOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import {
   changed,
   CLUSTER_ID,
@@ -27,7 +27,7 @@ import {
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
-const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
+const IDLE: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 /** Number of slots that migrate between two reconciles. */
 const PACE = 3000;
 /** Provides the state of any newly created member. */
@@ -42,7 +42,7 @@ class Cluster {
   /** The members' state on the volumes of a deleted cluster. */
   #disks: Observed['members'] = new Map();
 
-  constructor(numShards: number, status: Partial<MemberStatus> = { moves: STILL }) {
+  constructor(numShards: number, status: Partial<MemberStatus> = { moves: IDLE }) {
     const spec = { numShards, numReplicasPerShard: 0 };
     const records = plan(running({ spec }), NOW).actions.filter(({ type }) => type === 'create');
     const base = withApplied(serving({ spec }), records);
@@ -53,7 +53,7 @@ class Cluster {
     this.last = plan(this.observed, NOW);
   }
 
-  wish(numShards: number, more: object = {}): void {
+  desiredShards(numShards: number, more: object = {}): void {
     const spec = { numShards, numReplicasPerShard: 0, ...more };
     const { cluster, object } = created({ spec, generation: 2 });
     this.observed = { ...this.observed, cluster, object };
@@ -68,7 +68,7 @@ class Cluster {
     this.#replace({ records, live });
     for (const { name, status } of this.observed.members.values()) {
       const made = MADE.members.get(name)?.status ?? null;
-      if (status?.shard === shard && made !== null) this.#change(name, { ...made, moves: STILL });
+      if (status?.shard === shard && made !== null) this.#change(name, { ...made, moves: IDLE });
     }
   }
 
@@ -79,11 +79,11 @@ class Cluster {
     const claims = [...live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');
     this.#replace({ records: new Map(), retired: new Map(), live: new Map(claims) });
     this.#replace({ previous: undefined, isAdopted: false, members: new Map() });
-    this.wish(numShards, { storage: { adoptClusterId: CLUSTER_ID } });
+    this.desiredShards(numShards, { storage: { adoptClusterId: CLUSTER_ID } });
   }
 
   /** Plans one reconcile and executes its actions. */
-  look(): Plan {
+  reconcile(): Plan {
     this.#appear();
     this.last = plan(this.observed, NOW);
     this.events.push(...this.last.events.map(({ reason }) => reason));
@@ -94,12 +94,12 @@ class Cluster {
 
   /** Reconciles until no change is in progress. */
   settle(): readonly string[] {
-    const told = new Set<string>();
-    for (let looks = 0; looks < 100; looks++) {
-      const { status } = this.look();
+    const reported = new Set<string>();
+    for (let round = 0; round < 100; round++) {
+      const { status } = this.reconcile();
       const reconciling = condition(status, 'Reconciling');
-      if (reconciling === undefined && looks > 2) return [...told];
-      if (reconciling !== undefined) told.add(`${reconciling.reason}: ${reconciling.message}`);
+      if (reconciling === undefined && round > 2) return [...reported];
+      if (reconciling !== undefined) reported.add(`${reconciling.reason}: ${reconciling.message}`);
       const isServed = ['Ready', 'SlotsAssigned'].every(
         (type) => condition(status, type)?.status === 'True',
       );
@@ -108,7 +108,7 @@ class Cluster {
         `all slots are served all the time: ${JSON.stringify(status.conditions)}`,
       );
     }
-    throw new Error(`resharding did not finish: ${[...told].join(', ')}`);
+    throw new Error(`resharding did not finish: ${[...reported].join(', ')}`);
   }
 
   /** Returns the number of slots of each shard. */
@@ -129,17 +129,21 @@ class Cluster {
   #appear(): void {
     const { cluster, live } = this.observed;
     if (!cluster.ok) throw new Error('the spec cannot be read');
-    const members = rosterOf(this.observed, cluster.value.spec).map(({ name }): MemberFacts => {
-      const set = live.get(`StatefulSet/${name}`);
-      if (set === undefined) return { name, pod: null, status: null, error: '', peersHash: '' };
-      const known = this.observed.members.get(name);
-      if (known !== undefined && known.status !== null) return known;
-      const made = this.#disks.get(name) ?? changed(MADE, name, { moves: STILL });
-      const path = ['spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash];
-      const pod = made.pod && { ...made.pod, ready: true, specHash: stringAt(set, ...path) };
-      return { ...made, pod };
+    const members = memberListOf(this.observed, cluster.value.spec).map(
+      ({ name }): ObservedMember => {
+        const set = live.get(`StatefulSet/${name}`);
+        if (set === undefined) return { name, pod: null, status: null, error: '', peersHash: '' };
+        const known = this.observed.members.get(name);
+        if (known !== undefined && known.status !== null) return known;
+        const made = this.#disks.get(name) ?? changed(MADE, name, { moves: IDLE });
+        const path = ['spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash];
+        const pod = made.pod && { ...made.pod, ready: true, specHash: stringAt(set, ...path) };
+        return { ...made, pod };
+      },
+    );
+    this.#replace({
+      members: new Map(members.map((observedMember) => [observedMember.name, observedMember])),
     });
-    this.#replace({ members: new Map(members.map((facts) => [facts.name, facts])) });
   }
 
   #do(action: Action): void {
@@ -163,15 +167,20 @@ class Cluster {
         return;
       }
       case 'put-moves':
-        this.#move(action.member, action.to);
+        this.#migrate(action.member, action.to);
         return;
       case 'divide-slots': {
         const { cluster, object } = this.observed;
         if (!cluster.ok) throw new Error('the spec cannot be read');
         const { name, uid = '' } = object.metadata;
-        const place = { name, uid, namespace: 'app', clusterDomain: 'cluster.local' };
-        const context = { ...place, spec: cluster.value.spec, operatorNamespace: '', userId: 1000 };
-        this.#write(divisionConfigMap(context, divide(action.shards, this.slotBytes)));
+        const identity = { name, uid, namespace: 'app', clusterDomain: 'cluster.local' };
+        const context = {
+          ...identity,
+          spec: cluster.value.spec,
+          operatorNamespace: '',
+          userId: 1000,
+        };
+        this.#write(assignmentConfigMap(context, divide(action.shards, this.slotBytes)));
         return;
       }
       case 'mark-retired': {
@@ -246,7 +255,7 @@ class Cluster {
   }
 
   /** Migrates the first slots of the first goal. */
-  #move(member: string, to: readonly Gift[]): void {
+  #migrate(member: string, to: readonly SlotTransfer[]): void {
     const [gift] = to;
     if (gift === undefined) return;
     const [[first, last]] = gift.slots;
@@ -311,7 +320,7 @@ test('scaling from one shard to three, two and three serves all slots throughout
   const cluster = new Cluster(1);
   cluster.settle();
   expect(cluster.names('Service')).toContain('shop-primary');
-  cluster.wish(3);
+  cluster.desiredShards(3);
   expect(cluster.settle()).toEqual([
     'Resharding: shard 0002, 0003 is being formed',
     'Resharding: slots are migrating between shards',
@@ -320,7 +329,7 @@ test('scaling from one shard to three, two and three serves all slots throughout
   expect(cluster.names('Service')).not.toContain('shop-primary');
   expect(cluster.last.status.effective?.numShards).toBe(3);
 
-  cluster.wish(2);
+  cluster.desiredShards(2);
   expect(cluster.settle()).toEqual([
     'Resharding: shard 0003 is being emptied',
     'Resharding: shard 0003 is being removed',
@@ -340,7 +349,7 @@ test('scaling from one shard to three, two and three serves all slots throughout
     'Resharded',
   ]);
 
-  cluster.wish(3);
+  cluster.desiredShards(3);
   cluster.settle();
   expect(Object.keys(cluster.sizes()), 'a shard name is never reused').toEqual([
     '0001',
@@ -350,9 +359,9 @@ test('scaling from one shard to three, two and three serves all slots throughout
 });
 
 test('slots of unequal size are assigned by size once, and the assignment survives an operator restart', () => {
-  const cluster = new Cluster(2, { moves: STILL, memoryBytes: 2 ** 29, maxmemoryBytes: 2 ** 30 });
+  const cluster = new Cluster(2, { moves: IDLE, memoryBytes: 2 ** 29, maxmemoryBytes: 2 ** 30 });
   cluster.slotBytes.fill(10, 0, 4096);
-  cluster.wish(3);
+  cluster.desiredShards(3);
   expect(cluster.settle()).toEqual([
     'Resharding: shard 0003 is being formed',
     'Resharding: slots are migrating between shards',
@@ -365,35 +374,35 @@ test('slots of unequal size are assigned by size once, and the assignment surviv
   // Later writes cause no migration, even without the previous status.
   cluster.slotBytes.fill(1);
   cluster.observed = { ...cluster.observed, previous: undefined };
-  for (let looks = 0; looks < 5; looks++) {
-    expect(cluster.look().actions.map(({ type }) => type)).not.toContain('put-moves');
+  for (let round = 0; round < 5; round++) {
+    expect(cluster.reconcile().actions.map(({ type }) => type)).not.toContain('put-moves');
   }
   expect(cluster.sizes()).toEqual(sizes);
-  cluster.wish(2);
+  cluster.desiredShards(2);
   cluster.settle();
   expect(Object.keys(cluster.sizes())).toEqual(['0001', '0002']);
 });
 
 test('progress is reported as a percentage of the slots to migrate', () => {
   const cluster = new Cluster(2);
-  cluster.wish(4);
-  const told: number[] = [];
-  for (let looks = 0; looks < 12; looks++) {
-    const { pendingUpdates } = cluster.look().status;
+  cluster.desiredShards(4);
+  const reported: number[] = [];
+  for (let round = 0; round < 12; round++) {
+    const { pendingUpdates } = cluster.reconcile().status;
     const progress = pendingUpdates?.resharding?.progressPercentage;
-    if (progress !== undefined) told.push(progress);
+    if (progress !== undefined) reported.push(progress);
   }
-  expect(told).toEqual(told.toSorted((one, other) => one - other));
-  expect(told.length).toBeGreaterThan(3);
+  expect(reported).toEqual(reported.toSorted((one, other) => one - other));
+  expect(reported.length).toBeGreaterThan(3);
   expect(cluster.last.status.pendingUpdates).toBeUndefined();
 });
 
 test('reverting a scale-out midway migrates the slots back and removes the new shard', () => {
   const cluster = new Cluster(2);
-  cluster.wish(3);
-  for (let looks = 0; looks < 6; looks++) cluster.look();
+  cluster.desiredShards(3);
+  for (let round = 0; round < 6; round++) cluster.reconcile();
   expect(cluster.sizes()['0003']).toBeGreaterThan(0);
-  cluster.wish(2);
+  cluster.desiredShards(2);
   cluster.settle();
   expect(cluster.sizes()).toEqual({ '0001': 8192, '0002': 8192 });
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
@@ -402,8 +411,8 @@ test('reverting a scale-out midway migrates the slots back and removes the new s
 test('resharding waits for members whose version cannot migrate slots, and names them', () => {
   const cluster = new Cluster(2, {});
   for (const count of [1, 3]) {
-    cluster.wish(count);
-    const { status } = cluster.look();
+    cluster.desiredShards(count);
+    const { status } = cluster.reconcile();
     expect(condition(status, 'Accepted')).toMatchObject({
       status: 'False',
       reason: 'ShardsWait',
@@ -414,10 +423,10 @@ test('resharding waits for members whose version cannot migrate slots, and names
 });
 
 test('a scale-in that the data does not fit is rejected before any migration, with the sizes in the message', () => {
-  const full = { moves: STILL, memoryBytes: 600 * 2 ** 20, maxmemoryBytes: 1000 * 2 ** 20 };
+  const full = { moves: IDLE, memoryBytes: 600 * 2 ** 20, maxmemoryBytes: 1000 * 2 ** 20 };
   const cluster = new Cluster(2, full);
-  cluster.wish(1);
-  const { status, actions } = cluster.look();
+  cluster.desiredShards(1);
+  const { status, actions } = cluster.reconcile();
   expect(condition(status, 'Accepted')).toMatchObject({
     reason: 'DataTooLarge',
     message:
@@ -427,14 +436,14 @@ test('a scale-in that the data does not fit is rejected before any migration, wi
 });
 
 test('resharding continues while a shard briefly has no primary', () => {
-  for (const wish of [2, 4]) {
+  for (const desiredShards of [2, 4]) {
     const cluster = new Cluster(3);
-    cluster.wish(wish);
-    for (let looks = 0; looks < 2; looks++) cluster.look();
+    cluster.desiredShards(desiredShards);
+    for (let round = 0; round < 2; round++) cluster.reconcile();
     const before = cluster.last.status.shards.map(({ name }) => name);
-    const facts = changed(cluster.observed, 'shop-0001-001', { lease: false });
-    cluster.observed = withMember(cluster.observed, facts);
-    const { status } = cluster.look();
+    const observedMember = changed(cluster.observed, 'shop-0001-001', { lease: false });
+    cluster.observed = withMember(cluster.observed, observedMember);
+    const { status } = cluster.reconcile();
     expect(status.shards.map(({ name }) => name)).toEqual(before);
     expect(condition(status, 'Accepted')?.status).toBe('True');
   }
@@ -442,10 +451,10 @@ test('resharding continues while a shard briefly has no primary', () => {
 
 test('an operator without the previous status continues the resharding', () => {
   const cluster = new Cluster(3);
-  cluster.wish(1);
-  for (let looks = 0; looks < 60; looks++) {
-    cluster.look();
-    if (looks % 3 === 0) cluster.observed = { ...cluster.observed, previous: undefined };
+  cluster.desiredShards(1);
+  for (let round = 0; round < 60; round++) {
+    cluster.reconcile();
+    if (round % 3 === 0) cluster.observed = { ...cluster.observed, previous: undefined };
   }
   expect(cluster.sizes()).toEqual({ '0001': 16_384 });
   expect(shardsOfSets(cluster)).toEqual(['0001']);
@@ -453,30 +462,30 @@ test('an operator without the previous status continues the resharding', () => {
 
 test('a cluster that adopts volumes gets the shards that those volumes belong to', () => {
   const cluster = new Cluster(3);
-  cluster.wish(2);
+  cluster.desiredShards(2);
   cluster.settle();
-  cluster.wish(3);
+  cluster.desiredShards(3);
   cluster.settle();
   const sizes = cluster.sizes();
   cluster.remake(3);
-  for (let looks = 0; looks < 6; looks++) cluster.look();
+  for (let round = 0; round < 6; round++) cluster.reconcile();
   expect(cluster.sizes()).toEqual(sizes);
   cluster.settle();
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002', '0004']);
   // The removed shard, which only the other shards know about, is not recreated.
-  cluster.wish(3);
+  cluster.desiredShards(3);
   cluster.settle();
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002', '0004']);
 });
 
 test('the slots of a lost shard are unowned until a new shard is formed with them', () => {
   const cluster = new Cluster(3);
-  cluster.wish(2);
+  cluster.desiredShards(2);
   cluster.settle();
   cluster.lose('0002');
-  cluster.look();
+  cluster.reconcile();
   expect(condition(cluster.last.status, 'Ready')?.status).toBe('False');
-  for (let looks = 0; looks < 12; looks++) cluster.look();
+  for (let round = 0; round < 12; round++) cluster.reconcile();
   expect(cluster.sizes()).toEqual({ '0001': 8192, '0002': 8192 });
   expect(condition(cluster.last.status, 'Ready')?.status).toBe('True');
 });
@@ -486,13 +495,13 @@ test('an added shard starts empty, even if the cluster was restored from a backu
   const restore: Observed['restore'] = {
     origin: null,
     problem: 'the Snapshot is gone',
-    courier: { facts: { state: 'absent' }, errand: '' },
-    hasCourier: false,
+    backupJob: { job: { state: 'absent' }, taskHash: '' },
+    hasBackupJob: false,
   };
-  cluster.wish(3, { snapshotName: 'monday' });
+  cluster.desiredShards(3, { snapshotName: 'monday' });
   cluster.observed = { ...cluster.observed, restore };
-  for (let looks = 0; looks < 20; looks++) {
-    cluster.look();
+  for (let round = 0; round < 20; round++) {
+    cluster.reconcile();
     cluster.observed = { ...cluster.observed, previous: undefined };
   }
   expect(cluster.sizes()).toEqual({ '0001': 5462, '0002': 5461, '0003': 5461 });

@@ -3,7 +3,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { decideShards as decide } from '#operator/topology/shard-count.ts';
 import type { ShardsDecision } from '#operator/topology/shard-count.ts';
-import { isPlain } from './cluster-mode.ts';
+import { isStandalone } from './cluster-mode.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import {
   existingMembers,
@@ -24,6 +24,6 @@ export function decideShards(
       return { ...member, status: observed.members.get(member.name)?.status ?? null };
     }),
     going: going.map(({ name }) => name),
-    hindrance: sets.some(isPlain) ? 'its members still run in standalone mode' : '',
+    blocker: sets.some(isStandalone) ? 'its members still run in standalone mode' : '',
   });
 }

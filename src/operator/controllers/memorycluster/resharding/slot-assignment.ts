@@ -7,30 +7,30 @@ import { stringAt } from '#kube/object.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { ownedMetadata } from '#operator/resources/manifest.ts';
 import { slotsConfigMapName } from '#api/names.ts';
-import type { Division } from '#operator/topology/slot-assignment.ts';
+import type { SlotAssignment } from '#operator/topology/slot-assignment.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 const KEY = 'slots.json';
 
-export function divisionConfigMap(context: ClusterContext, division: Division): Manifest {
+export function assignmentConfigMap(context: ClusterContext, assignment: SlotAssignment): Manifest {
   return {
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: ownedMetadata(context, slotsConfigMapName(context.name)),
-    data: { [KEY]: JSON.stringify(division) },
+    data: { [KEY]: JSON.stringify(assignment) },
   };
 }
 
 /** Returns the stored assignment, or null if there is none. */
-export function keptDivision(
+export function storedAssignment(
   { live }: Pick<Observed, 'live'>,
   { name, uid }: Pick<ClusterContext, 'name' | 'uid'>,
-): Division | null {
+): SlotAssignment | null {
   const object = live.get(`ConfigMap/${slotsConfigMapName(name)}`);
   if (object === undefined || !ownedBy(uid)(object)) return null;
   try {
-    const kept = JSON.parse(stringAt(object, 'data', KEY)) as Partial<Division>;
-    return kept.slots === undefined || kept.known === undefined ? null : (kept as Division);
+    const kept = JSON.parse(stringAt(object, 'data', KEY)) as Partial<SlotAssignment>;
+    return kept.slots === undefined || kept.known === undefined ? null : (kept as SlotAssignment);
   } catch {
     // The ConfigMap was overwritten with invalid content. The assignment is computed again.
     return null;

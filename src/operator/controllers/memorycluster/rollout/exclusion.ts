@@ -15,7 +15,7 @@ export const UNREADY_MS = 300_000;
 export const SLOTS_WAIT = 'slot migration is paused until the restarts finish';
 
 /** Uses the state that the primaries report, because the operator's last instruction may not have reached them. */
-export function areSlotsMoving({ shards }: ClusterView): boolean {
+export function areSlotsMigrating({ shards }: ClusterView): boolean {
   return shards.some(({ primary }) => {
     const { slotsToGo = 0, moving = null } = primary?.status.moves ?? {};
     return slotsToGo > 0 || moving !== null;
@@ -28,12 +28,13 @@ export function areSlotsMoving({ shards }: ClusterView): boolean {
  * @param now RFC 3339
  */
 export function isStuck(view: ClusterView, member: Member, now: string): boolean {
-  const { members, troubles, obstacles, live } = view.observed;
-  const facts = members.get(member.name);
-  if (isHealthy(facts)) return false;
-  if (hasFullDisk(facts) || troubles.some((one) => one.member === member.name)) return true;
-  const pod = facts?.pod ?? null;
-  if (pod === null) return !live.has(`StatefulSet/${member.name}`) && obstacles.length > 0;
+  const { members, podFailures, applyErrors, live } = view.observed;
+  const observedMember = members.get(member.name);
+  if (isHealthy(observedMember)) return false;
+  if (hasFullDisk(observedMember) || podFailures.some((one) => one.member === member.name))
+    return true;
+  const pod = observedMember?.pod ?? null;
+  if (pod === null) return !live.has(`StatefulSet/${member.name}`) && applyErrors.length > 0;
   if (pod.deleting && pod.ready) return false;
   return pod.unschedulable !== '' || Date.parse(now) - Date.parse(pod.readySince) >= UNREADY_MS;
 }

@@ -7,17 +7,17 @@
 /**
  * `calm`: healthy and not updating. `aside`: suspended, being deleted or not formed yet; no other cluster waits for it.
  */
-export type Standing = 'calm' | 'updating' | 'unhealthy' | 'aside';
+export type UpgradeState = 'calm' | 'updating' | 'unhealthy' | 'aside';
 
 export class Fleet {
-  readonly #standings = new Map<string, Standing>();
+  readonly #states = new Map<string, UpgradeState>();
 
-  note(cluster: string, standing: Standing): void {
-    this.#standings.set(cluster, standing);
+  record(cluster: string, state: UpgradeState): void {
+    this.#states.set(cluster, state);
   }
 
   forget(cluster: string): void {
-    this.#standings.delete(cluster);
+    this.#states.delete(cluster);
   }
 
   /**
@@ -25,6 +25,6 @@ export class Fleet {
    * as unhealthy.
    */
   isCalm(others: readonly string[]): boolean {
-    return others.every((other) => ['calm', 'aside'].includes(this.#standings.get(other) ?? ''));
+    return others.every((other) => ['calm', 'aside'].includes(this.#states.get(other) ?? ''));
   }
 }

@@ -7,7 +7,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { isOpen } from '#operator/topology/windows.ts';
-import { isPlain } from '#operator/controllers/memorycluster/resharding/cluster-mode.ts';
+import { isStandalone } from '#operator/controllers/memorycluster/resharding/cluster-mode.ts';
 import { hasFullDisk } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
@@ -17,7 +17,7 @@ import {
   growingClaims,
   isChangingClaim,
   isCurrent,
-  isInItsTurn,
+  isMidUpdate,
   liveSet,
 } from '#operator/controllers/memorycluster/objects.ts';
 import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
@@ -58,7 +58,9 @@ function changesAccess(view: ClusterView): boolean {
     const live = liveSet(view, member);
     if (live === undefined || member.kind !== 'data' || member.leaving === true) return false;
     const desired = desiredSet(view, member);
-    return isPlain(live) !== isPlain(desired) || certificateOf(live) !== certificateOf(desired);
+    return (
+      isStandalone(live) !== isStandalone(desired) || certificateOf(live) !== certificateOf(desired)
+    );
   });
 }
 
@@ -83,11 +85,11 @@ function relievesMemory({ context, shards, memory }: ClusterView): boolean {
  * @param now RFC 3339
  */
 export function cannotWait(view: ClusterView, member: Member, now: string): boolean {
-  if (isChangingClaim(view, member) || isInItsTurn(view, member)) return true;
-  const { members, troubles } = view.observed;
-  if (troubles.some((trouble) => trouble.member === member.name)) return true;
-  const facts = members.get(member.name);
-  const pod = facts?.pod ?? null;
-  if (pod === null || pod.ready || hasFullDisk(facts)) return false;
+  if (isChangingClaim(view, member) || isMidUpdate(view, member)) return true;
+  const { members, podFailures } = view.observed;
+  if (podFailures.some((podFailure) => podFailure.member === member.name)) return true;
+  const observedMember = members.get(member.name);
+  const pod = observedMember?.pod ?? null;
+  if (pod === null || pod.ready || hasFullDisk(observedMember)) return false;
   return pod.unschedulable !== '' || Date.parse(now) - Date.parse(pod.readySince) >= UNREADY_MS;
 }

@@ -6,7 +6,7 @@
  * operations that are read back from that field are executed. Any operator instance can therefore resume one, and
  * nothing is deleted twice. rollout.ts orders the restarts, as for any other change.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -18,11 +18,11 @@ import { wantedClaim } from '#operator/controllers/memorycluster/objects.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 
-type Order = NonNullable<MemoryClusterStatus['runningCommands']>[number];
+type RequestedOperation = NonNullable<MemoryClusterStatus['runningCommands']>[number];
 
-export interface OrdersPlan {
+export interface OperationsPlan {
   /** The running operations, each with its unfinished members. */
-  readonly running: readonly Order[];
+  readonly running: readonly RequestedOperation[];
   readonly ended: readonly EndedCommand[];
   /** Members whose pods still have to be deleted. */
   readonly restarts: ReadonlySet<string>;
@@ -33,23 +33,24 @@ export interface OrdersPlan {
 const WITHDRAWN =
   'Withdrawn: the annotation was changed; a member that has already started will finish';
 
-export function planOrders(view: ClusterView): OrdersPlan {
+export function planOperations(view: ClusterView): OperationsPlan {
   const before = view.observed.previous?.runningCommands ?? [];
   if (view.context.spec.paused) {
     return { running: before, ended: [], restarts: new Set(), rebuild: undefined };
   }
   const given = newCommands(view).filter(({ name }) => name === 'restart' || name === 'rebuild');
   const staying = new Map(stayingMembers(view).map((member) => [member.name, member]));
-  const running: Order[] = [];
+  const running: RequestedOperation[] = [];
   const ended: EndedCommand[] = [];
-  for (const order of before) {
-    const members = order.members.filter(({ name, uid }) => {
+  for (const operation of before) {
+    const members = operation.members.filter(({ name, uid }) => {
       const member = staying.get(name);
-      return member !== undefined && !isBack(view, order.name, member, uid);
+      return member !== undefined && !isBack(view, operation.name, member, uid);
     });
-    if (members.length === 0) ended.push({ ...order, result: 'Done' });
-    else if (given.some((command) => isSame(command, order))) running.push({ ...order, members });
-    else ended.push({ ...order, result: WITHDRAWN });
+    if (members.length === 0) ended.push({ ...operation, result: 'Done' });
+    else if (given.some((command) => isSame(command, operation)))
+      running.push({ ...operation, members });
+    else ended.push({ ...operation, result: WITHDRAWN });
   }
   const toGo = (command: string): readonly Member[] =>
     (running.find(({ name }) => name === command)?.members ?? []).flatMap(({ name, uid }) => {
@@ -61,16 +62,18 @@ export function planOrders(view: ClusterView): OrdersPlan {
     const claim = newestClaim(view, member);
     return claim === undefined ? [] : [{ member, claim }];
   });
-  for (const command of given.filter((one) => !before.some((order) => isSame(one, order)))) {
-    const order = takeUp(view, command);
-    if (typeof order === 'string') ended.push({ ...command, result: refusalText(order) });
-    else running.push(order);
+  for (const command of given.filter(
+    (one) => !before.some((operation) => isSame(one, operation)),
+  )) {
+    const operation = acceptOperation(view, command);
+    if (typeof operation === 'string') ended.push({ ...command, result: refusalText(operation) });
+    else running.push(operation);
   }
   return { running, ended, restarts, rebuild };
 }
 
-function isSame(command: GivenCommand, order: Order): boolean {
-  return command.name === order.name && command.token === order.token;
+function isSame(command: GivenCommand, operation: RequestedOperation): boolean {
+  return command.name === operation.name && command.token === operation.token;
 }
 
 function stayingMembers({ members }: ClusterView): readonly Member[] {
@@ -90,29 +93,32 @@ function uidOf(view: ClusterView, command: string, member: Member): string | und
 
 function isBack(view: ClusterView, command: string, member: Member, uid: string): boolean {
   if (uidOf(view, command, member) === uid) return false;
-  const facts = view.observed.members.get(member.name);
-  if (!isHealthy(facts)) return false;
+  const observedMember = view.observed.members.get(member.name);
+  if (!isHealthy(observedMember)) return false;
   if (command === 'restart') return true;
-  if (facts?.pod?.claim !== wantedClaim(view, member)) return false;
+  if (observedMember?.pod?.claim !== wantedClaim(view, member)) return false;
   return view.shards.find(({ name }) => name === member.shard)?.membership?.step === 'settled';
 }
 
 /** Returns the operation to record, or the reason for refusing it. */
-function takeUp(view: ClusterView, { name, token, argument }: GivenCommand): Order | string {
+function acceptOperation(
+  view: ClusterView,
+  { name, token, argument }: GivenCommand,
+): RequestedOperation | string {
   if (view.context.spec.suspend) return 'the cluster is suspended';
   if (!hasServed(view.observed.previous)) return 'the cluster is not formed yet';
   const all = stayingMembers(view);
-  const known = andMore(all.map((member) => member.name));
+  const known = truncatedList(all.map((member) => member.name));
   if (name === 'rebuild' && !all.some((member) => member.name === argument)) {
     return `rebuild requires the name of one member: ${known}`;
   }
-  const words = new Set(argument.split(',').map((word) => word.trim()));
+  const requested = new Set(argument.split(',').map((word) => word.trim()));
   const names = new Set(all.flatMap((member) => [member.name, member.shard]));
-  const [unknown] = argument === '' ? [] : words.difference(names);
+  const [unknown] = argument === '' ? [] : requested.difference(names);
   if (unknown !== undefined)
     return `there is no member or shard "${unknown}"; the members are ${known}`;
   const chosen = all.filter(
-    (one) => argument === '' || words.has(one.name) || words.has(one.shard),
+    (one) => argument === '' || requested.has(one.name) || requested.has(one.shard),
   );
   const risk = whyAtRisk(view, chosen);
   if (risk !== null) return risk;
@@ -125,16 +131,16 @@ function takeUp(view: ClusterView, { name, token, argument }: GivenCommand): Ord
  * member needs all others in its shard to be healthy or included in the operation.
  */
 function whyAtRisk(view: ClusterView, chosen: readonly Member[]): string | null {
-  const ill = stayingMembers(view).filter(
+  const unhealthy = stayingMembers(view).filter(
     ({ name }) => !isHealthy(view.observed.members.get(name)),
   );
   for (const member of chosen) {
-    const others = ill.filter((other) => other.shard === member.shard && other !== member);
-    const mayGo = ill.includes(member)
+    const others = unhealthy.filter((other) => other.shard === member.shard && other !== member);
+    const mayGo = unhealthy.includes(member)
       ? canSpare(view, member)
       : others.every((other) => chosen.includes(other));
     if (mayGo) continue;
-    const names = andMore(others.map(({ name }) => name));
+    const names = truncatedList(others.map(({ name }) => name));
     const why =
       others.length === 0 ? 'the other members are not a majority' : `not healthy: ${names}`;
     return `shard ${member.shard} cannot safely stop ${member.name} now; ${why}`;

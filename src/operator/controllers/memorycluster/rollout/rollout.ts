@@ -7,10 +7,10 @@ import { nextRolloutStep } from '#operator/topology/rollout.ts';
 import type { RolloutMember } from '#operator/topology/rollout.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { isNew } from '#operator/controllers/memorycluster/membership/addresses.ts';
+import { isAddressPropagating } from '#operator/controllers/memorycluster/membership/addresses.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { areSlotsMoving, isStuck, strandedShards } from './exclusion.ts';
+import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
 import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import {
   desiredSet,
@@ -29,12 +29,12 @@ const NOTHING: Turn = { actions: [], events: [], waitingFor: '' };
 const UNTIL_HEALTHY: Turn = { ...NOTHING, waitingFor: 'MembersHealthy' };
 
 /**
- * @param ordered members whose restart an administrator requested
+ * @param requested members whose restart an administrator requested
  * @param now RFC 3339
  */
 export function planRollout(
   view: ClusterView,
-  ordered: ReadonlySet<string>,
+  requested: ReadonlySet<string>,
   now: string,
 ): RolloutPlan {
   const holdsBack = holdsChangesBack(view, now);
@@ -45,7 +45,7 @@ export function planRollout(
   const changing = existing.filter((member) => !isCurrent(view, member));
   const due = new Set(changing.filter((member) => !holdsBack || cannotWait(view, member, now)));
   const outdated = new Set(
-    existing.filter((member) => due.has(member) || ordered.has(member.name)),
+    existing.filter((member) => due.has(member) || requested.has(member.name)),
   );
   const stranded = strandedShards(view, now);
   const awaited = existing.filter(({ shard }) => !stranded.has(shard));
@@ -63,7 +63,7 @@ export function planRollout(
   );
   const isBlocked = outdated.size > 0 && going.size === 0;
   return {
-    ...(isBlocked ? UNTIL_HEALTHY : nextTurn(view, { existing: queue, going, ordered }, now)),
+    ...(isBlocked ? UNTIL_HEALTHY : nextTurn(view, { existing: queue, going, requested }, now)),
     outdated: [...outdated].map(({ name }) => name),
     returning: away,
     holdsSlots:
@@ -87,28 +87,31 @@ function returning({ observed }: ClusterView, members: readonly Member[]): reado
     before.filter(({ state }) => state === 'updating').map(({ name }) => name),
   );
   return members.flatMap(({ name }) => {
-    const facts = observed.members.get(name);
-    return updating.has(name) && !isHealthy(facts) && !hasFullDisk(facts) ? [name] : [];
+    const observedMember = observed.members.get(name);
+    return updating.has(name) && !isHealthy(observedMember) && !hasFullDisk(observedMember)
+      ? [name]
+      : [];
   });
 }
 
 interface Queue {
   readonly existing: readonly Member[];
   readonly going: ReadonlySet<Member>;
-  readonly ordered: ReadonlySet<string>;
+  readonly requested: ReadonlySet<string>;
 }
 
-function nextTurn(view: ClusterView, { existing, going, ordered }: Queue, now: string): Turn {
+function nextTurn(view: ClusterView, { existing, going, requested }: Queue, now: string): Turn {
   const { observed, shards } = view;
   const rollout = existing.map((member): RolloutMember => {
-    const facts = observed.members.get(member.name);
-    const inTouch = facts?.status?.quorum === true && facts.pod?.deleting === false;
+    const observedMember = observed.members.get(member.name);
+    const reachable =
+      observedMember?.status?.quorum === true && observedMember.pod?.deleting === false;
     return {
       name: member.name,
       shard: member.shard,
-      role: facts?.status?.role ?? 'unformed',
-      healthy: isHealthy(facts),
-      ...(hasFullDisk(facts) ? { fullDisk: { inTouch } } : {}),
+      role: observedMember?.status?.role ?? 'unformed',
+      healthy: isHealthy(observedMember),
+      ...(hasFullDisk(observedMember) ? { fullDisk: { reachable } } : {}),
       current: !going.has(member),
     };
   });
@@ -120,12 +123,12 @@ function nextTurn(view: ClusterView, { existing, going, ordered }: Queue, now: s
   if (isHealthy(observed.members.get(member.name))) {
     // Do not stop a healthy voter during a membership change.
     if (shards.some(({ membership }) => membership?.step === 'change')) return UNTIL_HEALTHY;
-    if (areSlotsMoving(view)) return { ...NOTHING, waitingFor: 'MovingSlots' };
+    if (areSlotsMigrating(view)) return { ...NOTHING, waitingFor: 'MovingSlots' };
   }
-  if (!next.handOver) return restart(view, member, ordered.has(member.name));
-  return replicasOf(member, existing).some(({ name }) => isNew(view, name, now))
+  if (!next.switchover) return restart(view, member, requested.has(member.name));
+  return replicasOf(member, existing).some(({ name }) => isAddressPropagating(view, name, now))
     ? { ...NOTHING, waitingFor: 'NamesKnown' }
-    : { ...NOTHING, actions: handOver(view, member) };
+    : { ...NOTHING, actions: switchover(view, member) };
 }
 
 function replicasOf(primary: Member, members: readonly Member[]): readonly Member[] {
@@ -135,20 +138,25 @@ function replicasOf(primary: Member, members: readonly Member[]): readonly Membe
 }
 
 /** Writes the template, then evicts or deletes the pod so that it is recreated from that template. */
-function restart(view: ClusterView, member: Member, isOrdered: boolean): Turn {
-  const facts = view.observed.members.get(member.name);
+function restart(view: ClusterView, member: Member, isRequested: boolean): Turn {
+  const observedMember = view.observed.members.get(member.name);
   const wanted = wantedHash(view, member);
   const live = liveSet(view, member);
   const actions: Action[] = [];
   if (live !== undefined && templateHash(live) !== wanted) {
     actions.push({ type: 'apply', manifest: desiredSet(view, member) });
   }
-  const pod = facts?.pod ?? null;
-  if (pod === null || pod.deleting || (pod.specHash === wanted && !isOrdered)) {
+  const pod = observedMember?.pod ?? null;
+  if (pod === null || pod.deleting || (pod.specHash === wanted && !isRequested)) {
     return { ...NOTHING, actions };
   }
-  actions.push({ type: 'restart-pod', pod: pod.name, uid: pod.uid, force: !isHealthy(facts) });
-  const note = `restarting ${pod.name} ${isOrdered ? 'as requested' : 'to apply its new pod template'}`;
+  actions.push({
+    type: 'restart-pod',
+    pod: pod.name,
+    uid: pod.uid,
+    force: !isHealthy(observedMember),
+  });
+  const note = `restarting ${pod.name} ${isRequested ? 'as requested' : 'to apply its new pod template'}`;
   const event: EventInput = {
     type: 'Normal',
     reason: 'RestartingMember',
@@ -159,7 +167,7 @@ function restart(view: ClusterView, member: Member, isOrdered: boolean): Turn {
   return { ...NOTHING, actions, events: [event] };
 }
 
-function handOver(view: ClusterView, member: Member): readonly Action[] {
+function switchover(view: ClusterView, member: Member): readonly Action[] {
   const status = view.observed.members.get(member.name)?.status ?? null;
   if (status === null) return [];
   const { configIndex, term } = status;

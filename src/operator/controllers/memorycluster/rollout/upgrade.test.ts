@@ -5,7 +5,7 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
-  news,
+  plannedChanges,
   serving,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
@@ -24,7 +24,7 @@ function upgraded(spec: object = window, input: ClusterInput = {}): Observed {
 test('outside its window a cluster keeps its image and reports the pending upgrade', () => {
   const observed = upgraded();
   const result = plan(observed, LATER);
-  expect(news(result)).toEqual([]);
+  expect(plannedChanges(result)).toEqual([]);
   expect(result.status).toMatchObject({
     phase: 'available',
     effective: { image: 'holdfast:1', ...window },
@@ -42,12 +42,15 @@ test('outside its window a cluster keeps its image and reports the pending upgra
 test("in its window a cluster pins the operator's image, then restarts one member at a time", () => {
   const observed = upgraded();
   const first = plan(observed, IN_WINDOW);
-  expect(news(first)).toEqual([]);
+  expect(plannedChanges(first)).toEqual([]);
   expect(first.status.effective?.image).toBe('holdfast:2');
   expect(first.standing).toBe('updating');
   expect(first.events).toMatchObject([{ reason: 'ImageChanged' }]);
   const second = plan({ ...observed, previous: first.status, othersCalm: false }, LATER);
-  expect(news(second)).toEqual(['apply StatefulSet shop-0001-l01', 'restart-pod shop-0001-l01-0']);
+  expect(plannedChanges(second)).toEqual([
+    'apply StatefulSet shop-0001-l01',
+    'restart-pod shop-0001-l01-0',
+  ]);
   expect(second.standing).toBe('updating');
 });
 
@@ -136,9 +139,9 @@ test('a cluster may upgrade only after every other cluster was observed to be id
   const fleet = new Fleet();
   expect(fleet.isCalm([])).toBe(true);
   expect(fleet.isCalm(['app/a'])).toBe(false);
-  fleet.note('app/a', 'calm');
-  fleet.note('app/b', 'aside');
+  fleet.record('app/a', 'calm');
+  fleet.record('app/b', 'aside');
   expect(fleet.isCalm(['app/a', 'app/b'])).toBe(true);
-  fleet.note('app/b', 'updating');
+  fleet.record('app/b', 'updating');
   expect(fleet.isCalm(['app/a', 'app/b'])).toBe(false);
 });

@@ -11,7 +11,7 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
 import type { EndedCommand } from '#operator/controllers/memorycluster/commands.ts';
 import { areHealthy } from './exclusion.ts';
-import type { Standing } from './fleet.ts';
+import type { UpgradeState } from './fleet.ts';
 import { hasChangesAhead } from './maintenance.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
@@ -59,15 +59,15 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
   return waitingFor === '' ? { ...stays, image } : { ...stays, pending: image, waitingFor };
 }
 
-function isCalm({ observed }: ClusterView, member: string): boolean {
+function isMemberHealthy({ observed }: ClusterView, member: string): boolean {
   return isHealthy(observed.members.get(member));
 }
 
-export function standingOf(
+export function upgradeStateOf(
   view: ClusterView,
   rollout: RolloutPlan,
   upgrade: UpgradePlan,
-): Standing {
+): UpgradeState {
   const { observed, context, intent, shards, members } = view;
   const { paused, suspend } = context.spec;
   const isDeleting = observed.object.metadata.deletionTimestamp !== undefined;
@@ -75,5 +75,7 @@ export function standingOf(
   const isChanging = rollout.outdated.length > 0 || shards.some(isReshaping) || isResharding(view);
   if (!paused && (isChanging || upgrade.image !== intent.image)) return 'updating';
   const isServing = shards.every(({ serves }) => serves);
-  return isServing && members.every(({ name }) => isCalm(view, name)) ? 'calm' : 'unhealthy';
+  return isServing && members.every(({ name }) => isMemberHealthy(view, name))
+    ? 'calm'
+    : 'unhealthy';
 }

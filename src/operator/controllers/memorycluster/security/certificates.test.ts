@@ -12,7 +12,7 @@ import {
   created,
   NOW,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { worldOver } from '#operator/controllers/memorycluster/testing/context.ts';
+import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
 
 const SECRETS = '/api/v1/namespaces/app/secrets';
 const CLIENT_CA = `${SECRETS}/shop-client-ca`;
@@ -27,7 +27,7 @@ beforeEach(async () => {
   server = new FakeApiServer();
   await server.start();
   client = new KubeClient({ config: server.config() });
-  store = new CertificateStore(worldOver(client), 'cluster.local');
+  store = new CertificateStore(envWithClient(client), 'cluster.local');
 });
 
 afterEach(async () => {

@@ -7,13 +7,19 @@ import { randomUUID } from 'node:crypto';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { isLeftover, ownedBy } from '#kube/apply.ts';
 import type { MetadataPatch } from '#kube/apply.ts';
 import { isConflict, LeftoverError, NameTakenError } from '#kube/errors.ts';
 import { controllerOf, splitKey } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { courierUri, createCa, issue, memberUri, operatorUri } from '#operator/pki/certificate.ts';
+import {
+  backupJobUri,
+  createCa,
+  issue,
+  memberUri,
+  operatorUri,
+} from '#operator/pki/certificate.ts';
 import { inspect, isNamed, pairProblem, renewalReason } from '#operator/pki/inspect.ts';
 import { ownerReference, withoutEmpty } from '#operator/resources/manifest.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
@@ -26,7 +32,7 @@ import {
   servingNames,
   servingSecretName,
 } from '#api/names.ts';
-import type { Place } from '#api/names.ts';
+import type { ClusterDnsScope } from '#api/names.ts';
 import { splitNames } from '#operator/resources/certificate-names.ts';
 import { caSecret, peerTlsSecret, servingSecret } from '#operator/resources/secrets.ts';
 import type { PemIdentity, PemPair } from '#operator/resources/secrets.ts';
@@ -34,16 +40,16 @@ import type { Member } from '#operator/topology/members.ts';
 import type { ClaimReference } from '#operator/controllers/memorycluster/actions.ts';
 import type { OperatorIdentity } from '#operator/controllers/memorycluster/membership/member-pool.ts';
 import type {
-  CertificateFacts,
+  CertificateState,
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
 
 const OPERATOR_DAYS = 2;
 /** Lifetime of a backup job's certificate. It is longer than a job may run. */
-const COURIER_DAYS = 2;
+const BACKUP_JOB_DAYS = 2;
 const HALF = 0.5;
 const DAY_MS = 86_400_000;
-const MISSING: CertificateFacts = { renew: 'Missing', notAfter: null };
+const MISSING: CertificateState = { renew: 'Missing', notAfter: null };
 
 /** The MemoryCluster that Secrets belong to. */
 type Owner = Pick<ClusterContext, 'namespace' | 'name' | 'uid'>;
@@ -53,14 +59,14 @@ interface PeerCa extends PemPair {
 }
 
 export class CertificateStore {
-  readonly #world: World;
+  readonly #env: ControllerEnv;
   readonly #clusterDomain: string;
   /** The UID of each cluster, by cluster key. */
   readonly #owners = new Map<string, string>();
   readonly #identities = new Map<string, OperatorIdentity & { readonly renewAtMs: number }>();
 
-  constructor(world: World, clusterDomain: string) {
-    this.#world = world;
+  constructor(env: ControllerEnv, clusterDomain: string) {
+    this.#env = env;
     this.#clusterDomain = clusterDomain;
   }
 
@@ -69,7 +75,7 @@ export class CertificateStore {
    *
    * @param running the subset of `members` that may already be advertised to clients
    */
-  async facts(
+  async state(
     object: KubeObject,
     cluster: Parsed<MemoryCluster>,
     members: readonly Member[],
@@ -81,16 +87,16 @@ export class CertificateStore {
     const peerCa = await this.#peerCa(owner);
     const clientSecret = await this.#clientSecret(owner);
     const clientCa = pairOf(clientSecret);
-    const place: Place = { name, namespace, clusterDomain: this.#clusterDomain };
-    const peers = new Map<string, CertificateFacts>();
+    const scope: ClusterDnsScope = { name, namespace, clusterDomain: this.#clusterDomain };
+    const peers = new Map<string, CertificateState>();
     for (const member of members) {
       const secret = peerTlsSecretName(name, member.name);
-      const names = peerNames(place, member, peerCa?.clusterId ?? '');
+      const names = peerNames(scope, member, peerCa?.clusterId ?? '');
       peers.set(member.name, await this.#leaf(owner, secret, names, peerCa));
     }
     const spec = cluster.ok ? cluster.value.spec : null;
-    const hosts = memberDnsNames(place, running);
-    const names = namesOf([...servingNames(place, members), ...(spec?.tls.extraNames ?? [])]);
+    const hosts = memberDnsNames(scope, running);
+    const names = namesOf([...servingNames(scope, members), ...(spec?.tls.extraNames ?? [])]);
     return {
       peerCa: peerCa === null ? null : { clusterId: peerCa.clusterId },
       clientCa:
@@ -121,11 +127,11 @@ export class CertificateStore {
     const annotations = withoutEmpty({ [ANNOTATIONS.clusterId]: clusterId });
     const body = { ...manifest, metadata: { ...manifest.metadata, annotations } };
     try {
-      const made = await this.#world.client.create(body, 'holdfast-operator');
-      this.#world.secrets.wrote(made);
+      const made = await this.#env.client.create(body, 'holdfast-operator');
+      this.#env.secrets.wrote(made);
     } catch (error) {
       if (!isConflict(error)) throw error;
-      await this.#whoWasFirst(context, manifest, givenId);
+      await this.#handleExistingCa(context, manifest, givenId);
     }
   }
 
@@ -204,11 +210,11 @@ export class CertificateStore {
    * Issues the certificate with which a backup job connects to a cluster's members; null while the cluster has no peer
    * CA.
    */
-  async courier(owner: Owner): Promise<PemIdentity | null> {
+  async backupJobIdentity(owner: Owner): Promise<PemIdentity | null> {
     const ca = await this.#peerCa(owner);
     if (ca === null) return null;
-    const uris = [courierUri(ca.clusterId)];
-    const pair = await issue({ ca, commonName: 'holdfast-courier', uris, days: COURIER_DAYS });
+    const uris = [backupJobUri(ca.clusterId)];
+    const pair = await issue({ ca, commonName: 'holdfast-courier', uris, days: BACKUP_JOB_DAYS });
     return { ...pair, ca: ca.certificate };
   }
 
@@ -222,9 +228,13 @@ export class CertificateStore {
    * ID. A CA that only claims own is adopted if its ID matches; otherwise it is expected to be deleted with the claims.
    * Any other Secret is a name conflict.
    */
-  async #whoWasFirst(context: ClusterContext, manifest: Manifest, givenId: string): Promise<void> {
+  async #handleExistingCa(
+    context: ClusterContext,
+    manifest: Manifest,
+    givenId: string,
+  ): Promise<void> {
     const { namespace, name } = manifest.metadata;
-    const live = await this.#world.secrets.read(namespace, name, 0);
+    const live = await this.#env.secrets.read(namespace, name, 0);
     if (live === null) return;
     const id = live.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
     if (ownedBy(context.uid)(live)) {
@@ -243,13 +253,13 @@ export class CertificateStore {
   }
 
   async #patch({ metadata }: KubeObject, change: Omit<MetadataPatch, 'uid'>): Promise<void> {
-    const { applier, secrets } = this.#world;
+    const { applier, secrets } = this.#env;
     const { name, namespace = '', uid = '' } = metadata;
     secrets.wrote(await applier.patchMetadata('Secret', namespace, name, { uid, ...change }));
   }
 
   async #write(context: ClusterContext, manifest: Manifest): Promise<void> {
-    const { applier, secrets } = this.#world;
+    const { applier, secrets } = this.#env;
     const { namespace, name } = manifest.metadata;
     const live = (await secrets.read(namespace, name, 0)) ?? undefined;
     const { object } = await applier.apply(manifest, live, ownedBy(context.uid));
@@ -258,7 +268,7 @@ export class CertificateStore {
 
   async #peerCa(owner: Owner): Promise<PeerCa | null> {
     const name = caSecretName(owner.name, 'peer');
-    const secret = await this.#world.secrets.readOwned(owner.namespace, name, owner.uid);
+    const secret = await this.#env.secrets.readOwned(owner.namespace, name, owner.uid);
     const clusterId = secret?.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
     const pair = pairOf(secret);
     return pair === null || clusterId === '' ? null : { ...pair, clusterId };
@@ -266,7 +276,7 @@ export class CertificateStore {
 
   #clientSecret(owner: Owner): Promise<KubeObject | null> {
     const name = caSecretName(owner.name, 'client');
-    return this.#world.secrets.readOwned(owner.namespace, name, owner.uid);
+    return this.#env.secrets.readOwned(owner.namespace, name, owner.uid);
   }
 
   async #leaf(
@@ -274,8 +284,8 @@ export class CertificateStore {
     name: string,
     names: Names,
     ca: PemPair | null,
-  ): Promise<CertificateFacts> {
-    const secret = await this.#world.secrets.readOwned(owner.namespace, name, owner.uid);
+  ): Promise<CertificateState> {
+    const secret = await this.#env.secrets.readOwned(owner.namespace, name, owner.uid);
     const pair = pairOf(secret);
     if (ca === null || pair === null) return MISSING;
     const renew = renewalReason(pair.certificate, names, ca.certificate, Date.now());
@@ -291,22 +301,22 @@ export class CertificateStore {
     given: string,
     hosts: readonly string[],
   ): Promise<Certificates['shown']> {
-    const { secrets } = this.#world;
+    const { secrets } = this.#env;
     const secret =
       given === ''
         ? await secrets.readOwned(namespace, servingSecretName(name), uid)
         : await secrets.read(namespace, given, REFERENCED_SECRET_MS);
     try {
-      const facts = inspect(secretText(secret, 'tls.crt'));
-      const namesMembers = hosts.length > 0 && hosts.every((host) => isNamed(facts, host));
-      return { namesMembers, notAfter: facts.notAfter.toISOString() };
+      const state = inspect(secretText(secret, 'tls.crt'));
+      const namesMembers = hosts.length > 0 && hosts.every((host) => isNamed(state, host));
+      return { namesMembers, notAfter: state.notAfter.toISOString() };
     } catch {
       return null;
     }
   }
 
   async #given(namespace: string, name: string): Promise<Certificates['given']> {
-    const secret = await this.#world.secrets.read(namespace, name, REFERENCED_SECRET_MS);
+    const secret = await this.#env.secrets.read(namespace, name, REFERENCED_SECRET_MS);
     if (secret === null) return { problem: 'SecretNotFound', ca: '' };
     const pair = pairOf(secret);
     const ca = secretText(secret, 'ca.crt');
@@ -321,8 +331,8 @@ interface Names {
   readonly uris: readonly string[];
 }
 
-function peerNames(place: Place, member: Pick<Member, 'name'>, clusterId: string): Names {
-  return { dnsNames: peerDnsNames(place, member), ipAddresses: [], uris: [memberUri(clusterId)] };
+function peerNames(scope: ClusterDnsScope, member: Pick<Member, 'name'>, clusterId: string): Names {
+  return { dnsNames: peerDnsNames(scope, member), ipAddresses: [], uris: [memberUri(clusterId)] };
 }
 
 /** Drops invalid names. accept.ts reports them. */

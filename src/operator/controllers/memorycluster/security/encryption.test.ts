@@ -9,8 +9,8 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   created,
-  inShort,
-  news,
+  summarizeActions,
+  plannedChanges,
   NOW,
   running,
   serving,
@@ -36,7 +36,7 @@ test('a new cluster gets no members until the Secret exists, and then all member
   const without = { ...base, encryption: MISSING };
   expect(accepted(without)).toMatchObject({ status: 'False', reason: 'SecretNotFound' });
   const made = (observed: Observed): string[] =>
-    inShort(plan(observed, NOW)).filter((line) => /StatefulSet|VolumeClaim/.test(line));
+    summarizeActions(plan(observed, NOW)).filter((line) => /StatefulSet|VolumeClaim/.test(line));
   expect(made(without)).toEqual([]);
   const withKey = { ...base, encryption: THERE };
   expect(accepted(withKey)?.status).toBe('True');
@@ -49,9 +49,9 @@ test('an unencrypted cluster stays unencrypted until the Secret exists, and then
   const { cluster, object } = created({ spec, generation: 2 });
   const asked = { ...base, cluster, object };
   const without = { ...asked, encryption: MISSING };
-  expect(news(plan(without, NOW))).toEqual([]);
+  expect(plannedChanges(plan(without, NOW))).toEqual([]);
   expect(accepted(without)?.reason).toBe('SecretNotFound');
-  expect(news(plan({ ...asked, encryption: THERE }, NOW))).toEqual([
+  expect(plannedChanges(plan({ ...asked, encryption: THERE }, NOW))).toEqual([
     'apply StatefulSet shop-0001-l01',
     'restart-pod shop-0001-l01-0',
   ]);
@@ -60,7 +60,7 @@ test('an unencrypted cluster stays unencrypted until the Secret exists, and then
 test('a deleted Secret is reported and does not change an encrypted cluster', () => {
   const base = serving({ spec });
   const lost = { ...base, encryption: MISSING };
-  expect(news(plan(lost, NOW))).toEqual([]);
+  expect(plannedChanges(plan(lost, NOW))).toEqual([]);
   expect(accepted(lost)).toMatchObject({ status: 'False', reason: 'SecretNotFound' });
   const live = new Map(base.live);
   live.delete('StatefulSet/shop-0001-002');

@@ -5,7 +5,7 @@ import type { WatchedKind } from '#operator/controllers/context.ts';
 import { Cache } from '#kube/cache.ts';
 import { KubeClient } from '#kube/client.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
-import { aclFacts } from './observe-acl.ts';
+import { observeAcl } from './observe-acl.ts';
 
 const USERS = '/apis/holdfast.dev/v1alpha1/namespaces/app/users';
 const server = new FakeApiServer();
@@ -26,7 +26,7 @@ test('a user counts as deleted only if the API server confirms it, not if it is 
     WatchedKind,
     Cache
   >;
-  const world = { client, caches, secrets: new SecretReader(client) };
+  const env = { client, caches, secrets: new SecretReader(client) };
   server.put(USERS, {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'User',
@@ -36,7 +36,7 @@ test('a user counts as deleted only if the API server confirms it, not if it is 
   const setting = { on: true, passwordSha256: [], noPassword: true, accessString: 'on ~* +@all' };
   const users = ['there', 'gone'].map((name) => ({ ...setting, name, uid: 'u1' }));
   const kept = { revision: 1, users, parameters: {} };
-  expect(await aclFacts(world, 'app', 'my-acl', kept)).toEqual({
+  expect(await observeAcl(env, 'app', 'my-acl', kept)).toEqual({
     state: 'missing',
     name: 'my-acl',
     users: [{ name: 'there', uid: 'u1', setting: { ...setting, name: 'there' } }],

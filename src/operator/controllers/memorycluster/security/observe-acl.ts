@@ -2,31 +2,31 @@
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
 import { parsed } from '#operator/controllers/context.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Settings } from '#admin-client/wire.ts';
 import { keptUserNames } from '#operator/topology/settings.ts';
-import type { AclFacts, AdmittedUser } from '#operator/topology/settings.ts';
+import type { ObservedAcl, AdmittedUser } from '#operator/topology/settings.ts';
 
 /** @param kept the most recently stored settings */
-export async function aclFacts(
-  world: Pick<World, 'caches' | 'client' | 'secrets'>,
+export async function observeAcl(
+  env: Pick<ControllerEnv, 'caches' | 'client' | 'secrets'>,
   namespace: string,
   name: string,
   kept: Settings | null,
-): Promise<AclFacts> {
+): Promise<ObservedAcl> {
   if (name === OPEN_ACCESS || name === '') return { state: 'open' };
   const keptNames = keptUserNames(kept);
-  const named = userNamesOf(world.caches.ACL.get(`${namespace}/${name}`));
+  const named = userNamesOf(env.caches.ACL.get(`${namespace}/${name}`));
   const users: AdmittedUser[] = [];
   for (const userName of named ?? keptNames) {
     const user =
-      world.caches.User.get(`${namespace}/${userName}`) ??
+      env.caches.User.get(`${namespace}/${userName}`) ??
       // The cache may be stale, for example on a new leader. Ask the API server before locking a user out.
-      (keptNames.includes(userName) ? await readUser(world, namespace, userName) : undefined);
+      (keptNames.includes(userName) ? await readUser(env, namespace, userName) : undefined);
     if (user === undefined || user.metadata.deletionTimestamp !== undefined) continue;
-    const { setting } = await observeUser(world, user);
+    const { setting } = await observeUser(env, user);
     users.push({ name: userName, uid: user.metadata.uid ?? '', setting });
   }
   return { state: named === null ? 'missing' : 'found', name, users };
@@ -40,7 +40,7 @@ function userNamesOf(object: KubeObject | undefined): readonly string[] | null {
 }
 
 async function readUser(
-  { client }: Pick<World, 'client'>,
+  { client }: Pick<ControllerEnv, 'client'>,
   namespace: string,
   name: string,
 ): Promise<KubeObject | undefined> {

@@ -3,7 +3,7 @@
  * it contains password digests. Losing it is harmless: the next revision starts above the one that the members report.
  */
 import { secretText } from '#operator/controllers/secrets.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { Settings } from '#admin-client/wire.ts';
 import { ownedMetadata } from '#operator/resources/manifest.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
@@ -26,12 +26,12 @@ export function settingsSecret(context: ClusterContext, settings: Settings): Man
 
 /** Returns null if the Secret is missing or cannot be parsed. */
 export async function readSettings(
-  world: World,
+  env: ControllerEnv,
   namespace: string,
   cluster: string,
   ownerUid: string,
 ): Promise<Settings | null> {
-  const secret = await world.secrets.readOwned(namespace, settingsSecretName(cluster), ownerUid);
+  const secret = await env.secrets.readOwned(namespace, settingsSecretName(cluster), ownerUid);
   const text = secretText(secret, KEY);
   if (text === '') return null;
   try {

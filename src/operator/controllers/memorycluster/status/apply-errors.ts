@@ -4,21 +4,21 @@
  * changes.
  */
 import { Backoff } from '#kube/backoff.ts';
-import type { Obstacle } from '#operator/controllers/memorycluster/observed.ts';
+import type { ApplyError } from '#operator/controllers/memorycluster/observed.ts';
 
 interface Entry {
-  readonly obstacle: Obstacle;
+  readonly applyError: ApplyError;
   readonly form: string;
   readonly backoff: Backoff;
   readonly retryAtMs: number;
-  readonly isTold: boolean;
+  readonly isReported: boolean;
 }
 
 const FIRST_WAIT_MS = 2000;
 /** Maximum retry delay. An administrator's fix is noticed within this time. */
 const MOST_WAIT_MS = 30_000;
 
-export class Obstacles {
+export class ApplyErrorTracker {
   readonly #entries = new Map<string, Entry>();
   readonly #nowMs: () => number;
 
@@ -27,10 +27,10 @@ export class Obstacles {
   }
 
   /** Returns the errors to report, sorted by object. */
-  list(): readonly Obstacle[] {
+  list(): readonly ApplyError[] {
     return [...this.#entries.values()]
-      .filter(({ isTold }) => isTold)
-      .map(({ obstacle }) => obstacle)
+      .filter(({ isReported }) => isReported)
+      .map(({ applyError }) => applyError)
       .toSorted((one, other) => (one.object < other.object ? -1 : 1));
   }
 
@@ -45,19 +45,19 @@ export class Obstacles {
   /**
    * Records a failed write.
    *
-   * @param mayPass if true, the error may be transient and is reported only when it recurs
+   * @param mayBeTransient if true, the error may be transient and is reported only when it recurs
    */
-  meet(obstacle: Obstacle, form: string, mayPass: boolean): void {
-    const before = this.#entries.get(obstacle.object);
+  record(applyError: ApplyError, form: string, mayBeTransient: boolean): void {
+    const before = this.#entries.get(applyError.object);
     const backoff = before?.backoff ?? new Backoff(FIRST_WAIT_MS, MOST_WAIT_MS);
     if (before !== undefined && before.form !== form) backoff.reset();
     const retryAtMs = this.#nowMs() + backoff.nextMs();
-    const isTold = !mayPass || before !== undefined;
-    this.#entries.set(obstacle.object, { obstacle, form, backoff, retryAtMs, isTold });
+    const isReported = !mayBeTransient || before !== undefined;
+    this.#entries.set(applyError.object, { applyError, form, backoff, retryAtMs, isReported });
   }
 
   /** Clears the error after a successful write. */
-  pass(object: string): void {
+  clear(object: string): void {
     this.#entries.delete(object);
   }
 

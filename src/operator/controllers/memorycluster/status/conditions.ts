@@ -2,14 +2,14 @@
  * Computes the status conditions of a MemoryCluster, each independently. Messages contain no values that change
  * constantly, such as durations. Pure.
  */
-import { andMore } from '#api/truncated-list.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { describeForeign } from '#operator/topology/formation.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { slotRangeText } from '#operator/topology/slots.ts';
-import { judgeSpread } from '#operator/topology/zones.ts';
-import type { SpreadJudgement } from '#operator/topology/zones.ts';
+import { evaluateSpread } from '#operator/topology/zones.ts';
+import type { SpreadResult } from '#operator/topology/zones.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -26,17 +26,17 @@ import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusio
 import { replacing } from '#operator/controllers/memorycluster/membership/membership.ts';
 import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';
 import {
-  describeMoves,
+  describeResharding,
   isResharding,
 } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { foreignClaims, growingClaims } from '#operator/controllers/memorycluster/objects.ts';
 import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import type { Observed, Obstacle } from '#operator/controllers/memorycluster/observed.ts';
-import type { OrdersPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
+import type { Observed, ApplyError } from '#operator/controllers/memorycluster/observed.ts';
+import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
 import {
-  lastingObstacles,
+  unresolvedApplyErrors,
   outgrownVolumes,
 } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
 import { backupHealth } from '#operator/controllers/memorycluster/backups/snapshots.ts';
@@ -48,9 +48,9 @@ export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 export interface Findings {
   readonly view: ClusterView;
   readonly settings: SettingsPlan;
-  readonly orders: OrdersPlan;
+  readonly operations: OperationsPlan;
   readonly rollout: RolloutPlan;
-  readonly spread: SpreadJudgement;
+  readonly spread: SpreadResult;
   readonly upgrade: UpgradePlan;
   readonly deletion: DeletionPlan;
 }
@@ -65,9 +65,9 @@ export function unreadable(observed: Observed): readonly ClusterIntent[] {
 }
 
 /** @param now RFC 3339 */
-export function judgeAll(findings: Findings, now: string): readonly ClusterIntent[] {
+export function evaluateConditions(findings: Findings, now: string): readonly ClusterIntent[] {
   const { view } = findings;
-  const judged: readonly (ClusterIntent | null)[] = [
+  const evaluated: readonly (ClusterIntent | null)[] = [
     accepted(findings),
     ready(findings),
     quorum(findings),
@@ -84,7 +84,7 @@ export function judgeAll(findings: Findings, now: string): readonly ClusterInten
     cpuLimited(findings),
     protectionIncomplete(view),
   ];
-  return judged.filter((intent) => intent !== null);
+  return evaluated.filter((intent) => intent !== null);
 }
 
 function accepted({ view, rollout }: Findings): ClusterIntent {
@@ -101,7 +101,7 @@ function accepted({ view, rollout }: Findings): ClusterIntent {
           : 'the spec is accepted; restarts are deferred until the maintenance window',
     };
   }
-  const message = andMore(
+  const message = truncatedList(
     refusals.map((refusal) => refusal.message),
     '; ',
   );
@@ -140,9 +140,9 @@ export function ready({ view, settings }: Findings): ClusterIntent {
     return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
   }
   const missing = shardsWithout(view, (shard) => shard.serves);
-  const nobodys = unowned(view);
-  if (missing.length === 0 && nobodys !== null) {
-    return { type, status: 'False', reason: 'ShardUnavailable', message: nobodys };
+  const unassigned = unowned(view);
+  if (missing.length === 0 && unassigned !== null) {
+    return { type, status: 'False', reason: 'ShardUnavailable', message: unassigned };
   }
   if (missing.length === 0) {
     if (settings.settings.users.some(({ on }) => on)) {
@@ -163,7 +163,7 @@ export function ready({ view, settings }: Findings): ClusterIntent {
     const message = 'the operator cannot reach any member; clients may still be served';
     return { type, status: 'Unknown', reason: 'MembersUnknown', message };
   }
-  const message = `no primary serves the slots of shard ${andMore(missing)}`;
+  const message = `no primary serves the slots of shard ${truncatedList(missing)}`;
   return { type, status: 'False', reason: 'ShardUnavailable', message };
 }
 
@@ -190,7 +190,7 @@ function quorum({ view }: Findings): ClusterIntent {
   }
   const emptied = view.shards.flatMap((shard) => dataLoss(shard) ?? []);
   if (emptied.length > 0) {
-    return { type, status: 'False', reason: 'DataLost', message: andMore(emptied, '; ') };
+    return { type, status: 'False', reason: 'DataLost', message: truncatedList(emptied, '; ') };
   }
   if (!view.settled.every(isBootstrapped)) {
     return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
@@ -202,7 +202,7 @@ function quorum({ view }: Findings): ClusterIntent {
   }
   const missing = view.settled.flatMap((shard) => missingVoters(view, shard));
   if (missing.length > 0) {
-    const message = `unavailable voters: ${andMore(missing)}`;
+    const message = `unavailable voters: ${truncatedList(missing)}`;
     return { type, status: 'True', reason: 'VoterMissing', message };
   }
   return { type, status: 'True', reason: 'AllVotersHealthy', message: 'all voters are reachable' };
@@ -210,14 +210,14 @@ function quorum({ view }: Findings): ClusterIntent {
 
 function unowned(view: ClusterView): string | null {
   if (view.unowned.length === 0) return null;
-  return `slots ${andMore(view.unowned.map(slotRangeText))} are not assigned to any shard`;
+  return `slots ${truncatedList(view.unowned.map(slotRangeText))} are not assigned to any shard`;
 }
 
 function slots({ view }: Findings): ClusterIntent {
   const type = 'SlotsAssigned';
   const foreign = foreignClaims(view);
   if (foreign.length > 0) {
-    const names = andMore(foreign.map(({ metadata }) => metadata.name));
+    const names = truncatedList(foreign.map(({ metadata }) => metadata.name));
     const message = describeForeign(
       `claims ${names}`,
       new Set(foreign.map(clusterIdOf)),
@@ -231,7 +231,7 @@ function slots({ view }: Findings): ClusterIntent {
   }
   const forming = shardsWithout(view, isBootstrapped);
   if (forming.length > 0) {
-    const message = `shard ${andMore(forming)} is being formed`;
+    const message = `shard ${truncatedList(forming)} is being formed`;
     return { type, status: 'False', reason: 'Bootstrapping', message };
   }
   const message = unowned(view);
@@ -239,14 +239,14 @@ function slots({ view }: Findings): ClusterIntent {
   return { type, status: 'True', reason: 'AllAssigned', message: 'all slots are assigned' };
 }
 
-export function spreadOf(view: ClusterView): SpreadJudgement {
+export function spreadOf(view: ClusterView): SpreadResult {
   const known = new Map(
     view.observed.previous?.shards.flatMap(({ members }) =>
       members.map(({ name, zone }) => [name, zone] as const),
     ),
   );
   const voters = view.settled.flatMap(({ present }) => present);
-  return judgeSpread(
+  return evaluateSpread(
     voters.map(({ name, shard, kind }) => {
       const zone = view.observed.members.get(name)?.pod?.zone || known.get(name) || undefined;
       return { name, shard, kind, zone };
@@ -265,7 +265,7 @@ function storage({ view }: Findings): ClusterIntent {
   const type = 'StorageFits';
   const full = view.members.filter(({ name }) => hasFullDisk(view.observed.members.get(name)));
   if (full.length > 0) {
-    const message = `the disk is full on ${andMore(full.map(({ name }) => name))}`;
+    const message = `the disk is full on ${truncatedList(full.map(({ name }) => name))}`;
     return { type, status: 'False', reason: 'DiskFull', message };
   }
   if (view.memory.storageFits) {
@@ -280,15 +280,15 @@ function storage({ view }: Findings): ClusterIntent {
 
 function acl({ view, settings }: Findings): ClusterIntent {
   const type = 'ACLSynced';
-  const facts = view.observed.acl;
-  if (facts.state === 'missing') {
-    const message = `ACL ${facts.name} not found; the last applied users remain in effect`;
+  const state = view.observed.acl;
+  if (state.state === 'missing') {
+    const message = `ACL ${state.name} not found; the last applied users remain in effect`;
     return { type, status: 'False', reason: 'ACLNotFound', message };
   }
-  if (facts.state === 'found') {
-    const broken = facts.users.filter(({ setting }) => setting === null).map(({ name }) => name);
+  if (state.state === 'found') {
+    const broken = state.users.filter(({ setting }) => setting === null).map(({ name }) => name);
     if (broken.length > 0) {
-      const message = `users that are not ready: ${andMore(broken)}`;
+      const message = `users that are not ready: ${truncatedList(broken)}`;
       return { type, status: 'False', reason: 'ACLNotReady', message };
     }
   }
@@ -298,7 +298,7 @@ function acl({ view, settings }: Findings): ClusterIntent {
   for (const { name, status } of view.observed.members.values()) {
     const refused = status?.refusedUsers ?? [];
     if (refused.length > 0) {
-      const message = `${name} rejected ${andMore(
+      const message = `${name} rejected ${truncatedList(
         refused.map((user) => user.message),
         '; ',
       )}`;
@@ -355,13 +355,13 @@ function reachable({ view }: Findings): ClusterIntent {
   if (view.context.spec.suspend) {
     return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
   }
-  const silent = view.settled
+  const unreachable = view.settled
     .flatMap((shard) => shard.present.map(({ name }) => name))
     .filter((name) => (view.observed.members.get(name)?.status ?? null) === null);
-  if (silent.length === 0) {
+  if (unreachable.length === 0) {
     return { type, status: 'True', reason: 'AllReachable', message: 'all members are reachable' };
   }
-  const message = `no response from ${andMore(silent)}`;
+  const message = `no response from ${truncatedList(unreachable)}`;
   return { type, status: 'False', reason: 'Unreachable', message };
 }
 
@@ -377,49 +377,49 @@ function paused({ view }: Findings): ClusterIntent {
 }
 
 function reconciling(findings: Findings): ClusterIntent | null {
-  const { view, orders, rollout, settings } = findings;
+  const { view, operations, rollout, settings } = findings;
   const type = 'Reconciling';
   const { paused, suspend } = view.context.spec;
   if (paused || suspend || view.intent.waits) return null;
   if (!wasReady(view) && !view.settled.every((shard) => shard.serves)) {
     return { type, status: 'True', reason: 'Creating', message: 'the cluster is being formed' };
   }
-  const order = orders.running.at(0);
-  if (order !== undefined) {
-    const reason = order.name === 'restart' ? 'Restarting' : 'Rebuilding';
-    const message = `a requested ${order.name} is in progress: ${andMore(order.members.map(({ name }) => name))}`;
+  const operation = operations.running.at(0);
+  if (operation !== undefined) {
+    const reason = operation.name === 'restart' ? 'Restarting' : 'Rebuilding';
+    const message = `a requested ${operation.name} is in progress: ${truncatedList(operation.members.map(({ name }) => name))}`;
     return { type, status: 'True', reason, message };
   }
   if (rollout.outdated.length > 0) {
-    const message = `members are being restarted one at a time: ${andMore(rollout.outdated)}`;
+    const message = `members are being restarted one at a time: ${truncatedList(rollout.outdated)}`;
     return { type, status: 'True', reason: 'RollingOut', message };
   }
   const replaced = view.shards.flatMap((shard) => replacing(shard) ?? []);
   if (replaced.length > 0 && view.settled.every((shard) => hasMajority(view, shard))) {
     const reason = view.shards.some(isReshaping) ? 'ChangingMembers' : 'ReplacingMember';
-    return { type, status: 'True', reason, message: andMore(replaced, '; ') };
+    return { type, status: 'True', reason, message: truncatedList(replaced, '; ') };
   }
   if (rollout.returning.length > 0) {
-    const message = `waiting for restarted members to become ready: ${andMore(rollout.returning)}`;
+    const message = `waiting for restarted members to become ready: ${truncatedList(rollout.returning)}`;
     return { type, status: 'True', reason: 'RollingOut', message };
   }
   if (isResharding(view)) {
-    return { type, status: 'True', reason: 'Resharding', message: describeMoves(view) };
+    return { type, status: 'True', reason: 'Resharding', message: describeResharding(view) };
   }
   if (settings.applied < settings.settings.revision) {
     return { type, status: 'True', reason: 'Updating', message: 'users are being applied' };
   }
   const outgrown = outgrownVolumes(view).map(({ member }) => member.name);
   if (outgrown.length > 0 && !rollout.holdsBack) {
-    const message = `volumes are being replaced with larger ones, one at a time while all members are healthy: ${andMore(outgrown)}`;
+    const message = `volumes are being replaced with larger ones, one at a time while all members are healthy: ${truncatedList(outgrown)}`;
     return { type, status: 'True', reason: 'ReplacingVolumes', message };
   }
   const growing = growingClaims(view);
   if (growing.length > 0) {
-    const message = `volumes are being expanded: ${andMore(growing)}`;
+    const message = `volumes are being expanded: ${truncatedList(growing)}`;
     return { type, status: 'True', reason: 'GrowingVolumes', message };
   }
-  return arriving(view);
+  return awaitingNewVoters(view);
 }
 
 /**
@@ -435,16 +435,16 @@ function withHeldSlots(
 }
 
 /** Keeps `Reconciling` set until a new voter's pod is ready, because only then may a drain evict another pod. */
-function arriving({ observed, members }: ClusterView): ClusterIntent | null {
+function awaitingNewVoters({ observed, members }: ClusterView): ClusterIntent | null {
   const type = 'Reconciling';
   const reason = observed.previous?.conditions.find((one) => one.type === type)?.reason;
   if (reason !== 'ReplacingMember' && reason !== 'ChangingMembers') return null;
   const late = members.filter(({ name }) => {
-    const facts = observed.members.get(name);
-    return facts?.status?.quorum === true && !isHealthy(facts) && !hasFullDisk(facts);
+    const state = observed.members.get(name);
+    return state?.status?.quorum === true && !isHealthy(state) && !hasFullDisk(state);
   });
   if (late.length === 0) return null;
-  const message = `waiting for members to become ready: ${andMore(late.map(({ name }) => name))}`;
+  const message = `waiting for members to become ready: ${truncatedList(late.map(({ name }) => name))}`;
   return { type, status: 'True', reason, message };
 }
 
@@ -456,24 +456,24 @@ function stalled(findings: Findings): ClusterIntent | null {
     return { type, status: 'True', reason: 'NotAccepted', message };
   }
   if (findings.deletion.stalled !== null) return findings.deletion.stalled;
-  const obstacles = lastingObstacles(view);
-  if (obstacles.length > 0) {
-    const message = andMore(obstacles.map(describeObstacle), '; ');
-    return { type, status: 'True', reason: obstacles[0].reason, message };
+  const applyErrors = unresolvedApplyErrors(view);
+  if (applyErrors.length > 0) {
+    const message = truncatedList(applyErrors.map(describeApplyError), '; ');
+    return { type, status: 'True', reason: applyErrors[0].reason, message };
   }
   const assigned = slots(findings);
   if (assigned.reason === 'ForeignVolume' || assigned.reason === 'IdentityConflict') {
     return { type, status: 'True', reason: 'ForeignVolume', message: assigned.message };
   }
-  const judged = quorum(findings);
-  if (judged.reason === 'DataLost') {
-    return { type, status: 'True', reason: 'DataLost', message: judged.message };
+  const evaluated = quorum(findings);
+  if (evaluated.reason === 'DataLost') {
+    return { type, status: 'True', reason: 'DataLost', message: evaluated.message };
   }
-  const unrestored = view.restoration?.trouble ?? '';
+  const unrestored = view.restoration?.problem ?? '';
   if (unrestored !== '') {
     return { type, status: 'True', reason: 'RestoreFailed', message: unrestored };
   }
-  const [trouble] = view.observed.troubles;
+  const [trouble] = view.observed.podFailures;
   if (trouble !== undefined) {
     const message = `${trouble.member} is not running: ${trouble.message}`;
     return { type, status: 'True', reason: trouble.reason, message };
@@ -491,12 +491,12 @@ function stalled(findings: Findings): ClusterIntent | null {
     const message = `${name} cannot be scheduled${where}: ${pod.unschedulable}`;
     return { type, status: 'True', reason, message };
   }
-  if (judged.reason !== 'MajorityLost') return null;
-  return { type, status: 'True', reason: 'MajorityLost', message: judged.message };
+  if (evaluated.reason !== 'MajorityLost') return null;
+  return { type, status: 'True', reason: 'MajorityLost', message: evaluated.message };
 }
 
 /** Prefixes the object's name if the error lacks it, as an eviction error does. */
-function describeObstacle({ object, message }: Obstacle): string {
+function describeApplyError({ object, message }: ApplyError): string {
   const [kind, name] = object.split('/');
   return message.includes(name) ? message : `${kind} ${name}: ${message}`;
 }

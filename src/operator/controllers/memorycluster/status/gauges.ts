@@ -7,7 +7,7 @@
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { MetricName, Metrics } from '#operator/runtime/metrics.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -29,13 +29,13 @@ export class ClusterGauges {
     key: string,
     { metadata }: Pick<KubeObject, 'metadata'>,
     status: MemoryClusterStatus,
-    snapshots: readonly Pick<SnapshotFacts, 'completedAt' | 'verifiedAt'>[],
+    snapshots: readonly Pick<SnapshotSummary, 'completedAt' | 'verifiedAt'>[],
     wantedShards: number | null = null,
   ): void {
     const { name, namespace = '', deletionTimestamp } = metadata;
     const labels = { namespace, memorycluster: name };
     const series = [
-      ...standing(status, labels),
+      ...stateSeries(status, labels),
       ...backups(snapshots, labels),
       ...(wantedShards === null
         ? []
@@ -64,7 +64,7 @@ function idOf({ name, labels }: Series): string {
   return `${name} ${JSON.stringify(labels)}`;
 }
 
-function standing(status: MemoryClusterStatus, labels: Labels): Series[] {
+function stateSeries(status: MemoryClusterStatus, labels: Labels): Series[] {
   const is = (type: string): number => (conditionOf(status, type)?.status === 'True' ? 1 : 0);
   const [serving = 0, all = 0] = (status.ready ?? '0/0').split('/').map(Number);
   const shards = 'memorycluster_shards';
@@ -77,7 +77,7 @@ function standing(status: MemoryClusterStatus, labels: Labels): Series[] {
 }
 
 function backups(
-  snapshots: readonly Pick<SnapshotFacts, 'completedAt' | 'verifiedAt'>[],
+  snapshots: readonly Pick<SnapshotSummary, 'completedAt' | 'verifiedAt'>[],
   labels: Labels,
 ): Series[] {
   const completed = newest(snapshots.map(({ completedAt }) => completedAt));

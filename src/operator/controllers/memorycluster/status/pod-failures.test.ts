@@ -5,9 +5,9 @@ import type { KubeObject } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { Warnings } from '#kube/warnings.ts';
 import type {
-  MemberFacts,
+  ObservedMember,
   Observed,
-  Trouble,
+  PodFailure,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
@@ -16,19 +16,19 @@ import {
   running,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { MOUNTED_MS, ofContainers, SETTLED_MS, Troubles } from './pod-failures.ts';
+import { MOUNTED_MS, containerFailure, SETTLED_MS, PodFailureFinder } from './pod-failures.ts';
 
 let server: FakeApiServer;
 let client: KubeClient;
 let nowMs: number;
-let troubles: Troubles;
+let podFailures: PodFailureFinder;
 
 beforeEach(async () => {
   server = new FakeApiServer();
   await server.start();
   client = new KubeClient({ config: server.config() });
   nowMs = 0;
-  troubles = new Troubles(new Warnings(client, () => nowMs), () => nowMs);
+  podFailures = new PodFailureFinder(new Warnings(client, () => nowMs), () => nowMs);
 });
 
 afterEach(async () => {
@@ -63,12 +63,15 @@ test.each([
     'ContainerFailing',
     'the container keeps crashing: Error, exit code 1',
   ],
-])('a container that is waiting with %s is a pod failure', (word, said, reason, message) => {
-  expect(ofContainers(waiting(word, said))).toEqual({ reason, message });
-});
+])(
+  'a container that is waiting with %s is a pod failure',
+  (word, kubernetesMessage, reason, message) => {
+    expect(containerFailure(waiting(word, kubernetesMessage))).toEqual({ reason, message });
+  },
+);
 
 test('a container that is being created is not a pod failure', () => {
-  expect(ofContainers(waiting('ContainerCreating', ''))).toBeNull();
+  expect(containerFailure(waiting('ContainerCreating', ''))).toBeNull();
 });
 
 /** Stores an Event in the fake API server. */
@@ -86,15 +89,15 @@ function warn(name: string, note: string, eventTime: string): void {
 async function found(
   observed: Observed,
   pods: ReadonlyMap<string, KubeObject>,
-): Promise<readonly Trouble[]> {
+): Promise<readonly PodFailure[]> {
   const members = [...observed.members.values()].map(
-    (facts): MemberFacts => ({ ...facts, status: null }),
+    (observedMember): ObservedMember => ({ ...observedMember, status: null }),
   );
   const around = { cluster: 'app/shop', pods, live: observed.live };
-  expect(await troubles.find(members, around)).toEqual([]);
+  expect(await podFailures.find(members, around)).toEqual([]);
   expect(server.requests).toEqual([]);
   nowMs = SETTLED_MS;
-  return troubles.find(members, around);
+  return podFailures.find(members, around);
 }
 
 test("a missing pod is explained by the StatefulSet's last Warning, for at most three members", async () => {
@@ -125,8 +128,8 @@ test("a pod whose claim is pending is explained by the claim's Warning", async (
   live.set(name, { ...claim, status: { phase: 'Pending' } });
   const volume = { persistentVolumeClaim: { claimName: 'shop-0001-001-1' } };
   const pod = { ...waiting('', ''), spec: { volumes: [volume] } };
-  const [trouble] = await found({ ...observed, live }, new Map([['shop-0001-001-0', pod]]));
-  expect(trouble).toEqual({
+  const [podFailure] = await found({ ...observed, live }, new Map([['shop-0001-001-0', pod]]));
+  expect(podFailure).toEqual({
     member: 'shop-0001-001',
     reason: 'VolumeUnavailable',
     message: 'storageclass "absent" not found',
@@ -139,9 +142,16 @@ test('a mount failure is reported only if it persists', async () => {
   const pods = new Map([['shop-0001-001-0', pod]]);
   expect(await found({ ...running(), live: new Map() }, pods)).toEqual([]);
   nowMs = MOUNTED_MS;
-  const members = [...running().members.values()].map((facts) => ({ ...facts, status: null }));
-  const [trouble] = await troubles.find(members, { cluster: 'app/shop', pods, live: new Map() });
-  expect(trouble).toMatchObject({
+  const members = [...running().members.values()].map((observedMember) => ({
+    ...observedMember,
+    status: null,
+  }));
+  const [podFailure] = await podFailures.find(members, {
+    cluster: 'app/shop',
+    pods,
+    live: new Map(),
+  });
+  expect(podFailure).toMatchObject({
     reason: 'ContainerFailing',
     message: expect.stringContaining('secret'),
   });
@@ -157,8 +167,8 @@ test('without permission to read Events, no failure is reported and no error is 
 
 test('Stalled reports the pod failure and its member', () => {
   const message = 'pull access denied';
-  const trouble = { member: 'shop-0001-001', reason: 'ImageUnavailable', message } as const;
-  const { status, events } = plan({ ...running(), troubles: [trouble] }, NOW);
+  const podFailure = { member: 'shop-0001-001', reason: 'ImageUnavailable', message } as const;
+  const { status, events } = plan({ ...running(), podFailures: [podFailure] }, NOW);
   expect(status.conditions.find(({ type }) => type === 'Stalled')).toMatchObject({
     reason: 'ImageUnavailable',
     message: 'shop-0001-001 is not running: pull access denied',
@@ -184,15 +194,22 @@ test('a cluster without an enabled user is not Ready, whether its ACL is missing
 test.each([
   ["1 Insufficient memory, 2 node(s) didn't match Pod's node affinity/selector", 'Unschedulable'],
   ["3 node(s) didn't match Pod's node affinity/selector", 'ZoneUnavailable'],
-])("an unschedulable pod (%s) is reported as %s, with the scheduler's message", (said, reason) => {
-  const observed = running();
-  const name = 'shop-0001-001';
-  const facts = observed.members.get(name);
-  const pod = facts?.pod ?? null;
-  if (facts === undefined || pod === null) throw new Error('it has no pod');
-  const full = { ...facts, status: null, pod: { ...pod, unschedulable: said } };
-  const members = new Map(observed.members).set(name, full);
-  const { conditions } = plan({ ...observed, members }, NOW).status;
-  const stalled = conditions.find(({ type }) => type === 'Stalled');
-  expect(stalled).toMatchObject({ reason, message: expect.stringContaining(said) });
-});
+])(
+  "an unschedulable pod (%s) is reported as %s, with the scheduler's message",
+  (kubernetesMessage, reason) => {
+    const observed = running();
+    const name = 'shop-0001-001';
+    const observedMember = observed.members.get(name);
+    const pod = observedMember?.pod ?? null;
+    if (observedMember === undefined || pod === null) throw new Error('it has no pod');
+    const full = {
+      ...observedMember,
+      status: null,
+      pod: { ...pod, unschedulable: kubernetesMessage },
+    };
+    const members = new Map(observed.members).set(name, full);
+    const { conditions } = plan({ ...observed, members }, NOW).status;
+    const stalled = conditions.find(({ type }) => type === 'Stalled');
+    expect(stalled).toMatchObject({ reason, message: expect.stringContaining(kubernetesMessage) });
+  },
+);

@@ -6,17 +6,17 @@ import { fieldAt, listAt, numberAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Warnings } from '#kube/warnings.ts';
 import { podName } from '#api/names.ts';
-import type { MemberFacts, Trouble } from '#operator/controllers/memorycluster/observed.ts';
+import type { ObservedMember, PodFailure } from '#operator/controllers/memorycluster/observed.ts';
 
 /** A problem that clears within this time is part of a normal start. */
 export const SETTLED_MS = 10_000;
 /** The same limit for a scheduled pod. The first attempt to mount volumes and Secrets often fails. */
 export const MOUNTED_MS = 30_000;
 /** Maximum number of failures to look up. One usually explains the others, and each costs a request. */
-const MOST_ASKED = 3;
+const MAX_LOOKUPS = 3;
 
 /** The observed objects of one cluster. */
-export interface Surroundings {
+export interface ClusterObjects {
   /** `namespace/name`. */
   readonly cluster: string;
   readonly pods: ReadonlyMap<string, KubeObject>;
@@ -24,7 +24,7 @@ export interface Surroundings {
   readonly live: ReadonlyMap<string, KubeObject>;
 }
 
-export class Troubles {
+export class PodFailureFinder {
   readonly #warnings: Warnings;
   readonly #nowMs: () => number;
   /** When each member stopped responding, by `namespace/cluster/member`. */
@@ -36,24 +36,27 @@ export class Troubles {
   }
 
   /** Returns the failures of the first few failing members, in the order of `members`. */
-  async find(members: Iterable<MemberFacts>, around: Surroundings): Promise<readonly Trouble[]> {
+  async find(
+    members: Iterable<ObservedMember>,
+    objects: ClusterObjects,
+  ): Promise<readonly PodFailure[]> {
     const nowMs = this.#nowMs();
-    const troubles: Trouble[] = [];
+    const podFailures: PodFailure[] = [];
     for (const { name, status } of members) {
-      const key = `${around.cluster}/${name}`;
+      const key = `${objects.cluster}/${name}`;
       if (status !== null) {
         this.#silentSinceMs.delete(key);
         continue;
       }
       const sinceMs = this.#silentSinceMs.get(key) ?? nowMs;
       this.#silentSinceMs.set(key, sinceMs);
-      if (troubles.length === MOST_ASKED) continue;
-      const pod = around.pods.get(podName(name));
-      const trouble =
-        ofContainers(pod) ?? (await this.#ofEvents(name, pod, around, nowMs - sinceMs));
-      if (trouble !== null) troubles.push({ member: name, ...trouble });
+      if (podFailures.length === MAX_LOOKUPS) continue;
+      const pod = objects.pods.get(podName(name));
+      const podFailure =
+        containerFailure(pod) ?? (await this.#ofEvents(name, pod, objects, nowMs - sinceMs));
+      if (podFailure !== null) podFailures.push({ member: name, ...podFailure });
     }
-    return troubles;
+    return podFailures;
   }
 
   /** Drops the state of a deleted cluster. */
@@ -66,9 +69,9 @@ export class Troubles {
   async #ofEvents(
     member: string,
     pod: KubeObject | undefined,
-    { cluster, live }: Surroundings,
+    { cluster, live }: ClusterObjects,
     silentMs: number,
-  ): Promise<Omit<Trouble, 'member'> | null> {
+  ): Promise<Omit<PodFailure, 'member'> | null> {
     if (silentMs < SETTLED_MS) return null;
     const { namespace } = splitKey(cluster);
     if (pod === undefined) {
@@ -97,7 +100,7 @@ export function claimsOf(pod: KubeObject): readonly string[] {
 }
 
 /** Returns the kubelet's reason why it cannot start a container, or null. */
-export function ofContainers(pod: KubeObject | undefined): Omit<Trouble, 'member'> | null {
+export function containerFailure(pod: KubeObject | undefined): Omit<PodFailure, 'member'> | null {
   for (const container of listAt(pod, 'status', 'containerStatuses')) {
     const reason = stringAt(container, 'state', 'waiting', 'reason');
     const message = stringAt(container, 'state', 'waiting', 'message');

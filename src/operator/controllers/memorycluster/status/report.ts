@@ -17,7 +17,7 @@ import { isReshaping } from '#operator/topology/shard.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { isBootstrapped, judgeAll, ready, unreadable } from './conditions.ts';
+import { isBootstrapped, evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -45,7 +45,7 @@ export function reportUnreadable(observed: Observed, now: string): MemoryCluster
 
 /** @param now RFC 3339 */
 export function report(findings: Findings, now: string): MemoryClusterStatus {
-  const { view, settings, orders, rollout, spread, deletion } = findings;
+  const { view, settings, operations, rollout, spread, deletion } = findings;
   const { observed, context, intent } = view;
   const { spec } = context;
   const { previous } = observed;
@@ -81,11 +81,11 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...reportRestore(observed),
     inactiveFields: [...inactiveFields(spec), ...inactiveParameters(spec.parameters)],
     commands: commandsRun(findings, now),
-    ...(orders.running.length === 0 ? {} : { runningCommands: orders.running }),
+    ...(operations.running.length === 0 ? {} : { runningCommands: operations.running }),
     ...(failover === undefined ? {} : { lastFailover: failover }),
     conditions: mergeConditions<typeof CLUSTER_CONDITIONS>(
       previous?.conditions ?? [],
-      judgeAll(findings, now),
+      evaluateConditions(findings, now),
       generation,
       now,
     ),
@@ -93,12 +93,12 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
 }
 
 function commandsRun(
-  { view, orders, upgrade }: Findings,
+  { view, operations, upgrade }: Findings,
   time: string,
 ): MemoryClusterStatus['commands'] {
   const before = view.observed.previous?.commands ?? [];
   const ended = [
-    ...orders.ended,
+    ...operations.ended,
     ...endedCommands(view),
     ...endedRecoveries(view),
     ...(upgrade.command === null ? [] : [upgrade.command]),
@@ -138,17 +138,17 @@ function effective({
 }
 
 function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> {
-  const { view, orders, rollout } = findings;
+  const { view, operations, rollout } = findings;
   const { previous } = view.observed;
   if (view.intent.waits) return 'create-failed';
   if (!hasServed(previous) && !view.settled.every((shard) => shard.serves)) {
-    return (view.restoration?.trouble ?? '') === '' ? 'creating' : 'restore-failed';
+    return (view.restoration?.problem ?? '') === '' ? 'creating' : 'restore-failed';
   }
   const { reason } = ready(findings);
   if (reason === 'MembersUnknown' && previous?.phase !== undefined) return previous.phase;
   if (reason === 'ShardUnavailable' || reason === 'Suspended') return 'unavailable';
   const isChanging =
-    rollout.outdated.length + rollout.returning.length + orders.running.length > 0 ||
+    rollout.outdated.length + rollout.returning.length + operations.running.length > 0 ||
     view.shards.some(isReshaping) ||
     isResharding(view);
   return isChanging ? 'updating' : 'available';
@@ -198,11 +198,11 @@ function reportMember(
   shardBefore: ShardStatus | undefined,
 ): MemberStatus {
   const { name, kind } = member;
-  const facts = view.observed.members.get(name);
+  const observedMember = view.observed.members.get(name);
   const before = shardBefore?.members.find((other) => other.name === name);
-  const status = facts?.status ?? null;
+  const status = observedMember?.status ?? null;
   const memberId = status?.memberId ?? before?.memberId;
-  const zone = facts?.pod?.zone || before?.zone;
+  const zone = observedMember?.pod?.zone || before?.zone;
   return {
     name,
     kind,
@@ -219,11 +219,11 @@ function memberState(
   member: Member,
   before: MemberStatus | undefined,
 ): MemberStatus['state'] {
-  const facts = view.observed.members.get(member.name);
-  if (isHealthy(facts)) return 'available';
+  const observedMember = view.observed.members.get(member.name);
+  if (isHealthy(observedMember)) return 'available';
   // The member is still running. Its shard is degraded, and `StorageFits` reports why.
-  if (hasFullDisk(facts) && before?.voter === true) return 'available';
-  const answers = (facts?.status ?? null) !== null;
+  if (hasFullDisk(observedMember) && before?.voter === true) return 'available';
+  const answers = (observedMember?.status ?? null) !== null;
   if (answers || before === undefined || before.state === 'creating') return 'creating';
   return 'unreachable';
 }

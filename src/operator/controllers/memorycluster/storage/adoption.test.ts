@@ -10,8 +10,8 @@ import {
   changed,
   CLUSTER_ID,
   created,
-  inShort,
-  news,
+  summarizeActions,
+  plannedChanges,
   NOW,
   openSettings,
   serving,
@@ -52,7 +52,7 @@ test('claims of a deleted cluster block a new one, and the message names both fi
       `${CLUSTER_ID}: set storage.adoptClusterId to ${CLUSTER_ID} to adopt it, or delete the claims ` +
       'to start empty',
   });
-  const actions = inShort(plan(madeAgain({ storage: { size: '1Mi' } }), NOW));
+  const actions = summarizeActions(plan(madeAgain({ storage: { size: '1Mi' } }), NOW));
   expect(actions.filter((line) => /make-ca|Claim|StatefulSet/.test(line))).toEqual([]);
 });
 
@@ -63,8 +63,12 @@ test("an adopting cluster gets a peer CA with the claims' cluster ID, even if it
   const { certificates } = serving();
   const before = { ...again, certificates: { ...certificates, peerCa: { clusterId: OTHER_ID } } };
   expect(plan(before, NOW).actions).toContainEqual(makeCa);
-  expect(news(plan(before, NOW)).filter((line) => line.includes('StatefulSet'))).toEqual([]);
-  expect(news(plan({ ...again, certificates }, NOW))).toContain('apply StatefulSet shop-0001-001');
+  expect(plannedChanges(plan(before, NOW)).filter((line) => line.includes('StatefulSet'))).toEqual(
+    [],
+  );
+  expect(plannedChanges(plan({ ...again, certificates }, NOW))).toContain(
+    'apply StatefulSet shop-0001-001',
+  );
 });
 
 test('the client CA is owned by the claims and is adopted with them', () => {
@@ -73,12 +77,12 @@ test('the client CA is owned by the claims and is adopted with them', () => {
     const { metadata } = claim;
     return { ...claim, metadata: { ...metadata, uid: `uid-${metadata.name}` } };
   });
-  expect(news(plan(withUids, NOW))).toEqual(['keep-ca shop-0001-001-1 shop-0001-002-1']);
+  expect(plannedChanges(plan(withUids, NOW))).toEqual(['keep-ca shop-0001-001-1 shop-0001-002-1']);
   const keptBy = ['uid-shop-0001-001-1', 'uid-shop-0001-002-1'];
   const certificates = { ...base.certificates, clientCa: { certificate: 'CA', keptBy } };
-  expect(news(plan({ ...withUids, certificates }, NOW))).toEqual([]);
+  expect(plannedChanges(plan({ ...withUids, certificates }, NOW))).toEqual([]);
   const short = withSpec({ ...withUids, certificates }, { storage: { reclaimPolicy: 'Delete' } });
-  expect(news(plan(short, NOW))).toEqual(['keep-ca ']);
+  expect(plannedChanges(plan(short, NOW))).toEqual(['keep-ca ']);
   const makeCa = { type: 'make-ca', ca: 'client', clusterId: CLUSTER_ID };
   expect(plan(madeAgain(adopting), NOW).actions).toContainEqual(makeCa);
 });
@@ -93,12 +97,14 @@ test('the bootstrap record is restored from the disks, even after members were r
 
 test('the users of the new cluster replace those stored on the volumes', () => {
   const observed = running(serving({}, 7));
-  expect(news(plan(observed, NOW))).toContain('store-settings 8');
+  expect(plannedChanges(plan(observed, NOW))).toContain('store-settings 8');
   const stored = { ...observed, settings: openSettings(8) };
   const isSettings = (line: string): boolean => line.includes('-settings');
-  expect(news(plan(stored, NOW)).filter(isSettings)).toEqual([]);
+  expect(plannedChanges(plan(stored, NOW)).filter(isSettings)).toEqual([]);
   const recorded = { ...stored, records: serving().records };
-  expect(news(plan(recorded, NOW)).filter(isSettings)).toEqual(['put-settings shop-0001-001']);
+  expect(plannedChanges(plan(recorded, NOW)).filter(isSettings)).toEqual([
+    'put-settings shop-0001-001',
+  ]);
 });
 
 test('a member whose volume was lost joins the adopted shard as a new member', () => {
@@ -111,9 +117,9 @@ test('a member whose volume was lost joins the adopted shard as a new member', (
     voters: [],
   };
   const lost = withMember(observed, changed(observed, 'shop-0001-002', empty));
-  expect(news(plan(lost, NOW))).toContain('create ConfigMap shop-0001-identity');
+  expect(plannedChanges(plan(lost, NOW))).toContain('create ConfigMap shop-0001-identity');
   const adopted = { ...lost, records: serving().records };
-  expect(news(plan(adopted, NOW))).toContain('join shop-0001-002');
+  expect(plannedChanges(plan(adopted, NOW))).toContain('join shop-0001-002');
 });
 
 const leaderless = { leader: '', lease: false, role: 'replica' } as const;
@@ -146,10 +152,12 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
   ],
 ])('%s: no shard is formed, and the reason is reported', (_, statuses, message) => {
   let observed = running();
-  for (const [place, status] of Object.entries(statuses)) {
-    observed = withMember(observed, changed(observed, `shop-0001-${place}`, status));
+  for (const [suffix, status] of Object.entries(statuses)) {
+    observed = withMember(observed, changed(observed, `shop-0001-${suffix}`, status));
   }
-  expect(news(plan(observed, NOW)).filter((line) => line.startsWith('create'))).toEqual([]);
+  expect(plannedChanges(plan(observed, NOW)).filter((line) => line.startsWith('create'))).toEqual(
+    [],
+  );
   expect(condition(observed, 'Stalled')?.message).toContain(message);
 });
 
@@ -161,7 +169,9 @@ test('an adopted shard waits for each of its members, and for its leader', () =>
   });
   const headless = withMember(observed, changed(observed, 'shop-0001-001', leaderless));
   for (const waiting of [silent, headless]) {
-    expect(news(plan(waiting, NOW)).filter((line) => line.startsWith('create'))).toEqual([]);
+    expect(plannedChanges(plan(waiting, NOW)).filter((line) => line.startsWith('create'))).toEqual(
+      [],
+    );
     expect(condition(waiting, 'SlotsAssigned')?.reason).toBe('Bootstrapping');
   }
 });
@@ -197,10 +207,10 @@ function withSpec(observed: Observed, spec: object): Observed {
 
 test("adoptClusterId can stay in the manifest, and another cluster's ID changes nothing", () => {
   const same = withSpec(serving(), adopting);
-  expect(news(plan(same, NOW))).toEqual([]);
+  expect(plannedChanges(plan(same, NOW))).toEqual([]);
   expect(condition(same, 'Accepted')?.reason).toBe('Accepted');
   const other = withSpec(serving(), { storage: { adoptClusterId: OTHER_ID } });
-  expect(news(plan(other, NOW))).toEqual([]);
+  expect(plannedChanges(plan(other, NOW))).toEqual([]);
   expect(condition(other, 'Accepted')?.reason).toBe('AdoptionRefused');
 });
 
@@ -209,7 +219,7 @@ test("a running shard's lost bootstrap record is restored if adoptClusterId is t
   expect(condition(lost, 'Stalled')?.message).toContain(
     `set storage.adoptClusterId to ${CLUSTER_ID}`,
   );
-  expect(news(plan(withSpec(lost, adopting), NOW))).toContain(
+  expect(plannedChanges(plan(withSpec(lost, adopting), NOW))).toContain(
     'create ConfigMap shop-0001-identity',
   );
 });
@@ -226,5 +236,5 @@ test('a newer claim of another cluster does not replace the claim with the data'
     });
     return claim;
   });
-  expect(news(plan({ ...observed, live }, NOW))).toEqual([]);
+  expect(plannedChanges(plan({ ...observed, live }, NOW))).toEqual([]);
 });

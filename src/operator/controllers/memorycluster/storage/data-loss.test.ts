@@ -5,7 +5,7 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
-  news,
+  plannedChanges,
   NOW,
   serving,
   withMember,
@@ -54,8 +54,10 @@ test('conditions and Events report the data loss and the fix, and no member is c
     note: `Stalled: ${message}`,
   });
   expect(status.shards[0]).toMatchObject({ state: 'unavailable', bootstrapped: true });
-  const told = news({ status, events, ...rest }).filter((line) => !line.startsWith('put-peers'));
-  expect(told).toEqual([]);
+  const planned = plannedChanges({ status, events, ...rest }).filter(
+    (line) => !line.startsWith('put-peers'),
+  );
+  expect(planned).toEqual([]);
 });
 
 test('if one disk survives, the reason is MajorityLost', () => {
@@ -66,5 +68,5 @@ test('if one disk survives, the reason is MajorityLost', () => {
 
 test('the shard is formed again after an administrator deletes its bootstrap record', () => {
   const forgotten = { ...withEmptyDisks(...ALL), records: new Map() };
-  expect(news(plan(forgotten, NOW))).toContain('create ConfigMap shop-0001-identity');
+  expect(plannedChanges(plan(forgotten, NOW))).toContain('create ConfigMap shop-0001-identity');
 });

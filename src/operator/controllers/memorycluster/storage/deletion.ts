@@ -4,13 +4,13 @@
  * refuses the deletion of a protected cluster; the finalizer covers the cases that admission does not see, such as the
  * deletion of the CRD. Pure.
  */
-import { isPlace } from '#api/backups.ts';
+import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { fieldAt, stringAt } from '#kube/object.ts';
 import { FINALIZERS } from '#api/names.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { Observed, SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { Observed, SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 
@@ -36,7 +36,7 @@ export function planDeletion(observed: Observed, view: ClusterView | null): Dele
   const { finalizers = [], deletionTimestamp } = object.metadata;
   // An invalid field elsewhere in the spec must not switch off either safeguard.
   const isProtected = fieldAt(object, 'spec', 'deletionProtection') === true;
-  const hasPlace = view === null || isPlace(view.context.spec.backups);
+  const hasPlace = view === null || hasLocation(view.context.spec.backups);
   // Without a backup location there is no final Snapshot, and status.inactiveFields reports that.
   const name = hasPlace ? stringAt(object, 'spec', 'finalSnapshotName') : '';
   if (deletionTimestamp === undefined) {
@@ -72,7 +72,7 @@ function pendingSnapshot(
   });
   if (view === null) return waiting('');
   if (!mayHaveData(view)) return null;
-  const { snapshots, obstacles } = view.observed;
+  const { snapshots, applyErrors } = view.observed;
   const found = snapshots.find((one) => one.name === name);
   if (found !== undefined && !isFinalOf(found, view, deletedAt)) {
     return waiting(
@@ -80,7 +80,7 @@ function pendingSnapshot(
         'change spec.finalSnapshotName, or delete that Snapshot',
     );
   }
-  const refused = obstacles.find(({ object }) => object === `Snapshot/${name}`);
+  const refused = applyErrors.find(({ object }) => object === `Snapshot/${name}`);
   const message = found?.message ?? refused?.message ?? '';
   // Kubernetes creates nothing in a namespace that is being deleted.
   if (found?.phase === 'available' || message.includes('is being terminated')) return null;
@@ -105,7 +105,7 @@ function mayHaveData({ shards, observed, clusterId, context }: ClusterView): boo
  * A cluster that adopts volumes has the cluster ID of its predecessor, so the ID proves nothing about the Snapshot's
  * age. Both timestamps come from the API server. Snapshots that an older operator created have no cluster UID.
  */
-function isFinalOf(snapshot: SnapshotFacts, view: ClusterView, deletedAt: string): boolean {
+function isFinalOf(snapshot: SnapshotSummary, view: ClusterView, deletedAt: string): boolean {
   return (
     snapshot.source === 'final' &&
     snapshot.copyOf === '' &&

@@ -3,7 +3,7 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
-  news,
+  plannedChanges,
   NOW,
   serving,
   withMember,
@@ -16,9 +16,9 @@ const disk = { everFormed: true, healthy: false, freeBytes: 0, totalBytes: 2e9 }
 function full(names: readonly string[], ready: string, specHash?: string): Observed {
   let observed = serving();
   for (const name of names) {
-    const { pod, ...facts } = changed(observed, name, { disk, ready: false });
+    const { pod, ...observedMember } = changed(observed, name, { disk, ready: false });
     observed = withMember(observed, {
-      ...facts,
+      ...observedMember,
       pod: pod && { ...pod, ready: name === ready, specHash: specHash ?? pod.specHash },
     });
   }
@@ -44,10 +44,10 @@ test.each([
   ['is not ready, as in older versions', ''],
 ])('a rollout keeps a primary with a full disk whose pod %s, and its majority', (_, ready) => {
   const all = full([PRIMARY, REPLICA, LOG], ready, 'old');
-  expect(news(plan(all, NOW))).toEqual([`restart-pod ${REPLICA}-0 force`]);
+  expect(plannedChanges(plan(all, NOW))).toEqual([`restart-pod ${REPLICA}-0 force`]);
   const away = withMember(all, { ...changed(all, REPLICA, {}), pod: null, status: null });
-  expect(news(plan(away, NOW))).toEqual([]);
+  expect(plannedChanges(plan(away, NOW))).toEqual([]);
   const last = plan(full([PRIMARY], ready, 'old'), NOW);
-  expect(news(last)).toEqual([]);
+  expect(plannedChanges(last)).toEqual([]);
   expect(last.status.pendingUpdates?.waitingFor).toBe('MembersHealthy');
 });

@@ -35,11 +35,11 @@ function waiting(minutes: number, unschedulable = ELSEWHERE, spec: object = {}):
     const annotations = { ...metadata.annotations, 'volume.kubernetes.io/selected-node': 'node-d' };
     return metadata.name === CLAIM ? { ...claim, metadata: { ...metadata, annotations } } : claim;
   });
-  const { pod, ...facts } = changed(base, LOST, {});
+  const { pod, ...observedMember } = changed(base, LOST, {});
   if (pod === null) throw new Error(`${LOST} has no pod`);
   const unscheduledSince = new Date(Date.parse(NOW) - minutes * 60_000).toISOString();
   const stuck = { ...pod, ready: false, zone: '', unschedulable, unscheduledSince };
-  return withMember(base, { ...facts, status: null, pod: stuck });
+  return withMember(base, { ...observedMember, status: null, pod: stuck });
 }
 
 function marked(observed: Observed): readonly string[] {
@@ -51,8 +51,8 @@ function marked(observed: Observed): readonly string[] {
 test('after 30 minutes the claim is retired, an Event is recorded, and the member gets a new claim', () => {
   const observed = waiting(30);
   expect(marked(observed)).toEqual([CLAIM]);
-  const told = plan(observed, NOW).events.find(({ reason }) => reason === 'VolumeGone');
-  expect(told?.note).toContain(`node node-d no longer exists, so ${LOST} lost its volume`);
+  const event = plan(observed, NOW).events.find(({ reason }) => reason === 'VolumeGone');
+  expect(event?.note).toContain(`node node-d no longer exists, so ${LOST} lost its volume`);
   const left = withChangedClaims(observed, (claim) => {
     const { metadata } = claim;
     const labels = { ...metadata.labels, [LABELS.retired]: 'true' };

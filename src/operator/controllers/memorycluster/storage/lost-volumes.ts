@@ -9,7 +9,7 @@ import { usableZones } from '#operator/topology/zones.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { claimOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { PodFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import {
   chosenNode,
   VOLUME_ELSEWHERE,
@@ -49,7 +49,7 @@ function volumeOf(view: ClusterView, member: Member, now: string): readonly Gone
 function isOutOfReach(
   { observed, intent, zones }: ClusterView,
   { name }: Member,
-  { unschedulable }: PodFacts,
+  { unschedulable }: ObservedPod,
 ): boolean {
   if (VOLUME_ELSEWHERE.test(unschedulable)) return true;
   // If a member is bound to a zone, the scheduler does not check volume affinity on nodes in other zones.
@@ -63,7 +63,7 @@ export function replacementOf({ claim, uid }: GoneVolume): Action {
   return { type: 'mark-retired', kind: 'PersistentVolumeClaim', name: claim, uid, state: 'true' };
 }
 
-export function tellOf({ member, node, claim, uid }: GoneVolume): EventInput {
+export function goneVolumeEvent({ member, node, claim, uid }: GoneVolume): EventInput {
   const note = `node ${node} no longer exists, so ${member} lost its volume and gets a new one; claim ${claim} is kept`;
   return { type: 'Warning', reason: 'VolumeGone', action: 'Replace', note, occasion: uid };
 }

@@ -6,8 +6,8 @@ import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
   created,
-  inShort,
-  news,
+  summarizeActions,
+  plannedChanges,
   NOW,
   reasonOf,
   serving,
@@ -33,18 +33,18 @@ function refused({
     spec: { storage: { size, reclaimPolicy }, maintenanceWindow },
     generation: 2,
   });
-  const obstacles = small.map(
+  const applyErrors = small.map(
     (name) => ({ reason: 'Refused', object: `PersistentVolumeClaim/${name}-1`, message }) as const,
   );
   const origin = isProvisioned ? { 'volume.kubernetes.io/storage-provisioner': 'local' } : {};
-  return withChangedClaims({ ...base, cluster, object, obstacles }, ({ metadata, ...claim }) => ({
+  return withChangedClaims({ ...base, cluster, object, applyErrors }, ({ metadata, ...claim }) => ({
     ...claim,
     metadata: { ...metadata, annotations: { ...metadata.annotations, ...origin } },
     status: { capacity: { storage: small.includes(metadata.name.slice(0, -2)) ? '10Gi' : size } },
   }));
 }
 
-function leftBehind(observed: Observed, member: string): Observed {
+function withRetiredClaim(observed: Observed, member: string): Observed {
   return withChangedClaims(observed, (claim) => {
     const { metadata } = claim;
     const labels = { ...metadata.labels, [LABELS.retired]: 'outgrown' };
@@ -55,14 +55,18 @@ function leftBehind(observed: Observed, member: string): Observed {
 }
 
 /** Returns the actions that retire or delete existing claims. */
-function givenUp(observed: Observed): readonly string[] {
-  return inShort(plan(observed, NOW)).filter((line) => /^(mark-retired|remove-object)/.test(line));
+function claimActions(observed: Observed): readonly string[] {
+  return summarizeActions(plan(observed, NOW)).filter((line) =>
+    /^(mark-retired|remove-object)/.test(line),
+  );
 }
 
 test('claims are retired one at a time, log members first and the primary last', () => {
-  expect(givenUp(refused())).toEqual([`mark-retired ${LOG}-1`]);
-  expect(givenUp(refused({ small: [PRIMARY, REPLICA] }))).toEqual([`mark-retired ${REPLICA}-1`]);
-  expect(givenUp(refused({ small: [PRIMARY] }))).toEqual([`mark-retired ${PRIMARY}-1`]);
+  expect(claimActions(refused())).toEqual([`mark-retired ${LOG}-1`]);
+  expect(claimActions(refused({ small: [PRIMARY, REPLICA] }))).toEqual([
+    `mark-retired ${REPLICA}-1`,
+  ]);
+  expect(claimActions(refused({ small: [PRIMARY] }))).toEqual([`mark-retired ${PRIMARY}-1`]);
 });
 
 test('the replacement is reported as Reconciling, not as Stalled', () => {
@@ -70,20 +74,20 @@ test('the replacement is reported as Reconciling, not as Stalled', () => {
   expect(reasonOf(status, 'Reconciling')).toBe('ReplacingVolumes');
   expect(reasonOf(status, 'Stalled')).toBe('');
   expect(events.map(({ reason }) => reason)).toContain('VolumeOutgrown');
-  expect(reasonOf(plan(leftBehind(refused(), LOG), NOW).status, 'Stalled')).toBe('');
+  expect(reasonOf(plan(withRetiredClaim(refused(), LOG), NOW).status, 'Stalled')).toBe('');
 });
 
 test('the member is evicted to a new claim, and meanwhile no other claim is retired and the old one is kept', () => {
-  const result = plan(leftBehind(refused({ reclaimPolicy: 'Delete' }), LOG), NOW);
-  expect(inShort(result)).toContain(`apply PersistentVolumeClaim ${LOG}-2`);
-  expect(news(result).filter((line) => !line.startsWith('keep-ca'))).toEqual([
+  const result = plan(withRetiredClaim(refused({ reclaimPolicy: 'Delete' }), LOG), NOW);
+  expect(summarizeActions(result)).toContain(`apply PersistentVolumeClaim ${LOG}-2`);
+  expect(plannedChanges(result).filter((line) => !line.startsWith('keep-ca'))).toEqual([
     `apply StatefulSet ${LOG}`,
     `restart-pod ${LOG}-0`,
   ]);
 });
 
 test('a primary switches over first', () => {
-  const lines = news(plan(leftBehind(refused({ small: [PRIMARY] }), PRIMARY), NOW));
+  const lines = plannedChanges(plan(withRetiredClaim(refused({ small: [PRIMARY] }), PRIMARY), NOW));
   expect(lines).toContain(`hand-over ${PRIMARY}`);
   expect(lines.join()).not.toContain('restart-pod');
 });
@@ -94,26 +98,26 @@ test.each<[string, string, Parameters<typeof changed>[2]]>([
   ['the shard has no leader', PRIMARY, { role: 'replica', lease: false }],
   ['no follower has caught up', PRIMARY, { followers: [] }],
 ])('no claim is retired while %s', (_, member, status) => {
-  expect(givenUp(withMember(refused(), changed(refused(), member, status)))).toEqual([]);
+  expect(claimActions(withMember(refused(), changed(refused(), member, status)))).toEqual([]);
 });
 
 test.each([
   ['a quota rejects the expansion', { message: 'exceeded quota: full' }],
   ['the volumes were provisioned manually', { isProvisioned: false }],
 ])('claims are kept and Stalled is reported if %s', (_, input) => {
-  expect(givenUp(refused(input))).toEqual([]);
+  expect(claimActions(refused(input))).toEqual([]);
   expect(reasonOf(plan(refused(input), NOW).status, 'Stalled')).toBe('Refused');
 });
 
 test('new volumes wait for a maintenance window', () => {
   const early = refused({ maintenanceWindow: 'sun:05:00-sun:06:00' });
-  expect(givenUp(early)).toEqual([]);
+  expect(claimActions(early)).toEqual([]);
   expect(plan(early, NOW).status.pendingUpdates?.waitingFor).toBe('MaintenanceWindow');
-  expect(givenUp(refused({ maintenanceWindow: 'thu:00:00-thu:01:00' }))).toHaveLength(1);
+  expect(claimActions(refused({ maintenanceWindow: 'thu:00:00-thu:01:00' }))).toHaveLength(1);
 });
 
 test('claims are kept if the size change was reverted', () => {
-  expect(givenUp(refused({ size: '10Gi' }))).toEqual([]);
+  expect(claimActions(refused({ size: '10Gi' }))).toEqual([]);
 });
 
 test.each([
@@ -128,6 +132,8 @@ test.each([
       ([name]) => name === key,
     );
     const live = new Map([...observed.live, ...old]);
-    expect(givenUp(leftBehind({ ...observed, live }, 'shop-0001-003'))).toEqual(expected);
+    expect(claimActions(withRetiredClaim({ ...observed, live }, 'shop-0001-003'))).toEqual(
+      expected,
+    );
   },
 );

@@ -24,8 +24,8 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import { LEAST_VOTERS } from '#operator/controllers/memorycluster/membership/membership.ts';
 import { volumeSizeOf } from '#operator/controllers/memorycluster/objects.ts';
-import type { Obstacle } from '#operator/controllers/memorycluster/observed.ts';
-import type { OrdersPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
+import type { ApplyError } from '#operator/controllers/memorycluster/observed.ts';
+import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 
@@ -51,7 +51,7 @@ const NOTHING: VolumePlan = { actions: [], events: [] };
 /** Returns the volumes that still have to be replaced. */
 export function outgrownVolumes(view: ClusterView): readonly Volume[] {
   const { observed, claimGenerations } = view;
-  const refusals = observed.obstacles.filter(({ message }) => message.includes(CANNOT_EXPAND));
+  const refusals = observed.applyErrors.filter(({ message }) => message.includes(CANNOT_EXPAND));
   const refused = new Set(refusals.map(({ object }) => observed.live.get(object)));
   const staying = view.members.filter(({ leaving = false }) => !leaving);
   const shards = [...Map.groupBy(staying, ({ shard }) => shard).values()];
@@ -65,10 +65,10 @@ export function outgrownVolumes(view: ClusterView): readonly Volume[] {
 }
 
 /** Returns the apply errors that an administrator must fix. Excludes claims that are being replaced. */
-export function lastingObstacles(view: ClusterView): readonly Obstacle[] {
-  const { obstacles, live } = view.observed;
+export function unresolvedApplyErrors(view: ClusterView): readonly ApplyError[] {
+  const { applyErrors, live } = view.observed;
   const replaced = new Set(outgrownVolumes(view).map(({ claim }) => claim));
-  return obstacles.filter(({ object, message }) => {
+  return applyErrors.filter(({ object, message }) => {
     const claim = live.get(object);
     if (claim === undefined || !message.includes(CANNOT_EXPAND)) return true;
     return !replaced.has(claim) && !wasReplaced(claim);
@@ -78,7 +78,7 @@ export function lastingObstacles(view: ClusterView): readonly Obstacle[] {
 export function planVolumes(
   view: ClusterView,
   rollout: RolloutPlan,
-  { rebuild }: OrdersPlan,
+  { rebuild }: OperationsPlan,
 ): VolumePlan {
   if (rebuild !== undefined) return planRebuild(view, rollout, rebuild);
   const { holdsBack, stranded } = rollout;
@@ -86,7 +86,7 @@ export function planVolumes(
   const outgrown = due.filter(({ member }) => !stranded.has(member.shard));
   // In a stranded shard, the member on the new claim may not be a voter yet.
   const removed = stranded.size === 0 ? removals(view) : [];
-  if (outgrown.length + removed.length === 0 || !isAtRest(view, rollout)) return NOTHING;
+  if (outgrown.length + removed.length === 0 || !isStable(view, rollout)) return NOTHING;
   const next = nextOf(view, outgrown);
   if (next === undefined) return { actions: removed, events: [] };
   const { name, uid = '' } = next.claim.metadata;
@@ -109,7 +109,7 @@ function planRebuild(
   rollout: RolloutPlan,
   { member, claim }: Volume,
 ): VolumePlan {
-  const waits = isHealthy(view.observed.members.get(member.name)) && !isAtRest(view, rollout);
+  const waits = isHealthy(view.observed.members.get(member.name)) && !isStable(view, rollout);
   if (waits || view.context.spec.suspend || !canSpare(view, member)) return NOTHING;
   const { name, uid = '' } = claim.metadata;
   const note = `rebuilding ${member.name} as requested: claim ${name} is replaced with a new volume`;
@@ -136,14 +136,16 @@ function nextOf({ observed }: ClusterView, outgrown: readonly Volume[]): Volume 
  * Returns true if every member runs on its newest claim, votes and has caught up. Slots may be migrating, because the
  * restart pauses that.
  */
-function isAtRest(view: ClusterView, { outdated, stranded }: RolloutPlan): boolean {
+function isStable(view: ClusterView, { outdated, stranded }: RolloutPlan): boolean {
   const isDue = ({ name, shard }: Member) => !stranded.has(shard) && outdated.includes(name);
   if (view.context.spec.suspend || view.members.some(isDue)) return false;
-  const areWhole = view.shards.every((shard) => stranded.has(shard.name) || isWhole(shard));
-  return areWhole && areHealthy(view, stranded);
+  const areFullyReplicated = view.shards.every(
+    (shard) => stranded.has(shard.name) || isFullyReplicated(shard),
+  );
+  return areFullyReplicated && areHealthy(view, stranded);
 }
 
-function isWhole(shard: ShardView): boolean {
+function isFullyReplicated(shard: ShardView): boolean {
   const { primary, membership, members } = shard;
   if (primary === undefined || membership?.step !== 'settled' || isReshaping(shard)) return false;
   const { followers = [] } = primary.status;

@@ -2,7 +2,7 @@
  * Creates a controller context with a real API client and no caches, for tests that check which objects are written.
  */
 import { SecretReader } from '#operator/controllers/secrets.ts';
-import type { World } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { Applier } from '#kube/apply.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
@@ -15,9 +15,9 @@ const quiet = {
   error: () => undefined,
 };
 
-export function worldOver(client: KubeClient): World {
+export function envWithClient(client: KubeClient): ControllerEnv {
   const metrics = new Metrics();
-  const world: Omit<World, 'caches'> = {
+  const env: Omit<ControllerEnv, 'caches'> = {
     client,
     applier: new Applier(client, metrics, quiet),
     recorder: new Recorder(client, 'test', quiet),
@@ -25,7 +25,7 @@ export function worldOver(client: KubeClient): World {
     log: quiet,
     secrets: new SecretReader(client),
     enqueue: () => undefined,
-    usersInForce: new Map(),
+    appliedUsers: new Map(),
   };
-  return world as World;
+  return env as ControllerEnv;
 }

@@ -3,10 +3,10 @@ import { parseManifest } from '#api/schema/parse.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
-  CertificateFacts,
-  MemberFacts,
+  CertificateState,
+  ObservedMember,
   Observed,
-  PodFacts,
+  ObservedPod,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -20,8 +20,8 @@ import type { Member } from '#operator/topology/members.ts';
 export const NOW = '2026-01-01T00:00:00.000Z';
 export const CLUSTER_ID = '5f0c0000-0000-4000-8000-000000000001';
 
-const GOOD: CertificateFacts = { renew: null, notAfter: '2026-04-01T00:00:00.000Z' };
-const MISSING: CertificateFacts = { renew: 'Missing', notAfter: null };
+const GOOD: CertificateState = { renew: null, notAfter: '2026-04-01T00:00:00.000Z' };
+const MISSING: CertificateState = { renew: 'Missing', notAfter: null };
 
 export interface ClusterInput {
   readonly spec?: object;
@@ -89,8 +89,8 @@ export function created(input: ClusterInput = {}): Observed {
     acl: { state: 'open' },
     settings: null,
     othersCalm: true,
-    troubles: [],
-    obstacles: [],
+    podFailures: [],
+    applyErrors: [],
   };
 }
 
@@ -99,7 +99,7 @@ export function membersOf(input: ClusterInput): readonly Member[] {
   return clusterMembers('shop', { ...shape, transactionLog: { copies: 3 } });
 }
 
-function silent(name: string): MemberFacts {
+function silent(name: string): ObservedMember {
   return { name, pod: null, status: null, error: 'the member has no pod', peersHash: '' };
 }
 
@@ -188,15 +188,19 @@ export function serving(input: ClusterInput = {}, revision = 1): Observed {
   };
   const { status, actions } = plan(formed, NOW);
   const peers = actions.find((action) => action.type === 'put-peers');
-  const told = [...formed.members.values()].map((facts): [string, MemberFacts] => [
-    facts.name,
+  const withHints = [...formed.members.values()].map((observedMember): [string, ObservedMember] => [
+    observedMember.name,
     {
-      ...facts,
+      ...observedMember,
       peersHash: peers?.type === 'put-peers' ? peers.hash : '',
-      pod: facts.pod && { ...facts.pod, ready: true, roleLabel: roleOf(facts.name) },
+      pod: observedMember.pod && {
+        ...observedMember.pod,
+        ready: true,
+        roleLabel: roleOf(observedMember.name),
+      },
     },
   ]);
-  return { ...formed, members: new Map(told), previous: input.status ?? status };
+  return { ...formed, members: new Map(withHints), previous: input.status ?? status };
 }
 
 function roleOf(member: string): string {
@@ -219,19 +223,22 @@ export function changed(
   observed: Observed,
   name: string,
   status: Partial<MemberStatus>,
-): MemberFacts {
-  const facts = observed.members.get(name);
-  const before = facts?.status ?? null;
-  if (facts === undefined || before === null) throw new Error(`${name} is not running`);
-  return { ...facts, status: { ...before, ...status } };
+): ObservedMember {
+  const observedMember = observed.members.get(name);
+  const before = observedMember?.status ?? null;
+  if (observedMember === undefined || before === null) throw new Error(`${name} is not running`);
+  return { ...observedMember, status: { ...before, ...status } };
 }
 
 /** Replaces the observed state of one member. */
-export function withMember(observed: Observed, facts: MemberFacts): Observed {
-  return { ...observed, members: new Map(observed.members).set(facts.name, facts) };
+export function withMember(observed: Observed, observedMember: ObservedMember): Observed {
+  return {
+    ...observed,
+    members: new Map(observed.members).set(observedMember.name, observedMember),
+  };
 }
 
-function podOf(observed: Observed, member: Member, zone: string): PodFacts {
+function podOf(observed: Observed, member: Member, zone: string): ObservedPod {
   const set = observed.live.get(`StatefulSet/${member.name}`);
   return {
     name: `${member.name}-0`,
@@ -308,7 +315,7 @@ function formedStatus(
 }
 
 /** Summarizes each action as its type and target. */
-export function inShort({ actions }: Plan): readonly string[] {
+export function summarizeActions({ actions }: Plan): readonly string[] {
   return actions.map((action) => {
     switch (action.type) {
       case 'apply':
@@ -345,9 +352,9 @@ export function inShort({ actions }: Plan): readonly string[] {
   });
 }
 
-/** Like `inShort`, but omits the `apply` actions that every plan contains. */
-export function news(result: Plan): readonly string[] {
-  return inShort(result).filter(
+/** Like `summarizeActions`, but omits the `apply` actions that every plan contains. */
+export function plannedChanges(result: Plan): readonly string[] {
+  return summarizeActions(result).filter(
     (line) => !line.startsWith('apply ') || line.includes('StatefulSet'),
   );
 }

@@ -3,7 +3,7 @@
  */
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
-import type { Observed, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
+import type { Observed, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
 import { listAt, stringAt } from '#kube/object.ts';
@@ -11,7 +11,7 @@ import { LABELS } from '#api/names.ts';
 import {
   changed,
   created,
-  inShort,
+  summarizeActions,
   NOW,
   serving,
   withApplied,
@@ -21,18 +21,18 @@ import {
 
 export const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
 
-export class Looks {
+export class SimulatedCluster {
   observed: Observed;
   now = NOW;
   /** A summary of the disruptive actions so far: restarts, switchovers and claim changes. */
-  readonly deeds: string[] = [];
+  readonly disruptions: string[] = [];
   readonly #spec: object;
   readonly #starting = new Set<string>();
 
   constructor(spec: object = {}) {
     this.#spec = spec;
     this.observed = serving({ spec });
-    this.look();
+    this.reconcile();
   }
 
   /** Updates the object as a user would: merges `spec` over the initial spec and sets the command annotations. */
@@ -45,11 +45,11 @@ export class Looks {
     return this;
   }
 
-  setPod(member: string, pod: Partial<PodFacts>): this {
-    const facts = changed(this.observed, member, {});
+  setPod(member: string, pod: Partial<ObservedPod>): this {
+    const observedMember = changed(this.observed, member, {});
     this.observed = withMember(this.observed, {
-      ...facts,
-      pod: facts.pod && { ...facts.pod, ...pod },
+      ...observedMember,
+      pod: observedMember.pod && { ...observedMember.pod, ...pod },
     });
     return this;
   }
@@ -62,7 +62,7 @@ export class Looks {
   /**
    * Runs one reconcile. A recreated pod is unready for one reconcile. If `crashes` is true, the status is not written.
    */
-  look(crashes = false): Plan {
+  reconcile(crashes = false): Plan {
     const result = plan(this.observed, this.now);
     for (const member of this.#starting) this.setPod(member, { ready: true });
     this.#starting.clear();
@@ -70,9 +70,9 @@ export class Looks {
       ...claim,
       metadata: { ...claim.metadata, uid: `uid-${claim.metadata.name}` },
     }));
-    for (const action of result.actions) this.#carryOut(action);
-    this.deeds.push(
-      ...inShort(result).filter((line) => /^(restart|hand-over|mark|remove)/.test(line)),
+    for (const action of result.actions) this.#execute(action);
+    this.disruptions.push(
+      ...summarizeActions(result).filter((line) => /^(restart|hand-over|mark|remove)/.test(line)),
     );
     if (!crashes) this.observed = { ...this.observed, previous: result.status };
     return result;
@@ -80,11 +80,11 @@ export class Looks {
 
   /** Runs enough reconciles to restart all members of a shard. The operator crashes in reconcile number `crashAt`. */
   settle(crashAt = -1): Plan['status'] {
-    for (let at = 0; at < 16; at++) this.look(at === crashAt);
-    return this.look().status;
+    for (let at = 0; at < 16; at++) this.reconcile(at === crashAt);
+    return this.reconcile().status;
   }
 
-  #carryOut(action: Action): void {
+  #execute(action: Action): void {
     const { observed } = this;
     if (action.type === 'restart-pod') {
       const member = action.pod.slice(0, -2);
@@ -95,16 +95,17 @@ export class Looks {
       this.setPod(member, { uid: `${action.uid}+`, ready: false, specHash, claim });
       this.#starting.add(member);
     } else if (action.type === 'hand-over') {
-      const heir = action.member === PRIMARY ? REPLICA : PRIMARY;
+      const successor = action.member === PRIMARY ? REPLICA : PRIMARY;
       const followers = [action.member, LOG].map((name) => ({
         name,
         memberId: `id-${name}`,
         caughtUp: true,
         lostLog: false,
       }));
-      for (const name of observed.members.keys()) this.setStatus(name, { leader: `id-${heir}` });
+      for (const name of observed.members.keys())
+        this.setStatus(name, { leader: `id-${successor}` });
       this.setStatus(action.member, { role: 'replica', lease: false, followers: [] });
-      this.setStatus(heir, { role: 'primary', lease: true, followers });
+      this.setStatus(successor, { role: 'primary', lease: true, followers });
     } else if (action.type === 'mark-retired') {
       this.observed = withChangedClaims(observed, (claim) => {
         const { metadata } = claim;
