@@ -2,7 +2,7 @@
  * Starts real Redis and Valkey servers as references for the conformance tests, and provides a minimal client for them.
  * Each server uses a temporary directory and free loopback ports.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -15,6 +15,12 @@ export interface RedisServer {
   readonly port: number;
   stop(): Promise<void>;
 }
+
+type Options = Readonly<Record<string, string | number>>;
+
+const START_ATTEMPTS = 5;
+/** A server, or a Sentinel, logs this once it has bound all its ports. */
+const LISTENING = /Ready to accept connections|Sentinel ID is/;
 
 async function freePort(): Promise<number> {
   const server = createServer();
@@ -30,13 +36,12 @@ async function freePort(): Promise<number> {
 
 /** Starts a server in cluster mode and waits until it serves all slots. Throws if that takes more than 30 s. */
 export async function startRedis(name: OracleName = 'redis-server'): Promise<RedisServer> {
-  const busPort = await freePort();
-  const cluster = {
+  const cluster = (busPort: number): Options => ({
     'cluster-port': busPort,
     'cluster-enabled': 'yes',
     'enable-debug-command': 'yes',
     appendonly: 'no',
-  };
+  });
   return await startServer(name, cluster, async (connection) => {
     await connection.call('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
     return async () => (await connection.call('CLUSTER', 'INFO')).includes('cluster_state:ok');
@@ -49,7 +54,11 @@ export async function startReplicated(
   primary: RedisServer | null,
 ): Promise<RedisServer> {
   const replicaOf = primary === null ? {} : { replicaof: `127.0.0.1 ${primary.port}` };
-  const options = { appendonly: 'yes', 'repl-diskless-sync-delay': 0, ...replicaOf };
+  const options = (): Options => ({
+    appendonly: 'yes',
+    'repl-diskless-sync-delay': 0,
+    ...replicaOf,
+  });
   return await startServer(name, options, async (connection) => async () => {
     const role = await connection.call('ROLE');
     return primary === null ? role.includes('master') : role.includes('connected\r\n');
@@ -61,17 +70,16 @@ export async function startWithTls(
   directory: string,
   options: Readonly<Record<string, string>>,
 ): Promise<RedisServer & { readonly tlsPort: number }> {
-  const tlsPort = await freePort();
   const files = {
     'tls-cert-file': join(directory, 'tls.crt'),
     'tls-key-file': join(directory, 'tls.key'),
     'tls-ca-cert-file': join(directory, 'ca.crt'),
   };
-  const all = { 'tls-port': tlsPort, ...files, ...options };
+  const all = (tlsPort: number): Options => ({ 'tls-port': tlsPort, ...files, ...options });
   const server = await startServer('redis-server', all, () =>
     Promise.resolve(() => Promise.resolve(true)),
   );
-  return { ...server, tlsPort };
+  return { ...server, tlsPort: server.secondPort };
 }
 
 /** Starts a Sentinel that monitors only `primary`, under the name `shop`. */
@@ -82,7 +90,7 @@ export async function startSentinel(name: OracleName, primary: RedisServer): Pro
   const isReady = async (connection: RedisConnection): Promise<boolean> =>
     (await connection.call('SENTINEL', 'masters')).includes('\r\nmaster\r\n');
   const prepare = (connection: RedisConnection) => Promise.resolve(() => isReady(connection));
-  const server = await startServer(name, {}, prepare, [file, '--sentinel']);
+  const server = await startServer(name, () => ({}), prepare, [file, '--sentinel']);
   const stop = async (): Promise<void> => {
     await server.stop();
     await rm(directory, { recursive: true, force: true });
@@ -90,41 +98,75 @@ export async function startSentinel(name: OracleName, primary: RedisServer): Pro
   return { port: server.port, stop };
 }
 
+/** Resolves when the server listens. Rejects with the server's output if it exits first. */
+function untilListening(child: ChildProcessWithoutNullStreams): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let output = '';
+    const collect = (chunk: Buffer): void => {
+      if (LISTENING.test(output)) return;
+      output += chunk.toString();
+      if (LISTENING.test(output)) resolve();
+    };
+    child.stdout.on('data', collect);
+    child.stderr.on('data', collect);
+    child.once('close', () =>
+      reject(new Error(`${child.spawnfile} exited at startup:\n${output}`)),
+    );
+  });
+}
+
+/** Starts the process. A free port can be taken before the server binds it, so this retries with other ports. */
+async function launch(
+  name: OracleName,
+  extra: (secondPort: number) => Options,
+  first: readonly string[],
+): Promise<RedisServer & { readonly secondPort: number }> {
+  const program = oracleProgram(name);
+  for (let attempt = 1; ; attempt++) {
+    const directory = await mkdtemp(join(tmpdir(), 'holdfast-redis-'));
+    const [port, secondPort] = await Promise.all([freePort(), freePort()]);
+    const options = {
+      port,
+      bind: '127.0.0.1',
+      dir: directory,
+      save: '',
+      'enable-debug-command': 'yes',
+      ...extra(secondPort),
+    };
+    const list = Object.entries(options).flatMap(([key, value]) => [`--${key}`, String(value)]);
+    // SORT ALPHA compares by the locale.
+    const child = spawn(program, [...first, ...list], { env: { ...process.env, LC_ALL: 'C' } });
+    const exited = once(child, 'exit');
+    const stop = async (): Promise<void> => {
+      child.kill('SIGKILL');
+      await exited;
+      await rm(directory, { recursive: true, force: true });
+    };
+    try {
+      await untilListening(child);
+      return { port, secondPort, stop };
+    } catch (error) {
+      await stop();
+      const isPortTaken = String(error).includes('Address already in use');
+      if (!isPortTaken || attempt === START_ATTEMPTS) throw error;
+    }
+  }
+}
+
 /**
- * @param prepare initializes the server and returns its readiness check.
- * @param first the arguments that must precede all options.
+ * @param extra returns further options, given a second free port
+ * @param prepare configures the server and returns its readiness check
+ * @param first arguments that precede all options
  */
 async function startServer(
   name: OracleName,
-  extra: Readonly<Record<string, string | number>>,
+  extra: (secondPort: number) => Options,
   prepare: (connection: RedisConnection) => Promise<() => Promise<boolean>>,
   first: readonly string[] = [],
-): Promise<RedisServer> {
-  const program = oracleProgram(name);
-  const directory = await mkdtemp(join(tmpdir(), 'holdfast-redis-'));
-  const port = await freePort();
-  const options = {
-    port,
-    bind: '127.0.0.1',
-    dir: directory,
-    save: '',
-    'enable-debug-command': 'yes',
-    ...extra,
-  };
-  const list = Object.entries(options).flatMap(([key, value]) => [`--${key}`, String(value)]);
-  const child = spawn(program, [...first, ...list], {
-    stdio: 'ignore',
-    // SORT ALPHA depends on the locale.
-    env: { ...process.env, LC_ALL: 'C' },
-  });
-  const exited = once(child, 'exit');
-  const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await exited;
-    await rm(directory, { recursive: true, force: true });
-  };
+): Promise<RedisServer & { readonly secondPort: number }> {
+  const server = await launch(name, extra, first);
   try {
-    const connection = await RedisConnection.open(port);
+    const connection = await RedisConnection.open(server.port);
     const isReady = await prepare(connection);
     const deadline = performance.now() + 30_000;
     while (!(await isReady())) {
@@ -133,10 +175,10 @@ async function startServer(
     }
     connection.close();
   } catch (error) {
-    await stop();
+    await server.stop();
     throw error;
   }
-  return { port, stop };
+  return server;
 }
 
 /** A connection to a server. Replies are returned as raw Latin-1 strings, one character per byte. */
