@@ -26,7 +26,7 @@ import {
 } from './subcommand.ts';
 
 /** All subcommands by name, in the order of the help. */
-export const VERBS: ReadonlyMap<string, Subcommand> = new Map([
+export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['quickstart', quickstart],
   ['local', local],
   ['recover', recover],
@@ -65,11 +65,11 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   if (name === undefined) return { wants: 'help', topic: '' };
   if (name === 'help') {
     const [topic = ''] = operands;
-    if (topic === '' || topic === 'help' || VERBS.has(topic)) return { wants: 'help', topic };
+    if (topic === '' || topic === 'help' || SUBCOMMANDS.has(topic)) return { wants: 'help', topic };
     throw new UsageError(`unknown command ${topic}`);
   }
   if (values['help'] === true) return { wants: 'help', topic: name };
-  const named = VERBS.get(name);
+  const named = SUBCOMMANDS.get(name);
   if (named === undefined) throw new UsageError(`unknown command ${name}`);
   const subcommand = formOf(named, Object.keys(values), operands);
   const where = subcommand === named ? '' : ' in local mode';
@@ -92,7 +92,7 @@ function formOf(
 
 /** Flags may precede the subcommand, so the parser accepts the flags of all subcommands. */
 function parse(args: readonly string[]) {
-  const ofSubcommands = [...VERBS.values()].map(optionsOf);
+  const ofSubcommands = [...SUBCOMMANDS.values()].map(optionsOf);
   const options = Object.assign(
     { help: { type: 'boolean', short: 'h' }, version: { type: 'boolean' } },
     ...ofSubcommands,

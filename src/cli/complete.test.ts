@@ -4,7 +4,7 @@ import { local } from '#cli/commands/local.ts';
 import { Kubernetes } from '#cli/testing/kubernetes.ts';
 import { complete, completion } from './complete.ts';
 
-const VERBS = new Map([
+const SUBCOMMANDS = new Map([
   ['failover', failover],
   ['local', local],
 ]);
@@ -32,14 +32,14 @@ test.each([
 ])('after %j, completion suggests %j', async (words, output) => {
   const subcommand = {
     ...completion,
-    run: () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...words]),
+    run: () => complete(SUBCOMMANDS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...words]),
   };
   expect((await kube.run(subcommand, [])).stdout).toBe(output);
 });
 
 test('completion suggests nothing if Kubernetes is unreachable', async () => {
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  await complete(VERBS, ['--kubeconfig', `${kube.folder}/none`, 'failover', '']);
+  await complete(SUBCOMMANDS, ['--kubeconfig', `${kube.folder}/none`, 'failover', '']);
   expect(write.mock.calls).toEqual([[':4\n']]);
   write.mockRestore();
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { readCommandLine, VERBS } from './command-line.ts';
+import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
 import { formsOf, helpText } from './help.ts';
 import { REFERENCE_PATH, renderReference } from './reference.ts';
 
@@ -13,13 +13,13 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const NAMES = [...VERBS.keys()];
-const FORMS = [...VERBS].flatMap(([name, subcommand]) =>
+const NAMES = [...SUBCOMMANDS.keys()];
+const FORMS = [...SUBCOMMANDS].flatMap(([name, subcommand]) =>
   formsOf(subcommand).map((form) => ({ name, form })),
 );
 
 function linesOf(topic: string): string[] {
-  return helpText(VERBS, topic).trimEnd().split('\n');
+  return helpText(SUBCOMMANDS, topic).trimEnd().split('\n');
 }
 
 test('the top-level help lists every subcommand in at most 24 lines', () => {
@@ -53,7 +53,7 @@ test('--help after -- is an operand', () => {
 test.each(FORMS)(
   'the help of $form.synopsis has its description, flags, defaults and examples',
   ({ name, form }) => {
-    const text = helpText(VERBS, name).replaceAll(/\s+/g, ' ');
+    const text = helpText(SUBCOMMANDS, name).replaceAll(/\s+/g, ' ');
     const expected = [
       `Usage: kubectl holdfast ${form.synopsis}`,
       ...form.description,

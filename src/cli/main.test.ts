@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { choosePorts } from '#local/ports.ts';
-import { VERBS } from './command-line.ts';
+import { SUBCOMMANDS } from './command-line.ts';
 import { helpText } from './help.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -21,7 +21,11 @@ function temporaryFolder(): string {
 }
 
 test.each([[[]], [['--help']], [['-h']], [['help']]])('%j prints the top-level help', (args) => {
-  expect(holdfast(...args)).toMatchObject({ status: 0, stderr: '', stdout: helpText(VERBS, '') });
+  expect(holdfast(...args)).toMatchObject({
+    status: 0,
+    stderr: '',
+    stdout: helpText(SUBCOMMANDS, ''),
+  });
 });
 
 test.each([
@@ -32,7 +36,7 @@ test.each([
   const { status, stdout, stderr } = holdfast(...args);
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
   expect(stdout).toMatch(new RegExp(`^Usage: holdfast ${name} `));
-  expect(stdout).toBe(helpText(VERBS, name));
+  expect(stdout).toBe(helpText(SUBCOMMANDS, name));
 });
 
 test('a usage error shows the usage of its subcommand and points to its help', () => {

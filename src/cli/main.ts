@@ -5,16 +5,16 @@ import { LocalClusterError } from '#local/cluster.ts';
 import { DamagedFileError } from '#local/files.ts';
 import { ManifestError } from '#local/manifest/manifest.ts';
 import { PortError } from '#local/ports.ts';
-import { readCommandLine, VERBS } from './command-line.ts';
+import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
 import { complete, parsePartial } from './complete.ts';
 import { helpText, usageHint } from './help.ts';
 import { CommandError, UsageError } from './subcommand.ts';
 
 async function run(args: readonly string[]): Promise<void> {
-  if (args[0] === '__complete') return complete(VERBS, args.slice(1));
+  if (args[0] === '__complete') return complete(SUBCOMMANDS, args.slice(1));
   const line = readCommandLine(args);
   if ('options' in line) await line.wants.run(line.options, line.operands);
-  else if (line.wants === 'help') process.stdout.write(helpText(VERBS, line.topic));
+  else if (line.wants === 'help') process.stdout.write(helpText(SUBCOMMANDS, line.topic));
   else process.stdout.write(`holdfast ${version()}\n`);
 }
 
@@ -42,8 +42,8 @@ try {
   await run(args);
 } catch (error) {
   if (error instanceof UsageError) {
-    const [name = ''] = parsePartial(VERBS, args).operands;
-    process.stderr.write(`holdfast: ${error.message}\n\n${usageHint(VERBS, name)}`);
+    const [name = ''] = parsePartial(SUBCOMMANDS, args).operands;
+    process.stderr.write(`holdfast: ${error.message}\n\n${usageHint(SUBCOMMANDS, name)}`);
     process.exitCode = 2;
   } else if (error instanceof CommandError) {
     process.stderr.write(`${error.message}\n`);

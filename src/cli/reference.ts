@@ -1,6 +1,6 @@
 /** Renders docs/reference/cli.md from the table of subcommands. */
 import { join } from 'node:path';
-import { VERBS } from './command-line.ts';
+import { SUBCOMMANDS } from './command-line.ts';
 import { flagDefault, flagSyntax, GROUP_TITLES, splitFlags } from './help.ts';
 import { KUBE_OPTIONS } from './kube.ts';
 import { PACKAGE_ROOT } from './package-root.ts';
@@ -24,7 +24,7 @@ export function renderReference(): string {
     'Every subcommand accepts `--help` or `-h`, which prints its section of this page; so does `help COMMAND`. The `--version` flag prints the version. Flags may come before or after the subcommand.',
     table(
       ['Command', 'Purpose', 'Group'],
-      [...VERBS].map(([name, { summary, group }]) => [
+      [...SUBCOMMANDS].map(([name, { summary, group }]) => [
         `[\`${name}\`](#${name})`,
         summary,
         GROUP_TITLES[group],
@@ -41,7 +41,7 @@ export function renderReference(): string {
         EXIT_MEANINGS[name as keyof typeof EXIT],
       ]),
     ),
-    ...[...VERBS].flatMap(([name, subcommand]) => [
+    ...[...SUBCOMMANDS].flatMap(([name, subcommand]) => [
       `## ${name}`,
       ...(subcommand.local === undefined
         ? formBlocks(subcommand)

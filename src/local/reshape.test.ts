@@ -145,10 +145,10 @@ test('adding and removing shards and replicas loses no acknowledged increment', 
   await local.waitForOutput('Running until');
   const counter = count(basePort);
   local.save(manifest(3, 0).slice(0, -9));
-  await local.waitForOutput('all goes on as it was');
+  await local.waitForOutput('the running clusters are unchanged');
   local.save(manifest(3, 0));
   await local.waitForOutput('shop: applying changes to: numShards');
-  await local.waitForOutput('have yet to go to other shards');
+  await local.waitForOutput('slots remain to be migrated');
   await local.kill();
 
   let moving = Promise.withResolvers<void>();

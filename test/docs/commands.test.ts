@@ -99,7 +99,7 @@ test.each([
   [`kubectl patch hfc shop --patch 'spec: {shards: 3}'`, /spec\.shards: is not a known field/],
   ['kubectl apply -f - <<< "{kind: User, metadata: {name: a}}"', /apiVersion/],
   ['kubectl exec -it svc/shop -- redis-cli --tsl', /redis-cli has no --tsl/],
-  ['kubectl holdfast statsu', /no command statsu/],
+  ['kubectl holdfast statsu', /unknown command statsu/],
   ['bin/holdfast local examples/quickstart.yaml --ones', /--ones/],
   ['bin/holdfast local examples/slowstart.yaml', /no examples\/slowstart\.yaml/],
   ['helm install holdfast charts/holdfast --set image.tagg=1', /no value image\.tagg/],

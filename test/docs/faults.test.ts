@@ -38,7 +38,17 @@ const OF_KUBERNETES = [
 ];
 
 test('every word is printed by somebody', () => {
-  const sources = ['admin-client', 'api', 'backup', 'cli', 'kube', 'local', 'operator', 'node/resp']
+  const sources = [
+    'admin-client',
+    'api',
+    'backup',
+    'cli',
+    'kube',
+    'local',
+    'management',
+    'operator',
+    'node/resp',
+  ]
     .map((name) => `src/${name}`)
     .flatMap((folder) =>
       readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })

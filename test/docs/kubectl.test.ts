@@ -1,6 +1,6 @@
 /** docs/KUBECTL.md against the program: its table of commands, and what it shows of their answers. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { VERBS } from '../../src/cli/command-line.ts';
+import { SUBCOMMANDS } from '../../src/cli/command-line.ts';
 import { status } from '#cli/commands/status.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES } from './pages.ts';
@@ -14,7 +14,7 @@ afterAll(() => kube.stop());
 test('the table has every command that looks after clusters on Kubernetes, as it is called', () => {
   const [beginning = ''] = page?.markdown.split(/^## /m) ?? [];
   const calls = [...beginning.matchAll(/^\| `(.+?)` \|/gm)].map(([, call]) => call);
-  const ofKube = [...VERBS.values()].filter(({ options }) => 'kubeconfig' in options);
+  const ofKube = [...SUBCOMMANDS.values()].filter(({ options }) => 'kubeconfig' in options);
   const synopses = ofKube.map(({ synopsis }) =>
     // options are in its help, and what may stand in place of a shard in the text
     synopsis.replace(/ \[?-.*$/, '').replace('SHARD|MEMBER', 'SHARD'),

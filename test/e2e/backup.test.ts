@@ -168,7 +168,9 @@ test('a Snapshot is restored into a different shard count after the source clust
   await namespace.kubectl('delete', 'memorycluster', 'shop', '--wait');
   const shape = ['--shards', String(SHARDS + 1), '--replicas', '0', '--acl', 'app'];
   const startedMs = Date.now();
-  expect(await holdfast('restore', 'at-rest', 'by-snapshot', ...shape)).toContain('serves');
+  expect(await holdfast('restore', 'at-rest', 'by-snapshot', ...shape)).toContain(
+    'restored and available at',
+  );
   const tookMs = Date.now() - startedMs;
   console.log(`e2e: by-snapshot serves its backup after ${tookMs} ms`);
   expect(await answer('by-snapshot', digestOf(true), pod)).toBe(digest);

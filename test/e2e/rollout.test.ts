@@ -76,7 +76,7 @@ test('a memory increase waits for the maintenance window or apply-now, then rest
   });
   await larger.observed();
   const results = await underLoad(load, 'rollout', async () => {
-    expect(await holdfast('status', 'shop')).toMatch(/it opens at .*T10:00:00/);
+    expect(await holdfast('status', 'shop')).toMatch(/the window opens at .*T10:00:00/);
     expect(await countEvents('RestartingMember')).toBe(0);
     await holdfast('apply-now', 'shop', '--yes');
     await reconciled();

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { readCommandLine, VERBS } from '#cli/command-line.ts';
+import { readCommandLine, SUBCOMMANDS } from '#cli/command-line.ts';
 import { complete, completion } from '#cli/complete.ts';
 import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -241,6 +241,6 @@ test.each([
   [['restore', 'monday', 'new', '--like', ''], 'shop\n:0\n'],
   [['restore', '--d'], '--dry-run\n--data\n:0\n'],
 ])('after %j, completion suggests %j', async (typed, output) => {
-  const run = () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...typed]);
+  const run = () => complete(SUBCOMMANDS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...typed]);
   expect((await kube.run({ ...completion, run }, [])).stdout).toBe(output);
 });
