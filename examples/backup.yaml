@@ -1,4 +1,4 @@
-# A cluster that stores its backups on a volume, and a first backup. For other locations and restores, see docs/BACKUP.md.
+# A cluster that stores its backups on a volume, and a first backup. For other locations and restores, see docs/how-to/back-up.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -22,15 +22,15 @@ function read(file: string): string {
 }
 
 test('the options reference is up to date (npm run generate)', () => {
-  expect(read('docs/OPTIONS.md')).toBe(renderOptions());
+  expect(read('docs/reference/options.md')).toBe(renderOptions());
 });
 
 test('the member metrics reference is up to date (npm run generate)', () => {
-  expect(read('docs/METRICS.md')).toBe(renderMetrics());
+  expect(read('docs/reference/metrics.md')).toBe(renderMetrics());
 });
 
 test('the operator metrics reference is up to date (npm run generate)', () => {
-  expect(read('docs/OPERATOR-METRICS.md')).toBe(renderOperatorMetrics());
+  expect(read('docs/reference/operator-metrics.md')).toBe(renderOperatorMetrics());
 });
 
 test("docs/ALERTS.md and the chart's alert rules are up to date (npm run generate)", () => {

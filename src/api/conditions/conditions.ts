@@ -1,6 +1,6 @@
 /**
  * Lists every condition of a MemoryCluster with its reasons. Programs match types and reasons, so they can be added but
- * never renamed. `npm run generate` creates docs/CONDITIONS.md from these tables.
+ * never renamed. `npm run generate` creates docs/reference/conditions.md from these tables.
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
 
@@ -29,7 +29,7 @@ const SUSPENDED = [
 const MAJORITY_LOST = [
   'A shard has lost its majority. It serves no clients, and the operator replaces none of its members.',
   'Restore the nodes or volumes of the missing members; the shard then resumes automatically. If they are permanently ' +
-    'lost, see [OPERATING.md](OPERATING.md#a-shard-that-lost-its-majority) to continue with a surviving member.',
+    'lost, see [Recover from quorum loss](../how-to/recover-from-quorum-loss.md) to continue with a surviving member.',
 ] as const;
 const DATA_LOST = [
   'Every disk of a shard is empty, so its data is lost. The operator does not create the shard again.',

@@ -1,4 +1,4 @@
-/** Renders the reference page of conditions and reasons, docs/CONDITIONS.md. generate.ts writes the file. */
+/** Renders the reference page of conditions and reasons, docs/reference/conditions.md. generate.ts writes the file. */
 import { ACL_CONDITIONS, USER_CONDITIONS } from './access.ts';
 import {
   CLUSTER_CONDITIONS,

@@ -25,7 +25,7 @@ const MEMBER_NAME = '{{ $labels.member }} in {{ $labels.namespace }}';
 const SEE_PODS =
   'Run `kubectl get pods -o wide -l holdfast.dev/cluster=<cluster>` to find the members that are not running, and their nodes.';
 const SEE_CONDITIONS =
-  'Run `kubectl describe memorycluster <cluster>` and read the `Stalled` and `MembersReachable` conditions. [CONDITIONS.md](CONDITIONS.md) lists the remedies.';
+  'Run `kubectl describe memorycluster <cluster>` and read the `Stalled` and `MembersReachable` conditions. [Conditions](reference/conditions.md) lists the remedies.';
 
 const serving = `holdfast_role{role="primary"} * ignoring (role) holdfast_lease_valid`;
 const voters = `max by (${SHARD}) (holdfast_voters)`;
@@ -245,7 +245,7 @@ or (
       ],
       fix: [
         'Fix the error in the last log line. If the disk is failing, delete the claim and the pod; the operator creates a new member.',
-        'If the restarts began with an upgrade, set `image` to the previous version on the clusters that are not upgraded yet. Members cannot be downgraded ([UPGRADING.md](UPGRADING.md)).',
+        'If the restarts began with an upgrade, set `image` to the previous version on the clusters that are not upgraded yet. Members cannot be downgraded ([Upgrade](how-to/upgrade.md)).',
       ],
       whenToIgnore:
         'While you restart members manually. The alert resolves 15 minutes after the last restart, or one day after the first of the two disks was lost.',

@@ -25,7 +25,7 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
       ],
       fix: [
         'Fix the error. The usual causes are expired credentials and a full bucket.',
-        'Create a Snapshot manually to confirm the fix ([BACKUP.md](BACKUP.md)). The alert resolves after the next successful automatic snapshot.',
+        'Create a Snapshot manually to confirm the fix ([Back up](how-to/back-up.md)). The alert resolves after the next successful automatic snapshot.',
       ],
       whenToIgnore:
         'If you can recreate the data from another source. In that case, set `snapshotRetentionLimit` to 0.',

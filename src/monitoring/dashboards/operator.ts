@@ -80,7 +80,7 @@ export const OPERATOR: Dashboard = {
           kind: 'figure',
           title: 'Stalled clusters',
           description:
-            'Clusters on which the operator cannot make progress. The `Stalled` condition has the reason, and docs/CONDITIONS.md has the remedy.',
+            'Clusters on which the operator cannot make progress. The `Stalled` condition has the reason, and docs/reference/conditions.md has the remedy.',
           width: 6,
           query: `sum(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled))`,
           unit: 'none',

@@ -147,8 +147,8 @@ test('metric names are snake case, counters end in _total, durations in _seconds
   }
 });
 
-test('docs/METRICS.md matches the metrics table (node src/node/admin/metrics/generate.ts)', () => {
-  const path = join(import.meta.dirname, '..', '..', '..', 'docs', 'METRICS.md');
+test('docs/reference/metrics.md matches the metrics table (node src/node/admin/metrics/generate.ts)', () => {
+  const path = join(import.meta.dirname, '../../../docs/reference/metrics.md');
   expect(readFileSync(path, 'utf8')).toBe(renderMetrics());
 });
 

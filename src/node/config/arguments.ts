@@ -107,7 +107,7 @@ export function renderHelp(): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** The text of docs/OPTIONS.md. */
+/** The text of docs/reference/options.md. */
 export function renderOptions(): string {
   const lines = [
     '# Member options',
@@ -119,7 +119,7 @@ export function renderOptions(): string {
     'The last table lists the names that `spec.parameters` of a `MemoryCluster` accepts. A change applies to all members immediately, without a',
     'restart.',
     '',
-    'A small member lowers the defaults of several limits to fit its memory; [LIMITS.md](LIMITS.md) lists them.',
+    'A small member lowers the defaults of several limits to fit its memory; [Limits](limits.md) lists them.',
   ];
   for (const { title, rows } of OPTION_GROUPS) {
     lines.push('', `## ${title}`, '');

@@ -1,7 +1,7 @@
 /**
  * Declares every option of a node. The type {@link Options}, argument parsing and `--help` (`arguments.ts`), parameters
- * (`parameters.ts`) and docs/OPTIONS.md (`generate.ts`) derive from this table. To add an option, add a row here and
- * the code that reads it.
+ * (`parameters.ts`) and docs/reference/options.md (`generate.ts`) derive from this table. To add an option, add a row
+ * here and the code that reads it.
  *
  * Rows with scope `cluster` use MemoryDB's parameter names and defaults if MemoryDB has the parameter.
  */
@@ -159,7 +159,7 @@ const ENGINE = {
     max: 4096 * GIB,
     zeroMeans: 'automatic',
     description:
-      'Memory of the whole member. The limits on values, replies, clients and log buffers are derived from it (LIMITS.md). Automatic: the size that maxmemory implies, or the cgroup limit if that is lower.',
+      'Memory of the whole member. The limits on values, replies, clients and log buffers are derived from it, as docs/reference/limits.md describes. Automatic: the size that maxmemory implies, or the cgroup limit if that is lower.',
   }),
   durability: choiceOption({
     of: ['sync', 'async'],

@@ -108,7 +108,7 @@ export const PARAMETER_OPTIONS = {
     scope: 'cluster',
     change: 'live',
     description:
-      'Largest single argument or value. The default is lowered to fit a small member (LIMITS.md).',
+      'Largest single argument or value. The default is lowered to fit a small member, as docs/reference/limits.md describes.',
   }),
   clientQueryBufferLimit: bytesOption({
     default: GIB,
@@ -117,7 +117,7 @@ export const PARAMETER_OPTIONS = {
     scope: 'cluster',
     change: 'live',
     description:
-      'Largest command or transaction. A client that sends more is disconnected. The default is lowered to fit a small member (LIMITS.md).',
+      'Largest command or transaction. A client that sends more is disconnected. The default is lowered to fit a small member, as docs/reference/limits.md describes.',
   }),
   clientOutputBufferLimitPubsubHardLimit: bufferOption(
     32 * MIB,

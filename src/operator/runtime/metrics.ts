@@ -215,7 +215,7 @@ export class Metrics implements ReflectorObserver, WorkQueueObserver, ApplyObser
   }
 }
 
-/** Renders docs/OPERATOR-METRICS.md. */
+/** Renders docs/reference/operator-metrics.md. */
 export function renderMetrics(): string {
   const rows = (Object.entries(METRICS) as [MetricName, MetricInfo][]).map(([key, info]) => {
     const labels = info.labels.map((label) => `\`${label}\``).join(', ');
@@ -225,7 +225,7 @@ export function renderMetrics(): string {
     '# Operator metrics',
     '',
     'The operator serves these metrics at `/metrics` on its metrics port. `npm run generate` creates this page from `src/operator/runtime/metrics.ts`.',
-    'The metrics of members are in [METRICS.md](METRICS.md).',
+    'The metrics of members are in [Metrics](metrics.md).',
     '',
     '| Metric | Type | Unit | Labels | Description |',
     '|---|---|---|---|---|',

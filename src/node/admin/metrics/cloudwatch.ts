@@ -171,7 +171,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   ),
 ];
 
-/** Renders the CloudWatch section of docs/METRICS.md. */
+/** Renders the CloudWatch section of docs/reference/metrics.md. */
 export function renderCloudWatch(): string[] {
   return [
     '## Equivalents of MemoryDB metrics',

@@ -1,6 +1,6 @@
 /**
  * Declares every metric of a node. The type {@link MetricsSample}, the Prometheus registry (`registry.ts`) and
- * docs/METRICS.md derive from this table. To add a metric, add a row here and its value to the sample.
+ * docs/reference/metrics.md derive from this table. To add a metric, add a row here and its value to the sample.
  *
  * The hot path updates only plain numbers; this code runs only at scrape time.
  */

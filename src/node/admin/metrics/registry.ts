@@ -74,7 +74,7 @@ export function metricName(key: MetricKey): string {
   return `holdfast_${key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}`;
 }
 
-/** The text of docs/METRICS.md. */
+/** The text of docs/reference/metrics.md. */
 export function renderMetrics(): string {
   const lines = [
     '# Member metrics',
