@@ -1,0 +1,153 @@
+/** Renders the reference of the custom resources from their declarations in src/api. */
+import { API_VERSION, type KindDefinition, KINDS } from '#api/kinds.ts';
+import type { Rule } from '#api/schema/rules.ts';
+import type { Fields, Node, Schema } from '#api/schema/schema.ts';
+import { code, escaped, linkTo, page, table, title } from './markdown.ts';
+import { describePattern } from './patterns.ts';
+
+const INTRODUCTION = `This page lists every field of the custom resources in \`${API_VERSION}\`. All of them are namespaced.
+You set \`spec\`, and the operator writes \`status\`.
+
+- \`[]\` in a path stands for each item of a list.
+- A required field of an optional object is required only if you set the object.
+- A field without a default is unset unless you set it. Its description explains the behavior in that case.
+- A quantity is a Kubernetes quantity, such as \`500m\` or \`2Gi\`.
+- The API server enforces the limits and rules on this page. The operator checks further constraints, such as that a volume cannot
+  shrink, and reports them in the [\`Accepted\` condition](conditions.md#accepted).
+- [Member options](options.md) lists the names that \`spec.parameters\` accepts.`;
+
+interface Field {
+  readonly path: string;
+  readonly node: Node;
+}
+
+export function renderResources(): string {
+  const kinds = Object.values(KINDS);
+  const overview = kinds.map(({ kind, plural, shortName, description }) => [
+    linkTo(kind),
+    code(plural),
+    code(shortName),
+    escaped(description),
+  ]);
+  return page([
+    title('Custom resources', 'src/api'),
+    INTRODUCTION,
+    table(['Kind', 'Plural', 'Short name', 'Description'], overview),
+    ...kinds.flatMap(kindSections),
+  ]);
+}
+
+function kindSections(definition: KindDefinition): readonly string[] {
+  const { kind, description, spec, status, rootRules, specRules } = definition;
+  const immutable = `${kind} immutable fields`;
+  const transitions = specRules.filter((rule) => rule.checkTransition !== undefined);
+  const specRow = ({ path, node }: Field): string[] => {
+    const isRestricted = transitions.some(({ field }) => path === `spec.${field}`);
+    const restriction = isRestricted ? [linkTo(immutable, 'changes are restricted')] : [];
+    const limits = [...limitsOf(node.schema), ...restriction].join('; ');
+    return [code(path), typeOf(node.schema), defaultOf(node), limits, escaped(node.description)];
+  };
+  const statusRow = ({ path, node }: Field): string[] => {
+    const limits = limitsOf(node.schema).join('; ');
+    return [code(path), typeOf(node.schema), limits, escaped(node.description)];
+  };
+  const validations = specRules.filter((rule) => !transitions.includes(rule));
+  return [
+    `## ${kind}`,
+    escaped(description),
+    `### ${kind} spec`,
+    ...groupedTables(kind, fieldsBelow('spec', spec), specRow),
+    ...ruleSection(immutable, ruleRows('spec.', transitions)),
+    ...ruleSection(`${kind} validation rules`, [
+      ...ruleRows('', rootRules),
+      ...ruleRows('spec.', validations),
+    ]),
+    `### ${kind} status`,
+    table(['Field', 'Type', 'Limits', 'Description'], fieldsBelow('status', status).map(statusRow)),
+  ];
+}
+
+/** Returns one table for the simple fields of a spec, and a section for each field that has nested fields. */
+function groupedTables(
+  kind: string,
+  fields: readonly Field[],
+  row: (field: Field) => string[],
+): readonly string[] {
+  const header = ['Field', 'Type', 'Default', 'Limits', 'Description'];
+  const groups = [...Map.groupBy(fields, ({ path }) => /^spec\.\w+/.exec(path)?.[0])];
+  const simple = groups.flatMap(([, group]) => (group.length === 1 ? group : []));
+  const nested = groups.filter(([, group]) => group.length > 1);
+  return [
+    table(header, simple.map(row)),
+    ...nested.flatMap(([path, group]) => [`#### ${kind} ${path}`, table(header, group.map(row))]),
+  ];
+}
+
+function ruleRows(prefix: string, rules: readonly Rule<never>[]): string[][] {
+  return rules.map(({ field, message }) => [code(prefix + field), escaped(message)]);
+}
+
+function ruleSection(heading: string, rows: readonly string[][]): readonly string[] {
+  return rows.length === 0 ? [] : [`### ${heading}`, table(['Field', 'Rule'], rows)];
+}
+
+/** Returns all fields nested in `node`, with each parent before its children. */
+function fieldsBelow(path: string, { schema }: Node): readonly Field[] {
+  if (schema.type === 'list') return fieldsBelow(`${path}[]`, schema.item);
+  if (schema.type === 'map') return fieldsBelow(`${path}.*`, schema.value);
+  const fields: Fields = schema.type === 'object' ? schema.fields : {};
+  return Object.entries(fields).flatMap(([name, node]) => [
+    { path: `${path}.${name}`, node },
+    ...fieldsBelow(`${path}.${name}`, node),
+  ]);
+}
+
+function typeOf(schema: Schema): string {
+  if (schema.type === 'list') return `list of ${typeOf(schema.item.schema)}s`;
+  if (schema.type === 'map') return `map of ${typeOf(schema.value.schema)}s`;
+  return schema.type === 'string' && schema.format === 'date-time' ? 'timestamp' : schema.type;
+}
+
+/** An empty default means the same as unset, so it is not shown. */
+function defaultOf({ presence, fallback }: Node): string {
+  if (presence === 'required') return 'required';
+  if (typeof fallback === 'number' || typeof fallback === 'boolean') return code(`${fallback}`);
+  return typeof fallback === 'string' && fallback !== '' ? code(scalar(fallback)) : '';
+}
+
+/** Quotes a string that YAML would read as another type. */
+function scalar(text: string): string {
+  return /^([\d.]*|True|False)$/.test(text) ? `"${text}"` : text;
+}
+
+function limitsOf(schema: Schema): readonly string[] {
+  switch (schema.type) {
+    case 'string': {
+      const { values, format, minLength, maxLength, pattern } = schema;
+      if (values !== undefined) return [values.map((value) => code(scalar(value))).join(', ')];
+      if (format !== undefined) return ['RFC 3339'];
+      const length = `${range(minLength, maxLength)} characters`;
+      return pattern === undefined ? [length] : [`${describePattern(pattern)}, ${length}`];
+    }
+    case 'integer':
+    case 'number':
+      return [range(schema.minimum, schema.maximum)].filter((text) => text !== '');
+    case 'list': {
+      const items = schema.listType === 'set' ? 'unique items' : 'items';
+      const key = schema.mapKey === undefined ? '' : `, unique by ${code(schema.mapKey)}`;
+      const each = limitsOf(schema.item.schema).map((limit) => `each item: ${limit}`);
+      return [`at most ${schema.maxItems} ${items}${key}`, ...each];
+    }
+    case 'map': {
+      const each = limitsOf(schema.value.schema).map((limit) => `each value: ${limit}`);
+      return [`at most ${schema.maxProperties} entries`, ...each];
+    }
+    default:
+      return [];
+  }
+}
+
+function range(minimum: number | undefined, maximum: number | undefined): string {
+  if (minimum === undefined) return maximum === undefined ? '' : `at most ${maximum}`;
+  return maximum === undefined ? `at least ${minimum}` : `${minimum} to ${maximum}`;
+}
