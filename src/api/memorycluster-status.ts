@@ -27,7 +27,12 @@ const member = object('A member of the shard.', {
   kind: required(
     choice('data: holds the keyspace and the log. log: holds only the log.', ['data', 'log']),
   ),
-  role: choice('The current role of the member.', ['primary', 'replica', 'log', 'unformed']),
+  role: choice('The current role of the member. An unformed member has not joined a shard yet.', [
+    'primary',
+    'replica',
+    'log',
+    'unformed',
+  ]),
   zone: text('The zone of the Kubernetes node that runs the member.', word),
   voter: flag('Whether the member is a Raft voter.'),
   state: required(
@@ -55,7 +60,7 @@ const shard = object('A shard.', {
       'deleting',
     ]),
   ),
-  bootstrapped: required(flag('Whether the shard has been formed.')),
+  bootstrapped: required(flag('Whether the Raft group of the shard has been created.')),
   primary: text('The name of the primary.', word),
   term: integer('The Raft term of the primary.', { minimum: 0 }),
   members: present(
@@ -87,7 +92,7 @@ const effective = object(
 
 const command = object('A finished operation that was requested by annotation.', {
   name: required(text('The name of the operation.', word)),
-  token: required(text('The token of the request.', word)),
+  token: required(text('The token from the annotation, which identifies the request.', word)),
   result: required(text('The result of the operation.', reference)),
   refusedWriteMs: decimal('How long writes were unavailable, in milliseconds.', { minimum: 0 }),
   time: required(timestamp('The time when the operation finished.')),
@@ -95,7 +100,7 @@ const command = object('A finished operation that was requested by annotation.',
 
 const runningCommand = object('A restart or rebuild in progress.', {
   name: required(text('The name of the operation.', word)),
-  token: required(text('The token of the request.', word)),
+  token: required(text('The token from the annotation, which identifies the request.', word)),
   members: present(
     list(
       'The members for which the operation has not finished.',
@@ -153,10 +158,14 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   acl: object('The applied ACL.', {
     name: required(text('The name of the ACL.', word)),
     appliedRevision: required(
-      integer('The lowest revision that any member has applied.', { minimum: 0 }),
+      integer('The lowest revision of the users and parameters that any member has applied.', {
+        minimum: 0,
+      }),
     ),
     desiredRevision: required(
-      integer('The revision that all members should apply.', { minimum: 0 }),
+      integer('The revision of the users and parameters that all members should apply.', {
+        minimum: 0,
+      }),
     ),
   }),
   certificates: object('The expiry times of the certificates.', {

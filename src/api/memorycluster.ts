@@ -198,7 +198,7 @@ const durabilityFields = {
         '1Gi',
       ),
       storageClassName: text(
-        'The StorageClass of the volumes. If unset, the default StorageClass is used.',
+        'The StorageClass of the volumes. If unset, the default StorageClass is used. The operator rejects a later change.',
         {
           minLength: 1,
           maxLength: 253,

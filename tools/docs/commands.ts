@@ -72,8 +72,10 @@ function nameOf(fullName: string): string {
 
 function row({ fullName, spec, categories }: CommandEntry, note: string): string[] {
   const syntax = [nameOf(fullName), ...(spec.arguments ?? []).map(argumentSyntax)].join(' ');
-  const replacement = spec.deprecated?.replacedBy;
-  const deprecation = replacement === undefined ? '' : `Deprecated: use ${escaped(replacement)}.`;
+  // In Redis' notation, `!GET` is the keyword GET instead of the command.
+  const replacement = spec.deprecated?.replacedBy.replaceAll('`!', '`');
+  const deprecation =
+    replacement === undefined ? '' : `Deprecated in favor of ${escaped(replacement)}.`;
   const summary = [escaped(spec.summary), note, deprecation].filter((text) => text !== '');
   return [code(syntax), summary.join(' '), categories.map((name) => code(`@${name}`)).join(' ')];
 }
@@ -104,11 +106,11 @@ function unsupportedSection(supported: readonly CommandEntry[]): readonly string
   const missing = REDIS_COMMANDS.filter(({ name }) => !names.has(name));
   const commands = missing.filter(({ container }) => container === null);
   const subcommands = missing.filter(({ container }) => container !== null && names.has(container));
-  const items = [...commands, ...subcommands].map(({ name }) => `- ${code(nameOf(name))}`);
+  const items = [...commands, ...subcommands].map(({ name }) => nameOf(name)).toSorted();
   return [
     `## ${UNSUPPORTED}`,
     `Holdfast replies to these Redis 7.2 commands with an unknown command or subcommand error. An access string can still name them.
 Commands of Redis modules and of later Redis versions are also unsupported, unless they are listed above.`,
-    items.toSorted().join('\n'),
+    items.map((name) => `- ${code(name)}`).join('\n'),
   ];
 }

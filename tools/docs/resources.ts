@@ -42,7 +42,7 @@ function kindSections(definition: KindDefinition): readonly string[] {
   const immutable = `${kind} immutable fields`;
   const transitions = specRules.filter((rule) => rule.checkTransition !== undefined);
   const specRow = ({ path, node }: Field): string[] => {
-    const isRestricted = transitions.some(({ field }) => path === `spec.${field}`);
+    const isRestricted = transitions.some((rule) => path === `spec.${subjectOf(rule)}`);
     const restriction = isRestricted ? [linkTo(immutable, 'changes are restricted')] : [];
     const limits = [...limitsOf(node.schema), ...restriction].join('; ');
     return [code(path), typeOf(node.schema), defaultOf(node), limits, escaped(node.description)];
@@ -84,7 +84,12 @@ function groupedTables(
 }
 
 function ruleRows(prefix: string, rules: readonly Rule<never>[]): string[][] {
-  return rules.map(({ field, message }) => [code(prefix + field), escaped(message)]);
+  return rules.map((rule) => [code(prefix + subjectOf(rule)), escaped(rule.message)]);
+}
+
+/** Returns the field that a rule restricts. Its message may start with a path below the field that its error names. */
+function subjectOf({ field, message }: Rule<never>): string {
+  return message.startsWith(`${field}.`) ? message.split(' ')[0] : field;
 }
 
 function ruleSection(heading: string, rows: readonly string[][]): readonly string[] {

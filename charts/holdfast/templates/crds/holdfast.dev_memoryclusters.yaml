@@ -285,7 +285,7 @@ spec:
                       x-kubernetes-int-or-string: true
                       default: 1Gi
                     storageClassName:
-                      description: The StorageClass of the volumes. If unset, the default StorageClass is used.
+                      description: The StorageClass of the volumes. If unset, the default StorageClass is used. The operator rejects a later change.
                       type: string
                       minLength: 1
                       maxLength: 253
@@ -1283,7 +1283,7 @@ spec:
                           - unavailable
                           - deleting
                       bootstrapped:
-                        description: Whether the shard has been formed.
+                        description: Whether the Raft group of the shard has been created.
                         type: boolean
                       primary:
                         description: The name of the primary.
@@ -1324,7 +1324,7 @@ spec:
                                 - data
                                 - log
                             role:
-                              description: The current role of the member.
+                              description: The current role of the member. An unformed member has not joined a shard yet.
                               type: string
                               enum:
                                 - primary
@@ -1360,12 +1360,12 @@ spec:
                       type: string
                       maxLength: 63
                     appliedRevision:
-                      description: The lowest revision that any member has applied.
+                      description: The lowest revision of the users and parameters that any member has applied.
                       type: integer
                       format: int64
                       minimum: 0
                     desiredRevision:
-                      description: The revision that all members should apply.
+                      description: The revision of the users and parameters that all members should apply.
                       type: integer
                       format: int64
                       minimum: 0
@@ -1486,7 +1486,7 @@ spec:
                         type: string
                         maxLength: 63
                       token:
-                        description: The token of the request.
+                        description: The token from the annotation, which identifies the request.
                         type: string
                         maxLength: 63
                       result:
@@ -1519,7 +1519,7 @@ spec:
                         type: string
                         maxLength: 63
                       token:
-                        description: The token of the request.
+                        description: The token from the annotation, which identifies the request.
                         type: string
                         maxLength: 63
                       members:
