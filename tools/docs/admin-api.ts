@@ -89,7 +89,7 @@ export function renderAdminApi(routes = ROUTES): string {
   }
   const rows = all.map(({ name, route }) => [
     code(name),
-    route.forBackupJob === true ? 'operator, backup job' : 'operator',
+    route.allowsBackupJob === true ? 'operator, backup job' : 'operator',
     BODIES[route.body],
     DESCRIPTIONS[name],
   ]);

@@ -49,18 +49,25 @@ export const RELEASED_NAMES: readonly string[] = [
   'pulse_link_up',
   'voters_in_touch',
   'withheld_replies',
+  // The keys of the metrics table, from which these names are derived.
+  'pulseLinkUp',
+  'votersInTouch',
+  'withheldReplies',
   // The INFO field.
   'withheld_reply_bytes',
   // The admin API: a route, an error code, and the URI in the certificate of a backup job.
   '/v1/hand-over',
   'MajorityInTouch',
   'holdfast://*/courier',
+  '…/courier',
+  '`/courier`',
   // The value of `status.lastFailover.cause`.
   "'HandOver'",
   '`HandOver`',
   // The link type in the hello message between members, and the name of the port.
   "link: 'pulse'",
   "'peer' | 'pulse'",
+  "['link'] = 'pulse'",
   'tcp-pulse',
   // The labels of backup Jobs, including `holdfast.dev/courier-of`, and their application name.
   'holdfast.dev/courier',
@@ -72,4 +79,10 @@ export const RELEASED_NAMES: readonly string[] = [
   "'/errand'",
   // A folder in the data directory of local mode.
   "join(root, 'courier'",
+  'DIR/<cluster>/courier/',
+  // The heartbeat port in the state file of local mode.
+  'ports.pulse',
+  'readonly pulse: number',
+  'pulse: await',
+  'pulse: 4000',
 ];
