@@ -1,9 +1,10 @@
 /**
- * Which place holds which database: each its own, until SWAPDB. Then it stands in a record of its own, which no client
- * can name: so it is logged, undone and in snapshots like any other. It stays for good, through FLUSHALL too: what
- * waits and watches goes by the names of keys.
+ * Maps each logical database to the physical database that stores it. The mapping is the identity until SWAPDB runs.
+ * From then on it is stored in a record that no client can name, so it is logged, undone and included in snapshots like
+ * any other key. The record is permanent and survives FLUSHALL, because blocked and watching clients refer to keys by
+ * their stored names.
  *
- * Looking here never goes to another key: events ask in the middle of a change.
+ * Reading the map never changes which key the store has located: keyspace events read it in the middle of a change.
  */
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { DATABASE_COUNT, PLACES_TABLE, prefixOf } from './databases.ts';
@@ -29,18 +30,18 @@ export class Places {
     this.#hash = store.table.hashOf(NAME, 0, NAME.length);
   }
 
-  /** Databases have changed places. */
+  /** True if SWAPDB has created the map record. */
   get known(): boolean {
     return this.#store.index.counts[PLACES_TABLE] !== 0;
   }
 
-  /** Where a database is. What is read there depends on that: it is noted (rule W2). */
+  /** Returns the physical database of a logical one. Reads depend on the map, so this notes its hazard (rule W2). */
   of(database: number): number {
     const record = this.#find();
     return record === 0 ? database : this.#placeIn(record, database);
   }
 
-  /** Which database is in this place. */
+  /** Returns the logical database that is stored in this physical database. */
   databaseIn(place: number): number {
     const record = this.#find();
     let database = place;
@@ -54,14 +55,14 @@ export class Places {
     this.set(places);
   }
 
-  /** By database. */
+  /** Returns the physical databases, indexed by logical database. */
   all(): Uint8Array {
     return Uint8Array.from({ length: DATABASE_COUNT }, (_, database) => this.of(database));
   }
 
   set(places: Uint8Array): void {
     const { events } = this.#store;
-    // it is no new key to anybody
+    // Creating the map record must not raise the `new` event.
     events.replacing = events.classes !== 0 && !this.known;
     this.#store.admitted.addName(NAME);
     this.#strings.set(NAME, 0, NAME.length, places, 0, places.length, STRING_RAW, 0);

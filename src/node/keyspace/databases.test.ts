@@ -3,7 +3,7 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { prefixOf, tableOf } from './databases.ts';
 import { Driver } from './testing/driver.ts';
 
-/** The name of a key in a place. */
+/** Returns the stored name of a key in a physical database. */
 const named = (place: number, key: string): string => latin1(prefixOf(place)) + key;
 
 function namesIn({ keyspace }: Driver, place: number): string[] {
@@ -22,7 +22,7 @@ function filled(): Driver {
   return driver;
 }
 
-test('each database has keys of its own, with their names, counts and times', () => {
+test('each database has its own keys, key counts and expiry times', () => {
   const driver = filled();
   const { keyspace } = driver;
   expect([0, 3, 15].map((place) => namesIn(driver, place))).toEqual([
@@ -42,7 +42,7 @@ test('each database has keys of its own, with their names, counts and times', ()
   expect(driver.get(named(15, 'a'))).toBe('in 15');
 });
 
-test('a cursor of another database, or of none, goes over no key of it twice', () => {
+test('a scan with a foreign or invalid cursor returns no key twice', () => {
   const { keyspace } = filled();
   for (const cursor of [0, 7, 2 ** 40, 2 ** 47]) {
     const seen: string[] = [];
@@ -56,7 +56,7 @@ test('a cursor of another database, or of none, goes over no key of it twice', (
   }
 });
 
-test('W6: one is flushed alone, at a replica too, and that can be undone', () => {
+test('W6: flushing one database leaves the others intact, is replicated and can be undone', () => {
   for (const [place, left] of [
     [0, [0, 3, 1]],
     [3, [4, 0, 1]],
@@ -80,7 +80,7 @@ test('W6: one is flushed alone, at a replica too, and that can be undone', () =>
   }
 });
 
-test('W2: whoever finds nothing in a database that was flushed waits for that, nobody else', () => {
+test('W2: only reads of the flushed database wait for the flush to commit', () => {
   const driver = filled();
   driver.keyspace.openBatch = 2;
   driver.keyspace.committed(1);
@@ -89,7 +89,7 @@ test('W2: whoever finds nothing in a database that was flushed waits for that, n
   expect([driver.waitOf('a'), driver.waitOf(named(15, 'a'))]).toEqual([0, 0]);
 });
 
-test('W6: what became due while its database was gone has its time again when that is undone', () => {
+test('W6: undoing a flush restores the expiry of keys that became due in the meantime', () => {
   const driver = filled();
   const { keyspace } = driver;
   keyspace.openBatch = 2;
@@ -101,7 +101,7 @@ test('W6: what became due while its database was gone has its time again when th
   expect(keyspace.expireSlice(100)).toBe(2);
 });
 
-test('databases change places, whatever is flushed afterwards, until it is undone', () => {
+test('a database swap survives FLUSHALL and can be undone', () => {
   const driver = filled();
   const replica = new Driver('replica');
   const { keyspace } = driver;
@@ -126,7 +126,7 @@ test('databases change places, whatever is flushed afterwards, until it is undon
   expect([places.known, places.of(0), keyspace.size]).toEqual([false, 0, 8]);
 });
 
-test('that databases have changed places is neither evicted nor told of as a key', () => {
+test('the database map is not evicted and raises no keyspace event', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const told: string[] = [];
@@ -140,10 +140,10 @@ test('that databases have changed places is neither evicted nor told of as a key
   expect([keyspace.size, keyspace.places.of(1)]).toEqual([0, 2]);
 });
 
-test('the table of a key follows from its name alone', () => {
+test('the table of a key depends only on its name', () => {
   const table = (key: string): number => tableOf(fromLatin1(key), 0, key.length);
   expect(table(named(5, '{a}'))).toBe(16384 + 5);
-  // no database has it, and no client may name it
+  // No database uses this name, and clients may not use it.
   expect(table(named(0x75, ''))).toBe(16384 + 5);
   expect(
     [table(named(5, '').slice(0, -1)), table('\xff'), table('')].every((one) => one < 16384),

@@ -1,7 +1,7 @@
 /**
- * What OBJECT ENCODING goes by: the thresholds of Redis 7.2, and that an encoding once left does not
- * come back (but for lists that have shrunk). They say what a Redis would have chosen, not how anything is
- * kept here, so they may differ between members that have other limits.
+ * Computes the encoding that OBJECT ENCODING reports, using the thresholds of Redis 7.2. A value never returns to a
+ * smaller encoding, except for a list that shrinks. The encoding is what Redis would have chosen and is unrelated to
+ * how Holdfast stores the value, so it may differ between members with different limits.
  */
 import { isInt64 } from '#node/data/int64.ts';
 import { ENCODING_LARGE, ENCODING_LISTPACK_SET, ENCODING_SMALL } from './record.ts';
@@ -15,9 +15,9 @@ export interface EncodingLimits {
   setMaxListpackValue: number;
   zsetMaxListpackEntries: number;
   zsetMaxListpackValue: number;
-  /** Positive: elements of a node; -1 to -5: 4, 8, 16, 32, 64 KiB. */
+  /** If positive, the elements per node. -1 to -5 mean 4, 8, 16, 32 and 64 KiB. */
   listMaxListpackSize: number;
-  /** When a node of a stream is full; 0 for never. */
+  /** The limits at which a stream node is full; 0 for no limit. */
   streamNodeMaxEntries: number;
   streamNodeMaxBytes: number;
 }
@@ -73,7 +73,7 @@ export function listEncodingAfterGrowing(
   return exceeds ? ENCODING_LARGE : encoding;
 }
 
-/** The same when it has shrunk: back to a listpack at half of the limit. */
+/** The encoding of a list after it shrinks. It becomes a listpack again at half of the limit. */
 export function listEncodingAfterShrinking(
   encoding: number,
   limits: EncodingLimits,

@@ -1,9 +1,8 @@
 /**
- * What happens to keys, for whoever listens to it (`notify-keyspace-events`): each event has Redis' name, and is told
- * at the moment and in the order in which Redis tells it.
+ * Raises keyspace events (`notify-keyspace-events`), with the same names, timing and order as Redis.
  *
- * The keyspace itself tells `new`, `expired` and `keymiss`; a command tells its own by `commands/notify.ts`. While
- * nobody has asked for events, one costs one comparison.
+ * The keyspace raises `new`, `expired` and `keymiss`. Commands raise their own events through `commands/notify.ts`.
+ * While events are disabled, each event costs one comparison.
  */
 
 /** Classes of events, by their letters in the setting. */
@@ -22,12 +21,12 @@ const CLASSES = {
   m: 1 << 11,
 } as const;
 
-/** Told on the channel of the key. */
+/** Publish events on the key's channel (`K`). */
 const BY_KEY = 1 << 12;
-/** Told on the channel of the event. */
+/** Publish events on the event's channel (`E`). */
 const BY_EVENT = 1 << 13;
 const LETTERS: Readonly<Record<string, number>> = { ...CLASSES, K: BY_KEY, E: BY_EVENT };
-/** What `A` stands for: all but what is new and what was missed. */
+/** The classes that `A` enables: all except `n` (new) and `m` (key miss). */
 const ALL = CLASSES.n - 1;
 
 /** The class of each event. */
@@ -101,7 +100,7 @@ const CLASS_OF = {
 
 export type KeyEvent = keyof typeof CLASS_OF;
 
-/** Takes an event on the key bytes[start, end), which are not kept. */
+/** Receives an event on the key bytes[start, end). The bytes are valid only during the call. */
 export type KeyEventTaker = (
   event: KeyEvent,
   bytes: Uint8Array,
@@ -109,7 +108,7 @@ export type KeyEventTaker = (
   end: number,
 ) => void;
 
-/** The setting as one number; undefined when a letter is no class. */
+/** Parses the setting into flags. Returns undefined if it contains an unknown letter. */
 export function parseEventClasses(text: string): number | undefined {
   let flags = 0;
   for (const letter of text) {
@@ -120,7 +119,7 @@ export function parseEventClasses(text: string): number | undefined {
   return flags;
 }
 
-/** The setting as Redis shows it, which beside `A` leaves out `n`. */
+/** Formats the setting as Redis does, which omits `n` if `A` is set. */
 export function formatEventClasses(flags: number): string {
   const whole = (flags & ALL) === ALL;
   let text = whole ? 'A' : '';
@@ -131,15 +130,15 @@ export function formatEventClasses(flags: number): string {
 }
 
 export class KeyEvents {
-  /** Classes of events that are told; 0 for none. */
+  /** The enabled event classes; 0 for none. */
   classes = 0;
-  /** Who is told. */
+  /** Receives the enabled events. */
   taker: KeyEventTaker = () => {};
-  /** A key was deleted to be made anew by the same command: that is no new key. */
+  /** True if the running command deleted a key in order to recreate it. This suppresses the `new` event. */
   replacing = false;
   #flags = 0;
 
-  /** As {@link parseEventClasses} reads it. */
+  /** The setting, as returned by {@link parseEventClasses}. */
   get flags(): number {
     return this.#flags;
   }
@@ -150,17 +149,20 @@ export class KeyEvents {
     this.classes = isTold ? flags & (ALL | CLASSES.n | CLASSES.m) : 0;
   }
 
-  /** Events are told on the channel of their key. */
+  /** True if events are published on the channel of their key. */
   get byKey(): boolean {
     return (this.#flags & BY_KEY) !== 0;
   }
 
-  /** Events are told on the channel of their name. */
+  /** True if events are published on the channel of their event name. */
   get byEvent(): boolean {
     return (this.#flags & BY_EVENT) !== 0;
   }
 
-  /** Tells of an event on the key bytes[start, end). Ask {@link classes} first, so that nothing is done for nobody. */
+  /**
+   * Raises an event on the key bytes[start, end). Check {@link classes} first to skip the work when events are
+   * disabled.
+   */
   raise(event: KeyEvent, bytes: Uint8Array, start: number, end: number): void {
     if ((this.classes & CLASSES[CLASS_OF[event]]) !== 0) this.taker(event, bytes, start, end);
   }

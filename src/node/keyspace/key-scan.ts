@@ -1,11 +1,11 @@
-/** Going over keys without knowing their names: SCAN, KEYS, RANDOMKEY, GETKEYSINSLOT. */
+/** Iterates over and samples keys, for SCAN, KEYS, RANDOMKEY and CLUSTER GETKEYSINSLOT. */
 import type { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { endOfTables, firstTableOf, ownNameStart } from './databases.ts';
 import { HEADER_BYTES } from './record.ts';
 import type { Store } from './store.ts';
 
-/** A cursor is slot * 2^32 + hash: everything below it has been passed. */
+/** A cursor is slot * 2^32 + hash. All keys below it have been visited. */
 const SLOT_SPAN = 2 ** 32;
 const KEYS_FOR_MEAN = 1000;
 
@@ -28,7 +28,9 @@ export class KeyWalks {
     this.#store = store;
   }
 
-  /** Finds about `count` records of the database in this place, from the cursor on; the next cursor, 0 at the end. */
+  /**
+   * Finds about `count` records of a physical database, starting at `cursor`. Returns the next cursor, or 0 at the end.
+   */
   scan(place: number, cursor: number, count: number): number {
     const { table, index } = this.#store;
     this.count = 0;
@@ -56,21 +58,21 @@ export class KeyWalks {
     return 0;
   }
 
-  /** Keys of the database in this place. */
+  /** Returns the number of keys in a physical database. */
   size(place: number): number {
     const { index } = this.#store;
     if (place !== 0) return index.counts[firstTableOf(place)];
     return index.size - sumOfRest(index.counts);
   }
 
-  /** Those that have an expiry. */
+  /** Returns the number of keys with an expiry in a physical database. */
   expiringCount(place: number): number {
     const { index } = this.#store;
     if (place !== 0) return index.expiring[firstTableOf(place)];
     return index.expiringCount - sumOfRest(index.expiring);
   }
 
-  /** Some record of a database, each as likely as any other; 0 when there is none. Its slot is `slots[0]`. */
+  /** Returns a uniformly random record of a database, or 0 if it is empty. The record's slot is in `slots[0]`. */
   random(place: number, random: Prng): number {
     const { table, index } = this.#store;
     const size = this.size(place);
@@ -91,13 +93,13 @@ export class KeyWalks {
     return arena.bytes[chunk].slice(start, start + arena.words[chunk][at + 2]);
   }
 
-  /** The same as the clients of its database know it. */
+  /** A copy of a record's key without the database prefix. */
   ownNameOf(record: number): Uint8Array {
     const key = this.keyOf(record);
     return key.subarray(ownNameStart(key, 0, key.length));
   }
 
-  /** When keys of a database expire on average, by the first that a walk comes to; 0 when it comes to none. */
+  /** Estimates the mean expiry time in a database from the first keys of a scan. Returns 0 if none of them expires. */
   meanExpiry(place: number): number {
     let sum = 0;
     let count = 0;
@@ -134,7 +136,7 @@ export class KeyWalks {
   }
 }
 
-/** Of what does not belong to database 0. */
+/** Sums the counts of the tables outside physical database 0. */
 function sumOfRest(counts: Int32Array): number {
   let sum = 0;
   for (let table = endOfTables(0); table < counts.length; table++) sum += counts[table];

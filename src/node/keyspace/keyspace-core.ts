@@ -1,6 +1,6 @@
 /**
- * The keyspace as its shard sees it: time, what is recorded, what is committed, what is undone, and the work that
- * is done in slices. What commands see is added by `keyspace.ts`.
+ * The keyspace interface for the shard: shard time, recording effects, commit, undo, and background work that runs in
+ * slices. `keyspace.ts` adds the interface for commands.
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -40,17 +40,20 @@ import type { Strings } from './types/string/api.ts';
 import { stringType } from './types/string/declaration.ts';
 import { type ChangeListener, Watches } from './watches.ts';
 
-/** Keys that one command evicts: a fraction of a millisecond. What it leaves, the next commands and slices evict. */
+/**
+ * Maximum keys that one command evicts, which takes a fraction of a millisecond. Later commands and slices evict the
+ * rest.
+ */
 const MOST_EVICTED = 200;
-/** The same when values come that are much larger than those that go. */
+/** The maximum when memory is far over the limit, as when new values are much larger than the evicted ones. */
 const MOST_EVICTED_FAR_OVER = 2000;
 const FAR_OVER = 1.0625;
 
 export class KeyspaceCore {
   role: 'primary' | 'replica' = 'primary';
-  /** Counts since start: accesses that found their key or did not, keys deleted for their expiry, or for room. */
+  /** Counters since start: lookup hits and misses, expired keys and evicted keys. */
   readonly statistics = { hits: 0, misses: 0, expired: 0, evicted: 0 };
-  /** How often it has gone back: changes were undone, or all was forgotten to be read anew. */
+  /** Number of times that changes were undone or the keyspace was cleared for a rebuild. */
   rewinds = 0;
   readonly hashes: Hashes;
   readonly lists: Lists;
@@ -58,11 +61,11 @@ export class KeyspaceCore {
   readonly sortedSets: SortedSets;
   readonly streams: Streams;
   readonly streamGroups: StreamGroups;
-  /** Which keys go at `maxmemory`. */
+  /** Chooses the keys to evict at `maxmemory`. */
   readonly eviction: Eviction;
-  /** For a value that comes as a whole. */
+  /** Builds a complete value from its elements. */
   readonly newValue: NewValue;
-  /** Keys that another shard is handing over to this one. */
+  /** Keys that a slot migration is importing from another shard. */
   readonly staged: Aside;
   readonly #savepoint: Savepoint;
   protected readonly strings: Strings;
@@ -97,7 +100,7 @@ export class KeyspaceCore {
     return this.#types.apiOf(declaration);
   }
 
-  /** Shard time in milliseconds since the epoch, set before each run; never goes back. */
+  /** Shard time in milliseconds since the epoch. It is set before commands run and never decreases. */
   get nowMs(): number {
     return this.store.nowMs;
   }
@@ -107,7 +110,7 @@ export class KeyspaceCore {
     this.store.accessTimes.nowSeconds = Math.floor(value / 1000);
   }
 
-  /** Effects are recorded; true on a primary. */
+  /** Whether effects are recorded; true on a primary. */
   get recording(): boolean {
     return this.store.recording;
   }
@@ -130,12 +133,12 @@ export class KeyspaceCore {
     this.watches.removeChangeListener(listener);
   }
 
-  /** Libraries of functions. */
+  /** The function libraries. */
   get libraries(): Libraries {
     return this.store.libraries;
   }
 
-  /** What happens to keys, for whoever listens. */
+  /** Keyspace events (`notify-keyspace-events`). */
   get events(): KeyEvents {
     return this.store.events;
   }
@@ -145,7 +148,7 @@ export class KeyspaceCore {
     return this.store.effects;
   }
 
-  /** The log index that effects made now will have. */
+  /** The number of the batch to which new effects belong. */
   get openBatch(): number {
     return this.store.openBatch;
   }
@@ -154,7 +157,7 @@ export class KeyspaceCore {
     this.store.openBatch = index;
   }
 
-  /** The highest index that what was read or changed since {@link beginCommand} depends on; 0 for none. */
+  /** The highest batch on which the reads and changes since {@link beginCommand} depend; 0 for none. */
   get awaitedBatch(): number {
     return this.store.awaitedBatch;
   }
@@ -163,45 +166,47 @@ export class KeyspaceCore {
     this.store.awaitedBatch = index;
   }
 
-  /** Keys, those past their time but not deleted yet included (as DBSIZE counts). */
+  /** Number of keys, including expired keys that are not deleted yet (as DBSIZE counts). */
   get size(): number {
     const { index } = this.store;
     return index.size - index.counts[PLACES_TABLE];
   }
 
-  /** Keys that have an expiry. */
+  /** Number of keys that have an expiry. */
   get expiringCount(): number {
     return this.store.index.expiringCount;
   }
 
-  /** How long keys with an expiry will live on average, estimated from some. */
+  /** The average TTL of keys with an expiry, estimated from a sample. */
   get averageTtlMs(): number {
     return Math.max(0, Math.round(this.store.index.heap.meanTime() - this.nowMs));
   }
 
-  /** The memory that keys and values take, in bytes: what `maxmemory` is about. */
+  /** Bytes that keys and values use. `maxmemory` limits this number. */
   get memoryBytes(): number {
     return this.store.memory.usedBytes;
   }
 
-  /** With what is deleted and not freed yet. */
+  /** Like {@link memoryBytes}, but includes deleted data that is not freed yet. */
   get heldBytes(): number {
     return this.store.memory.heldBytes;
   }
 
-  /** Records that were moved to give memory back. */
+  /** Number of records that compaction has moved. */
   get compactionMoves(): number {
     return this.#compaction.moves;
   }
 
-  /** Do keys and values take no more than `limitBytes`? May free what is out of use; not while a command runs. */
+  /**
+   * True if keys and values use at most `limitBytes`. May free deleted data, so do not call it while a command runs.
+   */
   isWithin(limitBytes: number): boolean {
     return this.store.memory.isWithin(limitBytes);
   }
 
   /**
-   * Evicts keys for a command that takes memory, when {@link isWithin} is false: what is missing, and no more. False
-   * when the command must be refused.
+   * Evicts just enough keys for a command that allocates memory, when {@link isWithin} is false. Returns false if the
+   * command must be refused.
    */
   evictFor(limitBytes: number): boolean {
     if (this.eviction.isOff) return false;
@@ -211,7 +216,7 @@ export class KeyspaceCore {
     return this.evictSlice(limitBytes, most) && memory.mayGoOn(limitBytes);
   }
 
-  /** Evicts up to `most` keys while all take more than `limitBytes`; false when none is left that may go. */
+  /** Evicts up to `most` keys while usage exceeds `limitBytes`. Returns false if no evictable key is left. */
   evictSlice(limitBytes: number, most: number): boolean {
     return this.eviction.slice(limitBytes, most);
   }
@@ -221,24 +226,24 @@ export class KeyspaceCore {
     return this.store.arena.reservedBytes;
   }
 
-  /** Decide about OBJECT ENCODING, and nothing else; may be changed at any time. */
+  /** These limits affect only OBJECT ENCODING and may be changed at any time. */
   get limits(): EncodingLimits {
     return this.store.limits;
   }
 
-  /** To fill the keyspace, which is empty and belongs to a replica, with records from a snapshot. */
+  /** Returns a loader that fills the keyspace from a snapshot. The keyspace must be empty and belong to a replica. */
   load(): Loader {
-    invariant(!this.recording && this.size === 0, 'what is loaded into is an empty replica');
+    invariant(!this.recording && this.size === 0, 'a snapshot is loaded into an empty replica');
     this.store.forget();
     return new Loader(this.store);
   }
 
-  /** Hands out the keyspace as it is at one moment, in slices (snapshots). */
+  /** The point-in-time scan that snapshots use. */
   get walk(): Walk {
     return this.store.walk;
   }
 
-  /** A command or unit starts: nothing has been noted. */
+  /** Starts a command or execution unit: resets the awaited batch and the cached key lookup. */
   beginCommand(): void {
     this.store.awaitedBatch = 0;
     this.store.forget();
@@ -249,7 +254,7 @@ export class KeyspaceCore {
     return this.store.admitted;
   }
 
-  /** Everything at or below `index` is committed: its hazards are over, and what was kept for it is freed. */
+  /** Commits the batches up to and including `index`: ends their hazards and frees their undo data. */
   committed(index: number): void {
     this.store.hazards.committed(index);
     this.store.undo.committed(index);
@@ -263,15 +268,15 @@ export class KeyspaceCore {
 
   /** Applies the committed effects in bytes[start, end). An effect that does not fit is skipped and reported. */
   apply(bytes: Uint8Array, start: number, end: number): void {
-    invariant(!this.recording, 'effects are applied where none are recorded');
+    invariant(!this.recording, 'effects are applied only while recording is off');
     this.store.accessTimes.kept = false;
     this.#applier.apply(bytes, start, end);
     this.store.forget();
   }
 
   /**
-   * Takes back everything that was executed with an index after this, and its hazards; the keyspace is what it was,
-   * but for the order of fields in hashes. False, and nothing has changed, when too much went on for that.
+   * Reverts all batches after `afterIndex` and removes their hazards. Only the order of hash fields may differ from the
+   * earlier state. Returns false, and changes nothing, if one of the batches is not undoable.
    */
   undo(afterIndex: number): boolean {
     const store = this.store;
@@ -288,7 +293,7 @@ export class KeyspaceCore {
     return true;
   }
 
-  /** What the running unit does from now on can be taken back, until {@link forgetSavepoint}. */
+  /** Sets a savepoint in the running execution unit. It lasts until {@link forgetSavepoint}. */
   setSavepoint(): void {
     this.#savepoint.set();
   }
@@ -297,17 +302,17 @@ export class KeyspaceCore {
     this.#savepoint.forget();
   }
 
-  /** Memory that the open batch takes outside the arena: its effects and how to undo them. */
+  /** Memory that the open batch uses outside the arena, for its effects and undo rows. */
   get openBatchBytes(): number {
     return this.store.effects.length + this.store.undo.openRowBytes;
   }
 
-  /** False when too much went on since {@link setSavepoint} for {@link goBack}. */
+  /** False if the changes since {@link setSavepoint} are too large for {@link goBack}. */
   get mayGoBack(): boolean {
     return this.#savepoint.reachable;
   }
 
-  /** Takes back what the running unit has done since {@link setSavepoint}; its batch is to be logged all the same. */
+  /** Reverts the running unit's changes since {@link setSavepoint}. Its batch must still be logged. */
   goBack(): void {
     if (this.#savepoint.goBack()) this.rewinds++;
   }
@@ -316,57 +321,59 @@ export class KeyspaceCore {
     this.#applier.undoRow(bytes, start, end);
   };
 
-  /** Forgets all keys, libraries, hazards and recorded effects; nothing is logged. For a rebuild from the log. */
+  /**
+   * Discards all keys, libraries, hazards and recorded effects without logging anything, for a rebuild from the log.
+   */
   clear(): void {
     this.rewinds++;
     this.store.clear();
     this.#compaction.stop();
   }
 
-  /** 32 hexadecimal digits that depend on names, types, expiries and contents alone. */
+  /** Returns 32 hexadecimal digits that depend only on names, types, expiry times and contents. */
   digest(): string {
     return this.store.digest.text();
   }
 
-  /** As {@link digest}, of the keys in the slots from `first` to `last` alone. */
+  /** Like {@link digest}, but only for the keys in the slots from `first` to `last`. */
   digestOf(first: number, last: number): string {
     return this.store.digest.textOf(first, last);
   }
 
-  /** Does in steps what {@link digestOf} these slots would have to do at once. */
+  /** Returns a pass that precomputes {@link digestOf} for these slots in steps. */
   digestAhead(first: number, last: number): DigestPass {
     return new DigestPass(this.store, first, last);
   }
 
-  /** How many keys these slots have. */
+  /** Returns the number of keys in these slots. */
   countOf(first: number, last: number): number {
     return countOf(this.store.index, first, last + 1);
   }
 
-  /** To be looked at in steps, between commands. */
+  /** Starts measuring the size of each slot. The caller runs the steps between commands. */
   measureSlots(): SlotSizes {
     return new SlotSizes(this.store);
   }
 
-  /** Copies the keys of these slots in steps: effects that make them are appended to `out`. */
+  /** Copies the keys of these slots in steps, by appending effects that recreate them to `out`. */
   copySlots(first: number, last: number, out: ByteWriter): SlotCopy {
     return new SlotCopy(this.store, first, last, out);
   }
 
   /**
-   * The keys in these slots belong to another shard now, and are deleted here: that is no change, and nobody can undo
-   * it. Nothing uncommitted concerns them; returns how many there were.
+   * Deletes the keys of slots that another shard now owns, and returns their number. The deletion records no effect and
+   * cannot be undone. The slots must have no uncommitted changes.
    */
   dropSlots(first: number, last: number): number {
     return dropGivenAway(this.store, first, last);
   }
 
-  /** Frees about so many elements of what was deleted, and gives memory back; true when there is more to do. */
+  /** Frees about `maxElements` deleted elements and returns memory to the system. Returns true if work remains. */
   freeSlice(maxElements: number): boolean {
     const { store } = this;
     const more = store.arena.giveBack() || store.walk.settle(maxElements);
     if (store.discards.empty) return more;
-    // when nothing else is in the arena, all of it can go at once
+    // If the arena holds nothing else, release all of it at once.
     const isEmpty = store.index.size === 0 && store.beside === null;
     if (isEmpty && store.undo.empty && !store.walk.active) {
       store.startAnew();
@@ -376,13 +383,13 @@ export class KeyspaceCore {
     return store.discards.freeSlice(maxElements) || more;
   }
 
-  /** When the next key, or field of a hash, is past its time, in milliseconds since the epoch; Infinity for never. */
+  /** The next expiry time of a key or hash field, in milliseconds since the epoch; Infinity if there is none. */
   get nextExpiryMs(): number {
     const { heap } = this.store.index;
     return heap.size === 0 ? Infinity : heap.timeAt(0);
   }
 
-  /** Moves about so many keys and elements out of half-empty memory; true when there is more to do now. */
+  /** Moves about `maxElements` keys and elements out of sparse slabs. Returns true if work remains. */
   compactSlice(maxElements: number): boolean {
     return this.#compaction.slice(maxElements);
   }

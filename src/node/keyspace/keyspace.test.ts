@@ -32,7 +32,7 @@ test('the digest depends on name, type, expiry and content, not on history or se
   }
 });
 
-test('W2: readers of a changed key, there or not, wait for its entry until it is committed', () => {
+test('W2: readers of a changed key, present or absent, wait until its batch is committed', () => {
   const driver = new Driver('primary');
   driver.keyspace.openBatch = 5;
   driver.set('a', '1');
@@ -56,7 +56,7 @@ test('W2: readers of a changed key, there or not, wait for its entry until it is
   expect(['{x}1', '{x}2', 'y'].map((key) => driver.waitOf(key))).toEqual([9, 9, 0]);
 });
 
-test('W8: a primary deletes and logs what it finds past its time, and waits for it', () => {
+test('W8: a primary deletes an expired key on lookup, logs the deletion and waits for its commit', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('a', '1', 1_000_500);
@@ -72,7 +72,7 @@ test('W8: a primary deletes and logs what it finds past its time, and waits for 
   expect(driver.takeEffects().length).toBeGreaterThan(0);
 });
 
-test('W8: a replica hides what is past its time and deletes it when told', () => {
+test('W8: a replica hides an expired key and deletes it only when it applies the effect', () => {
   const primary = new Driver('primary');
   const replica = new Driver('replica');
   primary.set('a', '1', 1_000_500);
@@ -89,7 +89,7 @@ test('W8: a replica hides what is past its time and deletes it when told', () =>
   expect(replica.keyspace.size).toBe(0);
 });
 
-test('active expiry finds every key past its time', () => {
+test('active expiry deletes every expired key', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 1000; i++) driver.set(`k${i}`, 'v', i % 3 === 0 ? 1_000_100 : 9_000_000);
   driver.keyspace.nowMs = 1_000_101;
@@ -99,7 +99,7 @@ test('active expiry finds every key past its time', () => {
   expect(driver.keyspace.size).toBe(666);
 });
 
-test('a watched key is modified by change, expiry and flush, not by reads or what happens to others', () => {
+test('a write, expiry or flush modifies a watched key; reads and writes to other keys do not', () => {
   const changes: [string, boolean, (driver: Driver) => void][] = [
     ['set to the same value', true, (d) => d.set('a', '1')],
     ['deleted', true, (d) => d.delete('a')],
@@ -121,7 +121,7 @@ test('a watched key is modified by change, expiry and flush, not by reads or wha
   }
 });
 
-test('a watched key that is not there is modified when it appears, not by a flush', () => {
+test('an absent watched key is modified by its creation, but not by a flush', () => {
   const driver = new Driver('primary');
   const token = driver.keyspace.watch(fromLatin1('a'), 0, 1);
   driver.keyspace.flushAll();
@@ -131,7 +131,7 @@ test('a watched key that is not there is modified when it appears, not by a flus
   expect(driver.keyspace.modifiedSince(token)).toBe(true);
 });
 
-test('a walk over the keys gives each that stays once, and none past its time', () => {
+test('a scan returns each existing key once and skips expired keys', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 3000; i++) driver.set(`k${i}`, 'v', i % 10 === 0 ? 1_000_100 : 0);
   driver.keyspace.nowMs = 1_000_101;
@@ -148,14 +148,14 @@ test('a walk over the keys gives each that stays once, and none past its time', 
   expect(new Set(kept).size).toBe(2700);
 });
 
-test('a conflict is a bug where no member listens for it', () => {
+test('a conflict throws if no listener is registered', () => {
   const replica = new Driver('replica');
   expect(() => replica.keyspace.apply(Uint8Array.of(99, 1, 0x61), 0, 3)).toThrow('malformed');
   expect(() => replica.keyspace.apply(Uint8Array.of(2, 1, 0x61), 0, 3)).toThrow('does not exist');
   expect(() => replica.keyspace.apply(Uint8Array.of(1, 9, 0x61), 0, 3)).toThrow('malformed');
 });
 
-test('expecting keys, there or not, of any type and number, is no access and changes nothing', () => {
+test('prefetching any number of keys, present or absent and of any type, is not an access and changes nothing', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.hashSet('hash', 'f', '1');
@@ -179,7 +179,7 @@ test('expecting keys, there or not, of any type and number, is no access and cha
   for (const [, start, end] of places) keyspace.expectKey(start, end);
   keyspace.readExpected();
   expect(state()).toEqual(before);
-  // they are looked up as ever, expected or not, passed or not
+  // Lookups return the same results for keys that were prefetched or not, in any order.
   for (const [name, start, end] of [...places, ...places.toReversed()]) {
     const isThere = keyspace.find(bytes, start, end) !== 'none';
     expect([name, isThere]).toEqual([name, driver.find(name) !== null]);

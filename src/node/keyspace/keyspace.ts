@@ -1,14 +1,15 @@
 /**
- * The keyspace of one shard as commands see it. It notes every hazard and records every effect by itself, so
- * no command can forget either (rules W2, W8):
+ * The keyspace of one shard, as commands use it. It tracks hazards and records effects itself, so no command can omit
+ * either (rules W2, W8):
  *
- * - Looking a key up raises `awaitedBatch` to the key's hazard. On a primary a key past its time is deleted, and
- *   that is logged; on a replica it is only hidden.
- * - Changing a key appends the effect to `effects` and makes it a hazard at `openBatch`.
+ * - Looking up a key raises `awaitedBatch` to the key's hazard. A primary deletes an expired key and logs the deletion;
+ *   a replica only hides the key.
+ * - Changing a key appends the effect to `effects` and raises a hazard at `openBatch`.
  *
- * Keys and values are byte ranges, never strings, and lie outside of the JS heap. What a look-up found is read
- * from the fields below it, or from the facet of its type, and is valid until the next change. A change takes the
- * key again; bytes given to it must not lie in the keyspace, which may move them: copy them to `scratch` first.
+ * Keys and values are byte ranges outside the JavaScript heap, never strings. The result of a lookup is read from the
+ * fields of this class or from the type API, and is valid until the next change. A change takes the key as an argument
+ * again. Bytes that are passed to a change must not be in the arena, because the change may move them: copy them to
+ * `scratch` first.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
@@ -47,42 +48,42 @@ export type { KeyType, StringEncoding } from './record.ts';
 export type { ElementTaker } from './types/element-visitor.ts';
 export type { WatchToken } from './watches.ts';
 
-/** Called with each key of a walk: its name, as clients know it, is bytes[start, end). */
+/** Called for each key of a scan. Its client-visible name is bytes[start, end). */
 export type KeyVisitor = (bytes: Uint8Array, start: number, end: number, type: KeyType) => void;
 
-/** What INFO says of a database. */
+/** The statistics that INFO reports for a database. */
 export interface DatabaseFacts {
   readonly number: number;
   readonly keys: number;
   readonly withExpiry: number;
-  /** Of the keys that have an expiry. */
+  /** Average over the keys that have an expiry. */
   readonly averageTtlMs: number;
 }
 
-/** Looking through some fields of a hash costs about as much as deleting so many keys. */
+/** Checking some fields of a hash for expiry costs about as much as deleting this many keys. */
 const LOOK_COST = 25;
 
 export class Keyspace extends KeyspaceCore {
   /** For RANDOMKEY and the like; nothing that is logged depends on it. */
   readonly random: Prng;
 
-  /** What {@link find} or {@link peek} found, for the facets' `open`; 0 for nothing. */
+  /** The record that {@link find} or {@link peek} found, for the `open` methods of the type APIs; 0 for none. */
   found = 0;
-  /** Its value if it is a string. */
+  /** The found key's value, if it is a string. */
   readonly value = new ByteRange();
   /** Milliseconds since the epoch; 0 when it does not expire. */
   expiresAtMs = 0;
 
-  /** What is looked up counts as a hit or a miss; a write that also reads says so itself. */
+  /** Whether lookups count as hits and misses. A write command that also reads sets this itself. */
   countsLookUps = true;
 
-  /** Where databases are: methods that are about one take its place. */
+  /** Maps logical to physical databases. Methods of this class take the physical database. */
   readonly places: Places;
 
-  /** For bytes that were read here and go into a change. */
+  /** A buffer for bytes that were read from the arena and are passed to a change. */
   readonly scratch = new ByteWriter(1024);
 
-  /** The first word of what was found, before it was accessed. */
+  /** The first word of the found record, from before the access updated it. */
   #head = 0;
   readonly #walks: KeyWalks;
 
@@ -95,11 +96,11 @@ export class Keyspace extends KeyspaceCore {
     this.places = new Places(this.store, this.strings);
   }
 
-  // Looking up
+  // Lookups
 
   /**
-   * The keys that will be looked up soon stand in `bytes`, which stay as they are until {@link forgetExpected}: say
-   * so, then which, in the order in which they stand there, and then {@link readExpected}.
+   * Starts prefetching keys in `bytes`, which must not change until {@link forgetExpected}. Next, call
+   * {@link expectKey} for each key in the order of their offsets, and then {@link readExpected}.
    */
   expectKeysIn(bytes: Uint8Array): void {
     this.store.ahead.begin(bytes);
@@ -109,7 +110,7 @@ export class Keyspace extends KeyspaceCore {
     this.store.ahead.add(this.store.index, start, end);
   }
 
-  /** Brings what looking up the expected keys will read into the processor's cache. */
+  /** Loads the memory that the lookups of the added keys will read into the CPU cache. */
   readExpected(): void {
     this.store.ahead.read();
   }
@@ -118,22 +119,22 @@ export class Keyspace extends KeyspaceCore {
     this.store.ahead.forget();
   }
 
-  /** The slot of a key; known already when it was expected. */
+  /** Returns the slot of a key, without recomputing it if the key was prefetched. */
   slotOf(bytes: Uint8Array, start: number, end: number): number {
     return this.store.ahead.slotOf(bytes, start, end);
   }
 
   /**
-   * A command starts to look up keys.
-   * @param counted as hits and misses. Redis counts what is read, not what is looked up to be changed.
-   * @param touching as accesses to what is found.
+   * Sets how the lookups of the next command are accounted.
+   * @param counted whether they count as hits and misses. Redis counts reads, but not lookups for a write.
+   * @param touching whether they update the access time of the keys.
    */
   beginLookUps(counted: boolean, touching: boolean): void {
     this.countsLookUps = counted;
     this.store.accessTimes.kept = !touching;
   }
 
-  /** Looks the key up, which is an access to it. The result's parts are in the fields above. */
+  /** Looks up the key and records an access. The fields above hold the result. */
   find(bytes: Uint8Array, start: number, end: number): KeyType {
     return this.#access(this.#lookUp(bytes, start, end), bytes, start, end);
   }
@@ -155,7 +156,7 @@ export class Keyspace extends KeyspaceCore {
     return type;
   }
 
-  /** As {@link find}, but its last access stays (TTL, TYPE, OBJECT…). */
+  /** Like {@link find}, but does not update the access time (TTL, TYPE, OBJECT…). */
   inspect(bytes: Uint8Array, start: number, end: number): KeyType {
     const record = this.#lookUp(bytes, start, end);
     if (this.countsLookUps) {
@@ -165,30 +166,30 @@ export class Keyspace extends KeyspaceCore {
     return record === 0 ? 'none' : this.#show(record);
   }
 
-  /** As {@link inspect}, but never counted. */
+  /** Like {@link inspect}, but never counts a hit or miss. */
   peek(bytes: Uint8Array, start: number, end: number): KeyType {
     const record = this.#lookUp(bytes, start, end);
     return record === 0 ? 'none' : this.#show(record);
   }
 
-  /** Seconds since the epoch of the last access before this to what was found. */
+  /** The time of the found key's previous access, in seconds since the epoch. */
   get accessedAtSeconds(): number {
     return this.store.accessTimes.secondsOf(this.#head);
   }
 
-  /** Uses are counted, and not when they were: a policy with LFU is in force. */
+  /** True if an LFU policy is active, so keys have access counts and not access times. */
   get countsUses(): boolean {
     return this.store.accessTimes.counting;
   }
 
-  /** The count of uses of what was found. */
+  /** The access count of the found key. */
   get useCount(): number {
     return this.store.accessTimes.countOf(this.#head);
   }
 
   /**
-   * Says of a key, which is there, how many seconds ago it was used, or, while {@link countsUses}, its count; -1 for
-   * what is not known. Not logged: other members go by uses of their own.
+   * Sets the idle time of an existing key or, if {@link countsUses} is true, its access count. Pass -1 to leave either
+   * unchanged. This is not logged, because each member tracks its own accesses.
    */
   setUse(bytes: Uint8Array, start: number, end: number, seconds: number, count: number): void {
     const { accessTimes } = this.store;
@@ -197,7 +198,7 @@ export class Keyspace extends KeyspaceCore {
     if (count >= 0) accessTimes.setCount(record, count);
   }
 
-  /** What OBJECT ENCODING says of what was found. */
+  /** Returns the name that OBJECT ENCODING reports for the found key. */
   encodingName(): string {
     const { records } = this.store;
     const encoding = records.encodingOf(this.found);
@@ -209,20 +210,20 @@ export class Keyspace extends KeyspaceCore {
     return DECLARATIONS[this.store.records.typeOf(this.found)].rdbForm;
   }
 
-  /** Gives all that is in what was found. */
+  /** Passes all elements of the found value to the visitor. */
   giveFound(taker: ElementTaker): void {
     const { records, values } = this.store;
     DECLARATIONS[records.typeOf(this.found)].give({ value: this.value, values }, taker);
   }
 
-  /** Bytes that what was found takes: key, value and their share of the index (MEMORY USAGE). */
+  /** Returns the bytes that the found key uses: its name, value and share of the index (MEMORY USAGE). */
   memoryOfFound(): number {
     return this.store.memory.ofKey(this.found);
   }
 
   /**
-   * A step of a walk over all keys of a database (SCAN): calls `visit` for about `count` keys that are not past their
-   * time and returns the cursor to go on with; it starts and ends with 0. `visit` must not change the keyspace.
+   * Runs one SCAN step over a database: calls `visit` for about `count` unexpired keys and returns the next cursor. A
+   * scan starts and ends with cursor 0. `visit` must not change the keyspace.
    */
   scan(place: number, cursor: number, count: number, visit: KeyVisitor): number {
     const walks = this.#walks;
@@ -235,7 +236,7 @@ export class Keyspace extends KeyspaceCore {
     return next;
   }
 
-  /** Calls `visit` for every key of a database that is not past its time. `visit` must not change the keyspace. */
+  /** Calls `visit` for every unexpired key of a database. `visit` must not change the keyspace. */
   forEachKey(place: number, visit: KeyVisitor): void {
     const walks = this.#walks;
     for (let cursor = walks.scan(place, 0, 1024); ; cursor = walks.scan(place, cursor, 1024)) {
@@ -246,9 +247,9 @@ export class Keyspace extends KeyspaceCore {
     }
   }
 
-  /** A copy of some key of a database that is not past its time; null when none is found. */
+  /** Returns a copy of a random unexpired key of a database, or null if none is found. */
   randomKey(place: number): Uint8Array | null {
-    // on a replica nothing that is past goes away: give up after as many tries as Redis does
+    // A replica never deletes expired keys, so give up after as many attempts as Redis does.
     for (let attempt = 0; attempt < 100 || this.role === 'primary'; attempt++) {
       const record = this.#walks.random(place, this.random);
       if (record === 0) return null;
@@ -258,12 +259,12 @@ export class Keyspace extends KeyspaceCore {
     return null;
   }
 
-  /** As {@link size}, of one database. */
+  /** Like {@link size}, for one physical database. */
   sizeOf(place: number): number {
     return this.#walks.size(place);
   }
 
-  /** Databases that have keys. */
+  /** Returns the statistics of the databases that have keys. */
   databases(): DatabaseFacts[] {
     const databases: DatabaseFacts[] = [];
     for (let number = 0; number < DATABASE_COUNT; number++) {
@@ -289,10 +290,10 @@ export class Keyspace extends KeyspaceCore {
     return this.#walks.keysInSlot(slot, limit);
   }
 
-  // Changing
+  // Changes
 
   /**
-   * The key becomes the string value[valueStart, valueEnd), whatever it was.
+   * Sets the key to the string value[valueStart, valueEnd), replacing a value of any type.
    * @param expiresAtMs milliseconds since the epoch; 0 for never.
    */
   setString(
@@ -310,8 +311,8 @@ export class Keyspace extends KeyspaceCore {
   }
 
   /**
-   * Writes value[valueStart, valueEnd) at `offset` into the key, which is a string or not there; what is
-   * missing up to `offset` becomes zeros. Its expiry stays. Returns the string's new length.
+   * Writes value[valueStart, valueEnd) at `offset` into the key, which must be a string or absent. A gap before
+   * `offset` is filled with zeros, and the expiry is kept. Returns the string's new length.
    */
   overwrite(
     key: Uint8Array,
@@ -325,7 +326,7 @@ export class Keyspace extends KeyspaceCore {
     return this.strings.overwrite(key, keyStart, keyEnd, offset, value, valueStart, valueEnd);
   }
 
-  /** Deletes the key, whose place the result of a command takes at once; false when it is not there. */
+  /** Deletes a key that the command immediately replaces with its result. Returns false if the key does not exist. */
   makeRoom(bytes: Uint8Array, start: number, end: number): boolean {
     const wasThere = this.delete(bytes, start, end);
     const { events } = this.store;
@@ -333,7 +334,7 @@ export class Keyspace extends KeyspaceCore {
     return wasThere;
   }
 
-  /** Deletes the key; false when it is not there. */
+  /** Deletes the key. Returns false if it does not exist. */
   delete(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#lookUp(bytes, start, end) === 0) return false;
     const store = this.store;
@@ -341,7 +342,7 @@ export class Keyspace extends KeyspaceCore {
     return true;
   }
 
-  /** Sets the expiry (ms since the epoch; 0 for never) of a key; false when it is not there. */
+  /** Sets the expiry of a key (ms since the epoch; 0 for never). Returns false if the key does not exist. */
   setExpiry(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): boolean {
     const record = this.#lookUp(bytes, start, end);
     if (record === 0) return false;
@@ -357,7 +358,7 @@ export class Keyspace extends KeyspaceCore {
     return true;
   }
 
-  /** Gives a key, which is there, the other name, with value and expiry; what has that name goes. */
+  /** Renames an existing key, keeping its value and expiry. Overwrites the destination. */
   rename(
     from: Uint8Array,
     fromStart: number,
@@ -369,7 +370,7 @@ export class Keyspace extends KeyspaceCore {
     rename(this.store, from, fromStart, fromEnd, to, toStart, toEnd);
   }
 
-  /** Copies a key, which is there, to the other name, with value and expiry; what has that name goes. */
+  /** Copies an existing key with its value and expiry. Overwrites the destination. */
   copy(
     from: Uint8Array,
     fromStart: number,
@@ -381,7 +382,7 @@ export class Keyspace extends KeyspaceCore {
     copy(this.store, from, fromStart, fromEnd, to, toStart, toEnd);
   }
 
-  /** Deletes all keys; every key, there or not, becomes a hazard. */
+  /** Deletes all keys. Every key, present or absent, becomes a hazard. */
   flushAll(): void {
     const places = this.places.known ? this.places.all() : null;
     flushAll(this.store);
@@ -399,7 +400,7 @@ export class Keyspace extends KeyspaceCore {
     return dropSlot(this.store, slot);
   }
 
-  /** Deletes up to `maxKeys` keys that are past their time, the oldest first; returns how many. On a primary only. */
+  /** Deletes up to `maxKeys` expired keys, earliest first, and returns their number. Only a primary may call this. */
   expireSlice(maxKeys: number): number {
     invariant(this.role === 'primary', 'only a primary expires keys');
     const store = this.store;
@@ -418,7 +419,7 @@ export class Keyspace extends KeyspaceCore {
 
   // Watching
 
-  /** Remembers the state of the key; give the token back by {@link unwatch}. */
+  /** Starts watching the key. Release the token with {@link unwatch}. */
   watch(bytes: Uint8Array, start: number, end: number): WatchToken {
     const record = this.#lookUp(bytes, start, end);
     return this.watches.add(latin1(bytes, start, end), this.store.hash, record !== 0);
@@ -428,7 +429,7 @@ export class Keyspace extends KeyspaceCore {
     this.watches.remove(token);
   }
 
-  /** Changes of the key, one character a byte, are told by {@link firstChanged} until {@link awaitNoMore}. */
+  /** Makes {@link firstChanged} report changes of the Latin-1 key, until {@link awaitNoMore} is called. */
   awaitChanges(key: string): void {
     this.store.locateUnchecked(scratchLatin1(key), 0, key.length);
     this.watches.await(key, this.store.hash);
@@ -438,34 +439,34 @@ export class Keyspace extends KeyspaceCore {
     this.watches.awaitNoMore(key);
   }
 
-  /** Every key that somebody awaits is told by {@link firstChanged}. */
+  /** Marks every awaited key as changed, so that {@link firstChanged} reports it. */
   awaitedMayHaveChanged(): void {
     this.watches.noteAwaited();
   }
 
-  /** A key that somebody awaits has changed. */
+  /** True if an awaited key has changed. */
   get awaitedHaveChanged(): boolean {
     return this.watches.anyChanged;
   }
 
-  /** Of the awaited keys that have changed the first; undefined when none has. It stays until {@link passChanged}. */
+  /** Returns the awaited key that changed first, if any. It remains first until {@link passChanged} is called. */
   firstChanged(): string | undefined {
     return this.watches.firstChanged();
   }
 
-  /** All that was done to the {@link firstChanged} up to now is dealt with. */
+  /** Marks all changes so far to the {@link firstChanged} key as handled. */
   passChanged(): void {
     this.watches.passChanged();
   }
 
-  /** Has the key been changed since it was watched? Nothing is noted of that. */
+  /** True if the key has changed since it was watched. Does not note the key's hazard. */
   changedSince(token: WatchToken): boolean {
     return this.watches.changedSince(token);
   }
 
   /**
-   * Has the key been changed since it was watched, or has its time passed? A key that was dead then and is
-   * deleted for that has not changed. Notes the key's hazard: an EXEC that aborts has read it.
+   * True if the key has changed or expired since it was watched. Deleting a key that had already expired then is not a
+   * change. Notes the key's hazard, because an EXEC that aborts has read the key.
    */
   modifiedSince(token: WatchToken): boolean {
     const key = fromLatin1(token.key);
@@ -478,7 +479,7 @@ export class Keyspace extends KeyspaceCore {
     return this.#judge(this.store.locate(bytes, start, end));
   }
 
-  /** Waits for the hazard of the key located last, and does away with it if its time is over. */
+  /** Notes the hazard of the key located last and checks its expiry. Returns the record, or 0 if it has expired. */
   #judge(record: number): number {
     const store = this.store;
     const { hazards } = store;
@@ -500,7 +501,7 @@ export class Keyspace extends KeyspaceCore {
     return expiresAtMs !== 0 && expiresAtMs < this.nowMs;
   }
 
-  /** The time of a record that a walk found is over: deletes it on a primary, leaves it on a replica. */
+  /** Handles an expired record that a scan found: a primary deletes it, and a replica leaves it. */
   #expireAt(record: number, slot: number): void {
     if (this.role === 'replica') return;
     this.store.goTo(record, slot);
@@ -512,7 +513,7 @@ export class Keyspace extends KeyspaceCore {
     this.store.removeFor(EFFECT.expired, 'expired');
   }
 
-  /** Deletes some fields of the hash located last that are past their time; returns how many. */
+  /** Deletes some expired fields of the hash located last, and returns their number. */
   #expireFields(): number {
     const { store } = this;
     const { events } = store;
@@ -558,7 +559,7 @@ export class Keyspace extends KeyspaceCore {
     }
     const { values } = this.store;
     const root = arena.views[chunk].getInt32(valueAt, true);
-    // not by the table in `values`: here each call has one callee, which V8 inlines
+    // Avoid the dispatch table in `values`: each call here has a single target, which V8 inlines.
     if (type === TYPE_HASH) {
       values.hash.open(root);
       const isTimed = (head & TIMED_HASH_MASK) === TIMED_HASH;

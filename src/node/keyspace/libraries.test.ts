@@ -27,7 +27,7 @@ function fromSnapshot({ keyspace }: Driver): Driver {
 }
 
 for (const seed of [1, 2, 3]) {
-  test(`libraries are what a naive map has, at replicas, after undo and out of snapshots (seed ${seed})`, () => {
+  test(`libraries match a simple map model on replicas, after undo and after loading a snapshot (seed ${seed})`, () => {
     const random = new Prng(seed);
     const primary = new Driver('primary');
     const { keyspace } = primary;
@@ -59,7 +59,7 @@ for (const seed of [1, 2, 3]) {
         effects.push(primary.takeEffects());
         keyspace.openBatch = index + batch + 1;
       }
-      // what is kept is committed, the rest never happened
+      // Commit the first `kept` batches and undo the rest.
       const kept = random.below(batches + 1);
       expect(keyspace.undo(index + kept - 1)).toBe(true);
       index += kept;
@@ -77,7 +77,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-test('W2: who reads libraries waits for their last change, and nobody for one that was undone', () => {
+test('W2: a reader of libraries waits for their last change, unless it was undone', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const waits = (): number => {
@@ -98,7 +98,7 @@ test('W2: who reads libraries waits for their last change, and nobody for one th
   expect(waits()).toBe(0);
 });
 
-test('libraries count as memory, and as content, and go only when all is read anew', () => {
+test('libraries count toward memory and the digest, survive FLUSHALL and are removed by clear()', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   put(driver, 'one', 'x'.repeat(100_000));

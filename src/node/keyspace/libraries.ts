@@ -1,9 +1,9 @@
 /**
- * Libraries of functions: a name and a source text each. They are logged, undone, digested and put into snapshots like
- * keys, but belong to no slot, and stay when all keys are deleted.
+ * Stores function libraries, each with a name and a source text. Like keys, they are logged, undone, digested and
+ * included in snapshots. They belong to no slot and survive FLUSHALL.
  *
- * Invariant: a map of them is never changed, but gives way to another. So whoever holds one has the libraries as they
- * were, and sees by comparing that they are others now, by whatever way.
+ * Invariant: a library map is immutable, and each change replaces it. A caller that holds a map therefore has a stable
+ * view, and can detect any change by comparing references.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
@@ -18,22 +18,25 @@ export interface Library {
   readonly source: Uint8Array;
 }
 
-/** By their names. */
+/** Libraries by name. */
 export type LibraryMap = ReadonlyMap<string, Library>;
 
-/** All together, as {@link bytesOf} counts: they stand in the head of a snapshot, which is read in one go. */
+/**
+ * Limit on all libraries together, as {@link bytesOf} counts them. They are stored in the snapshot header, which is
+ * read all at once.
+ */
 export const MOST_LIBRARY_BYTES = 16 * 1024 * 1024;
 /** What a library takes besides its name and text. */
 const OVERHEAD_BYTES = 256;
 
 export const NO_LIBRARIES: LibraryMap = new Map();
 
-/** The memory that a library is said to take. */
+/** Returns the memory that is accounted for a library. */
 export function bytesOf({ name, source }: Library): number {
   return OVERHEAD_BYTES + name.length + source.length;
 }
 
-/** As a section of a snapshot's head; empty when there are none. */
+/** Encodes libraries as a section of the snapshot header. The result is empty if there are none. */
 export function encodeLibraries(libraries: LibraryMap): Uint8Array {
   const writer = new ByteWriter(256);
   for (const { name, source } of libraries.values()) {
@@ -54,7 +57,7 @@ export function decodeLibraries(bytes: Uint8Array): LibraryMap {
   return libraries;
 }
 
-/** What libraries add to the digest of a keyspace. */
+/** Returns the libraries' contribution to the keyspace digest. */
 export function digestOfLibraries(libraries: LibraryMap): DigestWords {
   const content = new ContentDigest();
   const range = new ByteRange();
@@ -81,14 +84,14 @@ export class Libraries {
   #all = NO_LIBRARIES;
   #bytes = 0;
   #digest: DigestWords | null = null;
-  /** For each batch in flight that has changed them: what they were before. */
+  /** The previous libraries for each uncommitted batch that changed them. */
   #before: { readonly batch: number; readonly all: LibraryMap }[] = [];
 
   constructor(store: LibraryStore) {
     this.#store = store;
   }
 
-  /** As they are; whoever answers by them uses {@link read}. */
+  /** The current libraries. A command whose reply depends on them must use {@link read}. */
   get all(): LibraryMap {
     return this.#all;
   }
@@ -102,7 +105,7 @@ export class Libraries {
     return (this.#digest ??= digestOfLibraries(this.#all));
   }
 
-  /** For a command: its reply waits for the last change of any of them (rule W2). */
+  /** Returns the libraries to a command, whose reply then waits for their last change to commit (rule W2). */
   read(): LibraryMap {
     const store = this.#store;
     const batch = this.#before.at(-1)?.batch ?? 0;
@@ -110,7 +113,7 @@ export class Libraries {
     return this.#all;
   }
 
-  /** Adds a library, or puts it in the place of the one that has its name. The source is not copied. */
+  /** Adds a library or replaces the one with the same name. The source is not copied. */
   put(library: Library): void {
     const name = fromLatin1(library.name);
     const all = new Map(this.#all);
@@ -122,11 +125,11 @@ export class Libraries {
     }
   }
 
-  /** Deletes a library, which is there. */
+  /** Deletes a library, which must exist. */
   delete(libraryName: string): void {
     const name = fromLatin1(libraryName);
     const all = new Map(this.#all);
-    invariant(all.delete(libraryName), 'a library that is deleted was there');
+    invariant(all.delete(libraryName), 'the library to delete exists');
     if (this.#change(all)) {
       this.#store.recorder.begin(EFFECT.libraryDelete, name, 0, name.length);
     }
@@ -145,7 +148,7 @@ export class Libraries {
     return true;
   }
 
-  /** They are those of a snapshot. */
+  /** Replaces the libraries with those from a snapshot. */
   load(all: LibraryMap): void {
     this.#before = [];
     this.#set(all);
@@ -156,7 +159,7 @@ export class Libraries {
     while (before.length > 0 && before[0].batch <= batch) before.shift();
   }
 
-  /** They are what they were after this batch. */
+  /** Reverts the changes of all batches after `afterBatch`. */
   undo(afterBatch: number): void {
     const first = this.#before.findIndex(({ batch }) => batch > afterBatch);
     if (first < 0) return;
@@ -164,7 +167,7 @@ export class Libraries {
     this.#before.length = first;
   }
 
-  /** True when the effect is to be recorded. */
+  /** Installs the new map. Returns true if the caller must record the effect. */
   #change(all: LibraryMap): boolean {
     const { recording, openBatch } = this.#store;
     if (recording && this.#before.at(-1)?.batch !== openBatch) {

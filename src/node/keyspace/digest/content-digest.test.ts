@@ -7,7 +7,7 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 
 const driver = new Driver('replica');
 
-/** The digest of a keyspace that was filled like this. */
+/** Returns the digest of an empty keyspace after `fill` has run. */
 function digestOf(fill: () => void): string {
   driver.keyspace.clear();
   fill();
@@ -26,7 +26,7 @@ test('the digest of given content never changes', () => {
   expect(digest).toBe('da1f46acd298acf1899c8ef0da899029');
 });
 
-test('content that differs a little has another digest: none of many contents has that of another', () => {
+test('slightly different contents all have different digests', () => {
   const seen = new Map<string, string>();
   const note = (what: string, fill: () => void): void => {
     const digest = digestOf(fill);
@@ -48,7 +48,7 @@ test('content that differs a little has another digest: none of many contents ha
     note(`zeros ${i}`, () => driver.set('k', '\0'.repeat(20 + i)));
     note(`chunks ${i}`, () => driver.set('k', '\0'.repeat(16_380 + i)));
   }
-  // what was exchanged between elements
+  // Values that are swapped between elements.
   for (const [what, pairs] of [
     ['as they are', ['a1', 'b2']],
     ['exchanged', ['a2', 'b1']],
@@ -73,7 +73,7 @@ test('content that differs a little has another digest: none of many contents ha
   );
 });
 
-/** As of the only key, without a name, which is this string. */
+/** Returns the digest of a keyspace whose only key has an empty name and this string value. */
 function digestOfString(bytes: Uint8Array): string {
   const content = new ContentDigest();
   const range = new ByteRange();

@@ -1,33 +1,33 @@
 /**
- * The digest of keys and their values, element by element: 128 bits that depend on names, types, expiries and
- * contents, and on nothing else: not on history, encoding or hash seed, and on order only in lists. Whoever has the
- * same content, in a keyspace or in a file, comes to the same digest. It finds that members have parted or that a
- * file is damaged; it is no defence against someone who makes collisions on purpose.
+ * Computes the 128-bit digest of keys and values, element by element. It depends only on names, types, expiry times and
+ * contents. It does not depend on history, encoding or hash seed, and order matters only in lists. The same content
+ * therefore has the same digest in a keyspace and in a file. The digest detects diverged members and damaged files; it
+ * does not resist deliberate collisions.
  *
- * Each string, and each element of a collection, is hashed with its type, expiry and key; all hashes are combined by
- * XOR, so that their order does not matter. A string of more than {@link CHUNK_BYTES} counts as its chunks, so that
- * it need not be read in one go. A collection, and such a string, also gives the hash of its size.
+ * Each string and each collection element is hashed with its type, expiry and key. The hashes are combined by XOR, so
+ * their order does not matter. A string longer than {@link CHUNK_BYTES} is hashed chunk by chunk, so it need not be
+ * read all at once. Collections and such strings also contribute a hash of their size.
  *
- * The hash has the rounds of MurmurHash3_x86_128 (Appleby, public domain), because a pass of 16 bytes changes all
- * four words of its state, which a hash of 32 bits taken four times would need four passes for. Byte strings are
- * filled up with zeros to 16 bytes; lengths, index and score come as a last block:
+ * The hash uses the rounds of MurmurHash3_x86_128 (Appleby, public domain), because one pass over 16 bytes updates all
+ * four state words, whereas four 32-bit hashes would need four passes. Byte strings are padded with zeros to a multiple
+ * of 16 bytes. Lengths, index and score form a final block:
  *
- *     key        the seed; block(type, expiry low, expiry high, key length); bytes(key). Then, of each of these anew:
+ *     key seed; block(type, expiry low, expiry high, key length); bytes(key). Each row below starts from this state.
  *     string     bytes(value); end(length, 0, 0, 1)
  *     size       end(size low, size high, 0, 2)
  *     field      bytes(field); bytes(value); end(field length, value length, 0, 3)
- *     member     bytes(member); end(length, 0, 0, 3), of a sorted set end(length, score low, score high, 4)
- *     element    bytes(element); end(length, index, 0, 5); and so of the chunks of a string
- *     part       of a stream (node/data/stream/parts.ts): as a member
- *     library    of functions: a string of type 128 without expiry, whose key is the name
+ *     member     bytes(member); end(length, 0, 0, 3), or in a sorted set end(length, score low, score high, 4)
+ *     element    bytes(element); end(length, index, 0, 5); also used for the chunks of a string
+ *     part       a stream part (node/data/stream/parts.ts) is hashed like a member
+ *     library    a function library is hashed like a string of type 128 without expiry, with its name as the key
  *
- * Fixed for good: digests of different versions must be comparable.
+ * This definition must never change: digests from different releases must be comparable.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { CHUNK_BYTES, type ValueType } from '#node/keyspace/record.ts';
 import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
 
-/** Stands for a type: what follows is a library of functions. */
+/** The pseudo-type of a function library. */
 export const LIBRARY = 128;
 
 const C1 = 0x239b961b;
@@ -42,7 +42,7 @@ const SEED_1 = 0x686f6c64;
 const SEED_2 = 0x66617374;
 const SEED_3 = 0x64696765;
 const SEED_4 = 0x73743032;
-/** What ends an element says what it is. */
+/** Tags in an element's final block that identify its kind. */
 const STRING = 1;
 const SIZE = 2;
 const MEMBER = 3;
@@ -53,7 +53,7 @@ const HASH_RANGE = 2 ** 32;
 /** The state of the hash, or a sum of hashes. */
 export type DigestWords = Int32Array;
 
-/** Where a digest was after a key: see {@link ContentDigest.goTo}. */
+/** The saved hash state after a key. See {@link ContentDigest.goTo}. */
 export interface DigestPlace {
   h1: number;
   h2: number;
@@ -68,18 +68,18 @@ export function newPlace(): DigestPlace {
 export class ContentDigest implements ElementTaker {
   /** XOR of all that was added. */
   readonly sum: DigestWords = new Int32Array(4);
-  /** After type, expiry and key of the record. */
+  /** The hash state after the record's type, expiry and key. */
   readonly #prefix: DigestWords = new Int32Array(4);
   readonly #state: DigestWords = new Int32Array(4);
   readonly #float = new Float64Array(1);
   readonly #floatWords = new Int32Array(this.#float.buffer);
 
-  /** Nothing has been added. */
+  /** Resets the sum to that of empty content. */
   clear(): void {
     this.sum.fill(0);
   }
 
-  /** Takes in what others have added up. */
+  /** Adds a sum that was computed separately. */
   addSum(sum: DigestWords): void {
     for (let word = 0; word < sum.length; word++) this.sum[word] ^= sum[word];
   }
@@ -89,7 +89,7 @@ export class ContentDigest implements ElementTaker {
     return digestText(this.sum);
   }
 
-  /** What is added from now on belongs to this key. */
+  /** Starts a key. Elements that are added afterward belong to it. */
   begin(type: ValueType | typeof LIBRARY, expiresAtMs: number, key: ByteRange): void {
     const state = this.#state;
     state[0] = SEED_1;
@@ -102,7 +102,7 @@ export class ContentDigest implements ElementTaker {
     copyWords(state, this.#prefix);
   }
 
-  /** What {@link begin} has made, for {@link goTo}. */
+  /** Saves the state that {@link begin} computed, for {@link goTo}. */
   keepPlace(into: DigestPlace): void {
     const prefix = this.#prefix;
     into.h1 = prefix[0];
@@ -111,7 +111,7 @@ export class ContentDigest implements ElementTaker {
     into.h4 = prefix[3];
   }
 
-  /** As {@link begin}, for a key that was begun before. */
+  /** Like {@link begin}, but resumes a key from its saved state. */
   goTo({ h1, h2, h3, h4 }: DigestPlace): void {
     const prefix = this.#prefix;
     prefix[0] = h1;
@@ -120,7 +120,7 @@ export class ContentDigest implements ElementTaker {
     prefix[3] = h4;
   }
 
-  /** The whole of a string. */
+  /** Adds a complete string value. */
   addString(value: ByteRange): void {
     const { view, start, end } = value;
     const length = end - start;
@@ -136,7 +136,7 @@ export class ContentDigest implements ElementTaker {
     }
   }
 
-  /** Elements of a collection, or bytes of a string in chunks. */
+  /** Adds the element count of a collection, or the byte length of a chunked string. */
   addSize(size: number): void {
     copyWords(this.#prefix, this.#state);
     this.#end(size | 0, Math.floor(size / HASH_RANGE), 0, SIZE);
@@ -167,19 +167,19 @@ export class ContentDigest implements ElementTaker {
     this.addMember(part);
   }
 
-  /** The element of a list that has this index. */
+  /** Adds the list element at `index`. */
   addElement(index: number, element: ByteRange): void {
     this.addChunk(index, element.view, element.start, element.end);
   }
 
-  /** The bytes of a view from `start` to `end`, which are the chunk of a string, or element of a list, at `index`. */
+  /** Adds view[start, end) as the string chunk or list element at `index`. */
   addChunk(index: number, view: DataView, start: number, end: number): void {
     copyWords(this.#prefix, this.#state);
     this.#bytes(view, start, end);
     this.#end(end - start, index | 0, 0, ELEMENT);
   }
 
-  /** Takes bytes in, filled up with zeros to a multiple of 16. */
+  /** Hashes bytes, padded with zeros to a multiple of 16. */
   #bytes(view: DataView, start: number, end: number): void {
     const state = this.#state;
     const whole = start + ((end - start) & ~15);
@@ -247,7 +247,7 @@ export class ContentDigest implements ElementTaker {
     state[3] = (Math.imul(h4, 5) + A4) | 0;
   }
 
-  /** Ends an element: mixes these words in, then all with each other, and adds it to the sum. */
+  /** Finishes an element: hashes these words, runs the final mix and adds the result to the sum. */
   #end(w1: number, w2: number, w3: number, w4: number): void {
     const { sum } = this;
     this.#block(w1, w2, w3, w4);
@@ -279,7 +279,7 @@ function copyWords(from: DigestWords, to: DigestWords): void {
   to[3] = from[3];
 }
 
-/** The four bytes at `at`, as far as they are before `end`. */
+/** Reads the four bytes at `at`. Bytes from `end` on count as zero. */
 function wordAt(view: DataView, at: number, end: number): number {
   if (at + 4 <= end) return view.getInt32(at, true);
   let word = 0;

@@ -7,11 +7,11 @@ import { LARGE_TYPES, makeLarge } from '#node/keyspace/testing/large-value.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 
 const ALL = [0, SLOT_COUNT - 1] as const;
-/** Enough for the digest of a value to be kept. */
+/** Large enough for the value's digest to be cached. */
 const ELEMENTS = 2100;
 const STEP_BYTES = 16_000;
 
-/** Of a copy that nothing was ever kept for, made in one go. */
+/** Returns the digest of a fresh copy of the keyspace, which has nothing cached. */
 function digestAnew({ keyspace }: Driver): string {
   const out = new ByteWriter();
   keyspace.copySlots(...ALL, out).step(Infinity);
@@ -27,15 +27,20 @@ function stepsOfPass({ keyspace }: Driver, between?: (step: number) => void): nu
   return steps;
 }
 
-test.each(LARGE_TYPES)('a large %s is digested in steps, and once while others change', (type) => {
-  const driver = new Driver('primary');
-  makeLarge(driver, 'large', type, ELEMENTS);
-  expect(stepsOfPass(driver, (step) => driver.set('{large}beside', `${step}`))).toBeGreaterThan(10);
-  expect(stepsOfPass(driver)).toBe(1);
-  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
-});
+test.each(LARGE_TYPES)(
+  'a large %s is digested in steps, and only once even if other keys change',
+  (type) => {
+    const driver = new Driver('primary');
+    makeLarge(driver, 'large', type, ELEMENTS);
+    expect(stepsOfPass(driver, (step) => driver.set('{large}beside', `${step}`))).toBeGreaterThan(
+      10,
+    );
+    expect(stepsOfPass(driver)).toBe(1);
+    expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+  },
+);
 
-test('the digest of a large value does not outlast a change of it', () => {
+test('changing a large value invalidates its cached digest', () => {
   const driver = new Driver('primary');
   makeLarge(driver, 'large', 'hash', ELEMENTS);
   stepsOfPass(driver);
@@ -43,7 +48,7 @@ test('the digest of a large value does not outlast a change of it', () => {
   expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
 });
 
-test('a pass ends though what it is at changes all the time', () => {
+test('a pass ends even if the value that it digests keeps changing', () => {
   const driver = new Driver('primary');
   makeLarge(driver, 'large', 'hash', ELEMENTS);
   for (let i = 0; i < 1000; i++) driver.set(`{large}${i}`, 'small');
@@ -54,7 +59,7 @@ test('a pass ends though what it is at changes all the time', () => {
   expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
 });
 
-test('nothing is kept of a value in whose place an undo puts another', () => {
+test('an undo that replaces a value invalidates its cached digest', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   makeLarge(driver, 'large', 'set', ELEMENTS);
@@ -68,24 +73,21 @@ test('nothing is kept of a value in whose place an undo puts another', () => {
   expect(keyspace.digestOf(...ALL)).toBe(digest);
 });
 
-test.each([1, 2])(
-  'a digest that was made ahead is that of the keys as they are (seed %i)',
-  (seed) => {
-    const random = new Prng(seed);
-    const driver = new Driver('primary');
-    const { keyspace } = driver;
-    const changes = new RandomChanges(driver, random, { keys: 3, elements: 400, drops: true });
-    for (let round = 0; round < 12; round++) {
-      makeLarge(driver, `k${random.below(3)}`, LARGE_TYPES[round % LARGE_TYPES.length], ELEMENTS);
-      changes.adopt();
-      stepsOfPass(driver, () => {
-        if (random.chance(0.05)) changes.change();
-        if (!random.chance(0.01)) return;
-        expect(keyspace.digest()).toBe(digestAnew(driver));
-      });
-      for (let left = random.below(4); left > 0; left--) changes.change();
-      const digest = keyspace.digestOf(...ALL);
-      expect({ round, digest }).toEqual({ round, digest: digestAnew(driver) });
-    }
-  },
-);
+test.each([1, 2])('a precomputed digest matches the current keys (seed %i)', (seed) => {
+  const random = new Prng(seed);
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  const changes = new RandomChanges(driver, random, { keys: 3, elements: 400, drops: true });
+  for (let round = 0; round < 12; round++) {
+    makeLarge(driver, `k${random.below(3)}`, LARGE_TYPES[round % LARGE_TYPES.length], ELEMENTS);
+    changes.adopt();
+    stepsOfPass(driver, () => {
+      if (random.chance(0.05)) changes.change();
+      if (!random.chance(0.01)) return;
+      expect(keyspace.digest()).toBe(digestAnew(driver));
+    });
+    for (let left = random.below(4); left > 0; left--) changes.change();
+    const digest = keyspace.digestOf(...ALL);
+    expect({ round, digest }).toEqual({ round, digest: digestAnew(driver) });
+  }
+});

@@ -1,8 +1,9 @@
 /**
- * Goes once over some slots, in steps between commands, and digests what has changed in them (digest.ts): after that
- * their digest costs only what has changed since. What changes while its turn is on is left, so a pass always ends.
+ * Precomputes the digests of the changed slots in a range (digest.ts), in steps between commands. Afterward, their
+ * digest costs only as much as has changed since. A slot or value that changes while it is being digested is skipped,
+ * so a pass always ends.
  *
- * Invariant: of two unfinished passes over a slot only the later one goes on.
+ * Invariant: if two unfinished passes cover a slot, only the later one continues.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import type { Table } from '#node/data/table.ts';
@@ -14,11 +15,11 @@ import { ContentDigest } from './content-digest.ts';
 import { VISIT_BYTES } from './progress.ts';
 import type { ValueDigest } from './value-digest.ts';
 
-/** Records that are looked for at a time. */
+/** Number of records that one table scan call visits. */
 const FOUND_AT_ONCE = 64;
-/** What a packed collection counts as. */
+/** The cost that is charged for a packed collection. */
 const PACKED_BYTES = 2048;
-/** The digest of a value that has cost less is not worth its memory. */
+/** A value's digest is cached only if computing it cost at least this many bytes. */
 const KEPT_FROM_BYTES = 256 * 1024;
 
 /** Keeps the results of a pass; implemented by `Digest`. */
@@ -46,9 +47,9 @@ export class DigestPass {
   readonly #last: number;
   #slot: number;
   #isBegun = false;
-  /** Keys of the slot from this hash on are still to be found; -1: none. */
+  /** The scan cursor: keys of the slot from this hash on are not visited yet. -1 when the scan is done. */
   #hash = 0;
-  /** Large values that were found and are not digested yet; the last one is under way. */
+  /** Large values that were found and are not digested yet. The last one is in progress. */
   readonly #large: string[] = [];
   #value: ValueDigest | null = null;
   readonly #content = new ContentDigest();
@@ -60,7 +61,7 @@ export class DigestPass {
     this.#last = last;
   }
 
-  /** Digests about so many bytes; true when the pass is over. */
+  /** Digests about `maxBytes`. Returns true when the pass is complete. */
   step(maxBytes: number): boolean {
     const { digest, table, index } = this.#store;
     this.#leftBytes = maxBytes;
@@ -105,7 +106,7 @@ export class DigestPass {
     if (record !== 0) reader.read(record, store.index.heap);
     if (record !== 0 && reader.isLarge) {
       const value = digest.ofValue(store.slot, store.hash, name);
-      // it is another one than in the last step when the key has changed
+      // If the key changed since the last step, `value` is a different object.
       this.#value ??= value;
       if (value === this.#value && !this.#goOn(value)) return;
       if (value.bytes < KEPT_FROM_BYTES) digest.forgetValue(store.slot, store.hash);
@@ -114,7 +115,7 @@ export class DigestPass {
     this.#value = null;
   }
 
-  /** True when all of the value is added. */
+  /** Digests more of the value. Returns true when all of it is added. */
   #goOn(value: ValueDigest): boolean {
     const { bytes } = value;
     if (!value.isDone) value.step(this.#store.reader, this.#leftBytes);

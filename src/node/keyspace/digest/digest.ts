@@ -1,11 +1,11 @@
 /**
- * The digest of the keyspace (content-digest.ts), kept by slot, and by itself for libraries of functions. The keys that
- * lie aside (transfer/staged-keys.ts) have one of their own.
+ * Caches the digest of the keyspace (content-digest.ts) for each slot, and combines it with the digest of the function
+ * libraries. Staged keys (transfer/staged-keys.ts) have a separate digest.
  *
- * The sum of each slot is kept with a mark that is set when the slot changes, so asking again costs only as much
- * as has changed. A pass (digest-pass.ts) also leaves the sums of large values, which outlast changes of other keys.
+ * A slot is marked dirty when it changes, so recomputing the digest costs only as much as has changed. A pass
+ * (digest-pass.ts) also caches the sums of large values, which stay valid when other keys change.
  *
- * Invariants: a slot without a mark has the digest that is kept for it; nothing is kept of a value that has changed.
+ * Invariants: the cached digest of a clean slot is correct; no digest is cached for a value that has changed.
  */
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
@@ -15,7 +15,7 @@ import { ValueDigest } from './value-digest.ts';
 
 const WORDS = 4;
 const CHANGED = 1;
-/** A pass is at it; whoever changes it meanwhile puts {@link CHANGED} in the place of that. */
+/** A pass is digesting the slot. A change in the meantime overwrites this with {@link CHANGED}. */
 const UNDER_WAY = 2;
 
 /** The part of the store that the digest uses. */
@@ -24,20 +24,20 @@ interface DigestStore extends DigestPassStore {
 }
 
 export class Digest {
-  /** 0 for each slot that was digested since it has changed. */
+  /** 0 for each slot whose cached digest is current. */
   readonly #dirty = new Uint8Array(TABLE_COUNT);
   readonly #store: DigestStore;
   readonly #slots = new Int32Array(TABLE_COUNT * WORDS);
   readonly #total = new Int32Array(WORDS);
   readonly #content = new ContentDigest();
-  /** By slot, and by the hash of the key. */
+  /** Cached digests of large values, by slot and key hash. */
   readonly #values = new Map<number, Map<number, ValueDigest>>();
 
   constructor(store: DigestStore) {
     this.#store = store;
   }
 
-  /** Everything has been deleted. */
+  /** Resets the cache after all keys were deleted. */
   forget(): void {
     this.#dirty.fill(0);
     this.#slots.fill(0);
@@ -50,13 +50,13 @@ export class Digest {
     this.#values.clear();
   }
 
-  /** Any key of the slot may have changed. */
+  /** Marks a slot in which any key may have changed. */
   markSlot(slot: number): void {
     this.#dirty[slot] = CHANGED;
     this.#values.delete(slot);
   }
 
-  /** The key of this hash has changed, come or gone. */
+  /** Marks the key with this hash as created, changed or deleted. */
   markKey(slot: number, hash: number): void {
     this.#dirty[slot] = CHANGED;
     if (this.#values.size > 0) this.forgetValue(slot, hash);
@@ -74,7 +74,7 @@ export class Digest {
     return digestText(this.#total.map((sum, word) => sum ^ libraries[word]));
   }
 
-  /** As {@link text}, of the keys in some slots alone. */
+  /** Like {@link text}, but only for the keys in the slots from `first` to `last`. */
   textOf(first: number, last: number): string {
     new DigestPass(this.#store, first, last).step(Infinity);
     const sum = new Int32Array(WORDS);
@@ -84,19 +84,19 @@ export class Digest {
     return digestText(sum);
   }
 
-  /** A pass comes to a slot; false when there is nothing to do. */
+  /** Called when a pass reaches a slot. Returns false if the slot is clean. */
   beginSlot(slot: number): boolean {
     if (this.#dirty[slot] === 0) return false;
     this.#dirty[slot] = UNDER_WAY;
     return true;
   }
 
-  /** What the pass has found counts unless the slot has changed meanwhile. */
+  /** Caches the result of the pass, unless the slot changed in the meantime. */
   endSlot(slot: number, content: ContentDigest): void {
     if (this.#dirty[slot] === UNDER_WAY) this.#keep(slot, content);
   }
 
-  /** What is digested of a large value since its key has changed. */
+  /** Returns the partial or complete digest of a large value, creating it if none is cached. */
   ofValue(slot: number, hash: number, name: string): ValueDigest {
     const values = this.#values.get(slot) ?? new Map<number, ValueDigest>();
     const known = values.get(hash);

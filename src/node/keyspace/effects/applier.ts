@@ -1,8 +1,9 @@
 /**
- * Applies encoded changes: effects as another member (or an earlier life) recorded them, and rows of the undo log.
- * One is kept, so that applying makes no object per effect.
+ * Applies encoded changes to the keyspace: effects from the log, and rows of the undo log. A single instance is reused,
+ * so applying allocates no object per effect.
  *
- * Invariant: applying effects never throws for their content. One that does not fit is a conflict (conflicts.ts).
+ * Invariant: the content of an effect never causes an exception. An effect that does not fit is reported as a conflict
+ * (conflicts.ts).
  */
 import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -58,7 +59,7 @@ export class EffectApplier {
         this.#applyChecked(reader.uint8() as EffectOp);
       }
     } catch (error) {
-      // operands are read before the key changes
+      // Operands are read before the key changes, so a truncated effect has changed nothing.
       if (!(error instanceof TruncatedError)) throw error;
       this.#store.conflicts.report(null, MALFORMED);
     } finally {
@@ -187,7 +188,7 @@ export class EffectApplier {
     change(this.#store, bytes, fromStart, fromEnd, bytes, this.#keyStart, this.#keyEnd);
   }
 
-  /** A deleted key is there again, in the place of what has its name now. */
+  /** Restores a deleted key, replacing any key that has its name now. */
   #restore(): void {
     const store = this.#store;
     const record = this.#reader.uint32() | 0;
@@ -200,9 +201,11 @@ export class EffectApplier {
     this.#keyEnd = this.#reader.at;
   }
 
-  /** Goes to the key that was read, which exists: effects are checked first, and undo rows are this member's own. */
+  /**
+   * Locates the key that was read. It exists: effects are checked first, and this member wrote the undo rows itself.
+   */
   #locate(): void {
     const record = this.#store.locate(this.#bytes, this.#keyStart, this.#keyEnd);
-    invariant(record !== 0, 'the key of an effect is there');
+    invariant(record !== 0, 'the key of an effect exists');
   }
 }

@@ -83,7 +83,10 @@ export class EffectCheck {
   }
 }
 
-/** The operands of a `set` give each database one place (keyspace/database-map.ts), without an expiry. */
+/**
+ * True if the operands of a `set` are a valid database map (keyspace/database-map.ts): a permutation, without an
+ * expiry.
+ */
 function isDatabaseOrder(reader: ByteReader): boolean {
   if (reader.uint8() !== STRING_RAW << 1) return false;
   const start = reader.skipShortBlock();

@@ -42,7 +42,7 @@ test.each([
   ['RPUSH k a', ['RPUSH k a b c'], 'LSET k 2 x', 'listReplace does not fit: an operand is out'],
   ['HSET k a 1', ['HSET k a 1 b 2'], 'HDEL k b', 'hashDelete does not fit: the value does not'],
 ])(
-  'after %s, an effect of another history is skipped and the entry goes on',
+  'after %s, a conflicting effect is skipped and the rest of the entry is applied',
   (own, before, command, reason) => {
     const { driver, apply, conflicts } = replicaOf([own]);
     apply(effectsOf(['SET first 1', command, 'SET last 2'], before));
@@ -52,7 +52,7 @@ test.each([
   },
 );
 
-test('keys in slots that the shard did not own give way when it takes the slots over', () => {
+test('stray keys in unowned slots are dropped when the shard imports those slots', () => {
   const { driver, conflicts } = replicaOf(['SET {a}stray 1', 'SET b 2']);
   const arriving = effectsOf(['SET {a}real 3']);
   const slot = slotOfKey(fromLatin1('a'), 0, 1);
@@ -119,7 +119,7 @@ function randomEffects(random: Prng): Uint8Array {
   return random.chance(0.05) ? effects.subarray(0, random.below(effects.length)) : effects;
 }
 
-test(`any effects leave all members alike, with a snapshot that loads (SEED=${SEED})`, () => {
+test(`arbitrary effects leave all members identical, with a snapshot that loads (SEED=${SEED})`, () => {
   const random = new Prng(SEED);
   for (let round = 0; round < 10; round++) {
     const [one, other] = [replicaOf(CONTENT, [1, 2]), replicaOf(CONTENT, [3, 4])];

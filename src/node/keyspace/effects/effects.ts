@@ -1,11 +1,11 @@
 /**
- * Effects: the deterministic changes that a primary logs and every replica applies. This is the
- * closed table of them. They carry results (absolute expiry, the sum of an increment), never what the result
- * was computed from, so applying them needs no time, no randomness and no option.
+ * Defines all effects and their encoding. An effect is a deterministic change that the primary logs and every replica
+ * applies. It carries a result (an absolute expiry time, the sum after an increment) and never the inputs, so applying
+ * it needs no clock, randomness or configuration.
  *
- * An effect is an op byte and its operands; byte strings and counts are preceded by or written as LEB128
- * integers, times are 64-bit floats of whole milliseconds. The numbers are on disks for good: a new op gets
- * a new number, and an old one keeps its meaning.
+ * An effect is an op byte followed by its operands. Counts and the length prefixes of byte strings are LEB128 integers.
+ * Times are 64-bit floats of whole milliseconds. Op numbers are stored on disk permanently: a new op gets a new number,
+ * and an existing one never changes its meaning.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
@@ -17,15 +17,15 @@ export const EFFECT = {
   set: 1,
   /** key */
   delete: 2,
-  /** key: deleted because its time was over. */
+  /** key: deleted because it expired. */
   expired: 3,
-  /** key, expiry ms; 0 takes the expiry away. */
+  /** key, expiry ms; 0 removes the expiry. */
   setExpiry: 4,
-  /** key, offset, bytes: written into the key's string; zeros up to the offset. */
+  /** key, offset, bytes: written into the key's string, which is padded with zeros up to the offset. */
   overwrite: 5,
-  /** key, field, value: the key is made when it is not there. */
+  /** key, field, value: creates the key if it does not exist. */
   hashSet: 6,
-  /** key, field: the key goes with its last field. */
+  /** key, field: deletes the key with its last field. */
   hashDelete: 7,
   /** key, new key */
   rename: 8,
@@ -33,15 +33,15 @@ export const EFFECT = {
   copy: 9,
   flushAll: 10,
   /**
-   * slot: all its keys are deleted. Or 16384 and the place of a database (databases.ts): these are in plain clusters
-   * alone, which no member can belong to that does not read them.
+   * slot: deletes all its keys. The operand may also be 16384 plus a physical database (databases.ts). That form occurs
+   * only in standalone mode, where every member can read it.
    */
   dropSlot: 11,
-  /** key, member: the key is made when it is not there. */
+  /** key, member: creates the key if it does not exist. */
   setAdd: 12,
-  /** key, member: the key goes with its last member. So it is with all that take elements away. */
+  /** key, member: deletes the key with its last member. Other ops that remove elements do the same. */
   setRemove: 13,
-  /** key, score (64-bit float), member: added, or given this score. */
+  /** key, score (64-bit float), member: adds the member or updates its score. */
   sortedSetAdd: 14,
   /** key, member */
   sortedSetRemove: 15,
@@ -49,23 +49,23 @@ export const EFFECT = {
   listPush: 16,
   /** key, 1 or 0 as above */
   listPop: 17,
-  /** key, index, element: put before the element that has this index. */
+  /** key, index, element: inserted before the element at this index. */
   listInsert: 18,
   /** key, index, element */
   listReplace: 19,
   /** key, index, count */
   listRemoveRange: 20,
-  /** key, count, 1 when counted from the tail, element: so many that are equal to it are removed. */
+  /** key, count, 1 to search from the tail, element: removes `count` elements that equal it. */
   listRemoveEqual: 21,
-  /** key, id, content (node/data/stream/entries.ts): the key is made when it is not there. Ids have 16 bytes. */
+  /** key, ID, content (node/data/stream/entries.ts): creates the key if it does not exist. IDs have 16 bytes. */
   streamAdd: 22,
-  /** key, count: so many of the lowest entries are deleted. */
+  /** key, count: deletes the `count` entries with the lowest IDs. */
   streamTrim: 23,
   /** key, id */
   streamDelete: 24,
-  /** key, last id, entries added, highest deleted id: the key is made when it is not there. */
+  /** key, last ID, entries added, highest deleted ID: creates the key if it does not exist. */
   streamSetIds: 25,
-  /** key, group, last delivered id, entries read: made, with the key if need be, or set. */
+  /** key, group, last delivered ID, entries read: creates or updates the group, and creates the key if needed. */
   streamGroup: 26,
   /** key, group */
   streamGroupDelete: 27,
@@ -74,39 +74,42 @@ export const EFFECT = {
   /** key, group, consumer: deleted with its pending entries. */
   streamConsumerDelete: 29,
   /**
-   * key, group, consumer, delivered at (ms), entries read, count, 1 if they are acknowledged: the consumer gets so many
-   * entries after the last that was delivered.
+   * key, group, consumer, delivered at (ms), entries read, count, 1 if they are acknowledged: delivers to the consumer
+   * the `count` entries after the last delivered one.
    */
   streamDeliver: 30,
-  /** key, group, consumer, id, delivered at (ms), deliveries: the entry is pending there, whoever had it. */
+  /**
+   * key, group, consumer, ID, delivered at (ms), deliveries: makes the entry pending for this consumer, replacing any
+   * previous owner.
+   */
   streamGive: 31,
   /** key, group, id */
   streamAcknowledge: 32,
-  /** key, field, expiry ms (0 for never), value: as hashSet; that takes away an expiry that the field had. */
+  /** key, field, expiry ms (0 for never), value: like hashSet, but sets the field's expiry; hashSet removes it. */
   hashSetUntil: 40,
-  /** key, field, expiry ms; 0 takes it away. */
+  /** key, field, expiry ms; 0 removes the expiry. */
   hashExpire: 41,
-  /** name of a library of functions, source: made, or in the place of the one that was there. */
+  /** function library name, source: creates or replaces the library. */
   libraryPut: 50,
-  /** name of a library */
+  /** function library name */
   libraryDelete: 51,
 } as const;
 
-/** Operations that only stand in rows; their numbers are not those of effects. */
+/** Operations that occur only in undo rows. Their numbers do not overlap with those of effects. */
 export const UNDO = {
-  /** record (u32), expiry ms: a deleted key is there again. */
+  /** record (u32), expiry ms: restores a deleted key. */
   restore: 0xe0,
-  /** key, offset, old length, bytes: what a string was there, before it was written into. */
+  /** key, offset, old length, bytes: restores the part of a string that was overwritten. */
   unwrite: 0xe1,
-  /** The index before a FLUSHALL is the index again. */
+  /** Restores the key index from before a FLUSHALL. */
   flushAll: 0xe2,
-  /** Tables that were put aside are in the index again. */
+  /** Puts dropped tables back into the key index. */
   drop: 0xe3,
-  /** key, last id before: the last entry of a stream was not added. */
+  /** key, previous last ID: removes the entry that was last added to a stream. */
   streamUnadd: 0xe4,
-  /** key, id, content: an entry that was deleted is there again. */
+  /** key, ID, content: restores a deleted stream entry. */
   streamPut: 0xe5,
-  /** key, group, last delivered id and entries read before, count: so many entries are pending no more. */
+  /** key, group, previous last delivered ID and entries read, count: reverts the delivery of `count` entries. */
   streamUndeliver: 0xe6,
 } as const;
 
@@ -155,21 +158,21 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   libraryDelete: [],
 };
 
-/** The same by the number of the op. */
+/** The operands after the key, by op number. */
 export const OPERANDS: (readonly Operand[] | undefined)[] = [[]];
 for (const [name, op] of Object.entries(EFFECT)) {
   OPERANDS[op] = OPERANDS_OF[name as keyof typeof EFFECT];
 }
 
-/** Is this an op that this version knows? */
+/** True if this release knows the op. */
 export function isEffect(op: number): op is EffectOp {
   return op > 0 && OPERANDS[op] !== undefined;
 }
 
-/** Goes from behind the key of an effect to its end. */
+/** Advances the reader from the end of an effect's key to the end of the effect. */
 export function skipOperands(reader: LebReader, op: number): void {
   const operands = OPERANDS[op];
-  // what no primary writes is for the applier to find
+  // The applier reports unknown ops.
   if (operands === undefined) return;
   for (let i = 0; i < operands.length; i++) {
     const operand = operands[i];
@@ -188,22 +191,22 @@ export class EffectWriter {
     this.writer = writer;
   }
 
-  /** An op whose first operand is a key; the operands after it are written by the calls below. */
+  /** Writes an op and its key. The methods below write the remaining operands. */
   begin(op: number, key: Uint8Array, start: number, end: number): void {
     this.writer.taggedBlock(op, viewOf(key), start, end);
   }
 
-  /** As {@link begin}, for a key that lies in some place. */
+  /** Like {@link begin}, for a key given as a `ByteRange`. */
   beginRange(op: number, { view, start, end }: ByteRange): void {
     this.writer.taggedBlock(op, view, start, end);
   }
 
-  /** A byte string. */
+  /** Writes a byte string. */
   bytes(source: Uint8Array, start: number, end: number): void {
     this.writer.shortBlock(viewOf(source), start, end);
   }
 
-  /** The byte string from `start` to `end` of a view. */
+  /** Writes source[start, end) as a byte string. */
   view(source: DataView, start: number, end: number): void {
     this.writer.shortBlock(source, start, end);
   }
@@ -216,7 +219,7 @@ export class EffectWriter {
     this.writer.float64(value);
   }
 
-  /** An integer from 0 to 2^53 - 1. */
+  /** Writes an integer from 0 to 2^53 - 1. */
   integer(value: number): void {
     this.writer.leb128(value);
   }

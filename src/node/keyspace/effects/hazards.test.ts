@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Hazards } from './hazards.ts';
 
-test('W2: a hazard lasts until its index is committed, whatever comes and goes beside it', () => {
+test('W2: a hazard lasts until its batch is committed, regardless of other hazards', () => {
   for (const seed of [1, 2, 3]) {
     const random = new Prng(seed);
     const hazards = new Hazards();
@@ -29,7 +29,7 @@ test('W2: a hazard lasts until its index is committed, whatever comes and goes b
   }
 });
 
-test('W2: a hazard over a slot ends with its commit', () => {
+test('W2: a slot hazard ends when its batch is committed', () => {
   const hazards = new Hazards();
   hazards.raiseSlot(7, 3);
   expect([hazards.anySlot, hazards.ofSlot(7), hazards.ofSlot(8)]).toEqual([true, 3, 0]);
@@ -39,7 +39,7 @@ test('W2: a hazard over a slot ends with its commit', () => {
   expect([hazards.anySlot, hazards.ofSlot(7)]).toEqual([false, 0]);
 });
 
-test('an effect in an entry that is committed already is a bug', () => {
+test('raising a hazard in a committed batch violates an invariant', () => {
   const hazards = new Hazards();
   hazards.committed(5);
   expect(() => hazards.raise(1, 5)).toThrow('invariant');

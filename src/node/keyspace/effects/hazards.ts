@@ -1,31 +1,31 @@
 /**
- * Hazards: which keys, there or absent, have an effect that is not committed yet, and at which log index
- * (rule W2). Kept apart from the keys by the hash of the name, so deleted keys have them too. Two names with
- * one hash share a hazard: a reply may then wait for longer than it must, never for less.
+ * Tracks hazards: the keys, present or absent, that have an uncommitted effect, and the batch number of that effect
+ * (rule W2). Hazards are stored by key hash, separately from the keys, so deleted keys have them too. Two names with
+ * the same hash share a hazard, so a reply may wait longer than necessary but never too briefly.
  *
- * Two tables in turn: hazards are raised in the young one; when all that the old one holds is committed it is
- * emptied and becomes the young one. Both are emptied by counting their generation up, so a commit clears
- * nothing, and since each hazard has its index, it does not matter when they change places. They are as large as
- * batches are (48 KiB each while one changes fewer than 2000 keys), so that they stay in the processor's cache.
+ * Two tables alternate. Hazards are raised in the young table. When everything in the old table is committed, it is
+ * emptied and becomes the young one. A table is emptied by incrementing its generation, so a commit clears no memory.
+ * Each hazard stores its batch number, so the timing of the swap does not affect results. The tables grow with the
+ * batch size (48 KiB each while a batch changes fewer than 2000 keys), so that they stay in the CPU cache.
  *
- * Indexes are kept modulo 2^32: those of hazards are within 2^31 of the one committed last.
+ * Batch numbers are stored modulo 2^32. Those of hazards are within 2^31 of the last committed batch.
  */
 import { invariant } from '#base/invariant.ts';
 
 const FIRST_SLOTS = 4096;
-/** A table of which less than a sixteenth was used is made small again. */
+/** A table shrinks to its initial size if less than a sixteenth of it was used. */
 const SPARSE = 16;
 
-/** Open addressing over slots of {hash, index, generation}; what is of another generation is empty. */
+/** An open-addressing table of {hash, batch number, generation}. A slot from another generation counts as empty. */
 class HazardTable {
   slots = new Int32Array(FIRST_SLOTS * 3);
   mask = FIRST_SLOTS - 1;
   generation = 1;
   used = 0;
-  /** The highest index in it. */
+  /** The highest batch number in the table. */
   newest = 0;
 
-  /** A table keeps its size for the next batch, unless little of it was used: a large one misses the cache. */
+  /** Empties the table. It keeps its size unless it was sparse, because a large table causes cache misses. */
   empty(): void {
     const { used } = this;
     this.used = 0;
@@ -42,7 +42,7 @@ class HazardTable {
     this.generation = 1;
   }
 
-  /** Where the hash is, or would be put. */
+  /** Returns the offset at which the hash is stored or would be inserted. */
   slotOf(hash: number): number {
     const { slots, mask, generation } = this;
     let at = ((hash ^ (hash >>> 15)) & mask) * 3;
@@ -63,7 +63,7 @@ class HazardTable {
     if (++this.used * 2 > this.mask) this.#grow();
   }
 
-  /** Calls it for each hazard. */
+  /** Calls `visit` for each hazard. */
   forEach(visit: (hash: number, index: number) => void): void {
     const { slots, generation } = this;
     for (let at = 0; at < slots.length; at += 3) {
@@ -87,7 +87,7 @@ class HazardTable {
 }
 
 export class Hazards {
-  /** No index at or below this is a hazard any more. */
+  /** The last committed batch. Hazards at or below it have ended. */
   committedIndex = 0;
   #young = new HazardTable();
   #old = new HazardTable();
@@ -96,7 +96,7 @@ export class Hazards {
   #all = 0;
   readonly #slots = new Map<number, number>();
 
-  /** The log index that a reader of the key with this hash must wait for; 0 for none. Slots apart. */
+  /** Returns the batch that a reader of the key with this hash must wait for, or 0. Ignores slot hazards. */
   ofKey(hash: number): number {
     if (this.#newest <= this.committedIndex) return 0;
     return this.#find(hash);
@@ -111,14 +111,14 @@ export class Hazards {
     return this.#all > this.committedIndex && this.#all > index ? this.#all : index;
   }
 
-  /** By how much the hazard's index is ahead of what is committed; 0 or less for none. */
+  /** Returns how far the hazard's batch is ahead of the committed one; 0 or less if there is no hazard. */
   #aheadIn(table: HazardTable, hash: number, committed: number): number {
     const at = table.slotOf(hash);
     const { slots } = table;
     return slots[at + 2] === table.generation ? (slots[at + 1] - committed) | 0 : 0;
   }
 
-  /** Some slot has a hazard of its own: readers must ask {@link ofSlot} too. */
+  /** True if any slot has a hazard. Readers must then check {@link ofSlot} too. */
   get anySlot(): boolean {
     return this.#slots.size > 0;
   }
@@ -128,7 +128,7 @@ export class Hazards {
     return index > this.committedIndex ? index : 0;
   }
 
-  /** The key with this hash has an effect in entry `index`; indexes never fall. */
+  /** Records that the key with this hash has an effect in batch `index`. Batch numbers never decrease. */
   raise(hash: number, index: number): void {
     if (index !== this.#newest) this.#note(index);
     this.#young.raise(hash, index | 0);
@@ -144,7 +144,7 @@ export class Hazards {
     this.#slots.set(slot, index);
   }
 
-  /** Everything at or below `index` is committed. */
+  /** Ends the hazards of all batches up to and including `index`. */
   committed(index: number): void {
     if (index <= this.committedIndex) return;
     this.committedIndex = index;
@@ -153,7 +153,7 @@ export class Hazards {
     for (const [slot, raised] of this.#slots) if (raised <= index) this.#slots.delete(slot);
   }
 
-  /** Nothing above `index` has happened: its hazards are over. */
+  /** Removes the hazards of the batches after `index`, which were undone. */
   undone(index: number): void {
     if (this.#newest <= index) return;
     const rest = new HazardTable();
@@ -165,13 +165,13 @@ export class Hazards {
     this.#young = rest;
     this.#old = new HazardTable();
     this.#newest = index;
-    // the newest that is left is not known, and the tables must not be emptied too early
+    // The newest remaining batch is unknown. Use an upper bound, so that the table is not emptied too early.
     rest.newest = index | 0;
     if (this.#all > index) this.#all = 0;
     for (const [slot, raised] of this.#slots) if (raised > index) this.#slots.delete(slot);
   }
 
-  /** No hazards: what made them has been undone. */
+  /** Removes all hazards, after their changes were discarded. */
   clear(): void {
     this.#young = new HazardTable();
     this.#old = new HazardTable();
@@ -181,13 +181,13 @@ export class Hazards {
   }
 
   #note(index: number): void {
-    invariant(index > this.committedIndex, 'an effect is made before its entry is committed');
-    invariant(index >= this.#newest, 'entries are filled in order');
+    invariant(index > this.committedIndex, 'an effect is recorded before its batch is committed');
+    invariant(index >= this.#newest, 'batches are filled in order');
     this.#newest = index;
     this.#turn();
   }
 
-  /** Lets the tables change places when nothing in the old one is a hazard any more. */
+  /** Swaps the tables if all hazards in the old one have ended. */
   #turn(): void {
     const old = this.#old;
     if (old.used > 0 && ((old.newest - (this.committedIndex | 0)) | 0) > 0) return;

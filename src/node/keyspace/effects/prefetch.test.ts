@@ -6,7 +6,7 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 import { Watches } from '#node/keyspace/watches.ts';
 
-test('looking ahead goes from effect to effect, of every kind', () => {
+test('prefetching steps correctly over effects of every kind', () => {
   const driver = new Driver('primary');
   const changes = new RandomChanges(driver, new Prng(5), { keys: 30, elements: 40, drops: true });
   const ahead = new EffectsAhead(new Store([1, 2], new Watches()));

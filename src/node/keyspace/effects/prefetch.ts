@@ -1,7 +1,6 @@
 /**
- * Looks ahead over effects that are about to be applied, as keyspace/prefetch.ts does over commands: it goes from
- * effect
- * to effect, but reads no more of each than its key.
+ * Prefetches the keys of effects that are about to be applied, as keyspace/prefetch.ts does for commands. It reads only
+ * the key of each effect and skips the operands.
  */
 import { LebReader } from '#base/leb.ts';
 import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
@@ -39,7 +38,7 @@ export class EffectsAhead {
         reader.at += length;
         skipOperands(reader, op);
       }
-      // NaN too
+      // The negated comparison also catches NaN.
       if (!(reader.at <= end)) break;
       if (hasKey) ahead.add(index, start, start + length);
       completeTo = reader.at;

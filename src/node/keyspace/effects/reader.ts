@@ -1,26 +1,26 @@
-/** Goes from effect to effect, and reads no more of each than its op and its key: for whoever passes them on. */
+/** Iterates over encoded effects and decodes only the op and key of each, for code that forwards effects. */
 import { LebReader } from '#base/leb.ts';
 import { EFFECT, type EffectOp, isEffect, skipOperands } from './effects.ts';
 import { invariant } from '#base/invariant.ts';
 
 export class EffectReader {
   bytes: Uint8Array = new Uint8Array(0);
-  /** Where the effect begins that was gone to, and where it ends. */
+  /** Start and end offsets of the current effect. */
   start = 0;
   end = 0;
   op: EffectOp = EFFECT.delete;
-  /** Of {@link EFFECT.dropSlot}. */
+  /** The operand of {@link EFFECT.dropSlot}. */
   slot = 0;
-  /** Its key is bytes[keyStart, keyEnd); FLUSHALL and dropped slots have none. */
+  /** The current effect's key is bytes[keyStart, keyEnd). FLUSHALL and dropped slots have no key. */
   keyStart = 0;
   keyEnd = 0;
-  /** The byte string that {@link readBytes} went to. */
+  /** The range of the byte string that {@link readBytes} read last. */
   valueStart = 0;
   valueEnd = 0;
   #last = 0;
   readonly #reader = new LebReader();
 
-  /** {@link next} goes over bytes[start, end). */
+  /** Starts iterating over bytes[start, end) with {@link next}. */
   open(bytes: Uint8Array, start: number, end: number): void {
     this.bytes = bytes;
     this.end = start;
@@ -28,7 +28,7 @@ export class EffectReader {
     this.#reader.bytes = bytes;
   }
 
-  /** Goes to the next effect; false when there is none. */
+  /** Advances to the next effect. Returns false at the end. */
   next(): boolean {
     if (this.end >= this.#last) return false;
     const reader = this.#reader;
@@ -36,7 +36,7 @@ export class EffectReader {
     this.start = this.end;
     reader.at = this.start + 1;
     const op = bytes[this.start];
-    invariant(isEffect(op), 'an effect that is passed on is known');
+    invariant(isEffect(op), 'a forwarded effect has a known op');
     this.op = op;
     if (op === EFFECT.dropSlot) {
       this.slot = reader.read();
@@ -51,7 +51,7 @@ export class EffectReader {
     return true;
   }
 
-  // The operands after the key, in their order (effects.ts).
+  // The following methods read the operands after the key, in order (effects.ts).
 
   openOperands(): void {
     this.#reader.at = this.keyEnd;
@@ -65,7 +65,7 @@ export class EffectReader {
     return this.bytes[this.#reader.at++];
   }
 
-  /** Goes to a byte string. */
+  /** Reads a byte string into `valueStart` and `valueEnd`. */
   readBytes(): void {
     const reader = this.#reader;
     const length = reader.read();

@@ -1,6 +1,6 @@
 /**
- * A point in the running unit that the keyspace can go back to, as if nothing had happened since: for a script that is
- * ended before its time. Setting it costs a few comparisons, so that each script can have one.
+ * A point in the running execution unit to which the keyspace can be rolled back, used when a script is aborted.
+ * Setting it costs only a few comparisons, so every script can have one.
  */
 import type { Store } from '#node/keyspace/store.ts';
 
@@ -20,7 +20,7 @@ export class Savepoint {
     this.#undoRow = undoRow;
   }
 
-  /** It is here; to be told when it is needed no more. */
+  /** Sets the savepoint at the current state. Call {@link forget} when it is no longer needed. */
   set(): void {
     const { undo, watches, effects } = this.#store;
     undo.mark();
@@ -32,14 +32,14 @@ export class Savepoint {
     this.#store.watches.forgetMark();
   }
 
-  /** False when too much went on since for going back. */
+  /** False if the changes since the savepoint were too large to record for undo. */
   get reachable(): boolean {
     return this.#store.undo.possible;
   }
 
   /**
-   * Goes back; true when anything had changed. Hazards stay, and so does what the unit waits for: the open batch has to
-   * be logged, even if nothing is left in it.
+   * Rolls back to the savepoint and returns true if anything had changed. Hazards and the unit's awaited batch remain,
+   * so the open batch must be logged even if it is now empty.
    */
   goBack(): boolean {
     const store = this.#store;

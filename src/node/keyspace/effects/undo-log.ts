@@ -1,15 +1,15 @@
 /**
- * How to take back what was executed and not committed (rule W6): for each change, newest last, the change that
- * undoes it, in the encoding of effects; and of values that were deleted or replaced whole, the old record, which
- * is not freed until its batch is committed.
+ * Records how to revert changes that were executed but are not committed (rule W6). For each change it stores the
+ * inverse change, newest last, in the encoding of effects. For a value that was deleted or replaced as a whole it keeps
+ * the old record, which is freed only when its batch is committed.
  *
- * A row is [encoding of the key before][operation, operands][length of all that, u32]: it is read from its end.
- * A change that would cost too much to note makes its batch one that cannot be undone.
+ * A row is [previous encoding of the key][operation, operands][length of the preceding, u32] and is read from its end.
+ * If a change is too expensive to record, its batch becomes not undoable.
  *
- * Within the open batch one place can be marked, to go back to there alone. If the batch cannot be undone by then, what
- * comes after the mark is a part of its own: two parts have the same number then.
+ * One position in the open batch can be marked as a savepoint. If the batch is already not undoable at that time, the
+ * changes after the mark form a separate section with the same batch number.
  *
- * Invariants: parts are numbered upwards and the last is the open one; a kept record is in no index.
+ * Invariants: batch numbers never decrease and the last batch is the open one; a kept record is in no key index.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -19,40 +19,40 @@ import { EffectWriter, UNDO } from './effects.ts';
 
 /** A value longer than this is not copied into a row. */
 export const MOST_COPIED_BYTES = 4096;
-/** Rows of all batches in flight. */
+/** Limit on the rows of all uncommitted batches together. */
 const MOST_ROW_BYTES = 64 * 1024 * 1024;
 const LENGTH_BYTES = 4;
-/** Rows that are committed are moved over when they are at least this much. */
+/** Committed rows are removed from the buffer once they take at least this many bytes. */
 const COMPACTED_BYTES = 64 * 1024;
 
-/** A larger array of kept records is dropped when none is kept. */
+/** A larger array of kept records is released when it becomes empty. */
 const MOST_IDLE_RECORDS = 1 << 20;
 
-/** A whole index (FLUSHALL), or the tables of a slot or a database, that went out of use. */
+/** Keys that were dropped together: the whole key index (FLUSHALL), or the tables of a slot or a database. */
 export interface DroppedPart {
   readonly number: number;
-  /** Null when it is not all of one. */
+  /** The whole key index, or null if only some tables were dropped. */
   readonly index: SlotIndex | null;
-  /** Its first table, and the root of that; the others follow. */
+  /** The number and root of the first dropped table. The other tables follow it. */
   readonly first: number;
   readonly root: number;
-  /** Keys in each table, and those that have an expiry. */
+  /** For each table, the number of keys and the number of keys with an expiry. */
   readonly counts: Int32Array;
   readonly expiring: Int32Array;
   heap: ExpiryHeap;
-  /** Records of it that the heap had to let go, each with its time: they were due. */
+  /** Dropped records that were removed from the expiry heap because they became due, with their times. */
   readonly due: { readonly record: number; readonly timeMs: number }[];
-  /** Bytes in the arena that belong to it, about. */
+  /** Approximate arena bytes of the dropped keys. */
   deadBytes: number;
 }
 
-/** Takes what is committed, to free it. */
+/** Frees kept data once its batch is committed. */
 export interface KeptReceiver {
   releaseRecord(record: number): void;
   releasePart(part: DroppedPart): void;
 }
 
-/** Takes a row without its length: bytes[start, end). */
+/** Receives a row, without its length suffix, as bytes[start, end). */
 type RowTaker = (bytes: Uint8Array, start: number, end: number) => void;
 
 interface Batch {
@@ -63,11 +63,11 @@ interface Batch {
 }
 
 export class UndoLog {
-  /** The open batch can be undone as yet. */
+  /** True while the open batch can still be undone. */
   possible = true;
-  /** Batches in flight, and maybe older ones, with a FLUSHALL that could not be kept. */
+  /** Batches with a FLUSHALL whose old keys could not be kept. May include batches that are already committed. */
   lostFlushes: number[] = [];
-  /** The encoding of the key before the change that is noted next. */
+  /** The key's encoding before the change that is recorded next. */
   encoding = 0;
   readonly #writer = new ByteWriter(4096);
   readonly #encoder = new EffectWriter(this.#writer);
@@ -75,14 +75,14 @@ export class UndoLog {
   #rowStart = 0;
   #tooLong = false;
   #kept = new Int32Array(256);
-  /** What the records before each place of `#kept` take, in bytes; of the place after the last, too. */
+  /** Prefix sums: the bytes of all records before each position of `#kept`, including the position after the last. */
   #keptBytes = new Float64Array(257);
   #keptStart = 0;
   #keptEnd = 0;
   #parts: DroppedPart[] = [];
-  /** In flight, and last the open one. */
+  /** The uncommitted batches. The last one is open. */
   #batches: Batch[] = [{ number: 1, rowStart: 0, keptStart: 0, undoable: true }];
-  /** Of the open batch: what rows took, in bytes, and how many records were kept when it was marked. */
+  /** The row bytes and the number of kept records that the open batch had at the mark. */
   #markedRows = 0;
   #markedKept = 0;
 
@@ -90,7 +90,7 @@ export class UndoLog {
     this.#receiver = receiver;
   }
 
-  /** Nothing is kept: all memory in use is that of the index. */
+  /** True if nothing is kept, so the undo log holds no arena memory. */
   get empty(): boolean {
     return this.#keptStart === this.#keptEnd && this.#parts.length === 0;
   }
@@ -107,7 +107,7 @@ export class UndoLog {
     return this.#writer.length - this.#batches[this.#batches.length - 1].rowStart;
   }
 
-  /** The number that changes have from now on. */
+  /** Sets the batch number for subsequent changes. */
   openBatch(number: number): void {
     const open = this.#batches[this.#batches.length - 1];
     const isUnused = open.rowStart === this.#writer.length && open.keptStart === this.#keptEnd;
@@ -124,7 +124,7 @@ export class UndoLog {
     this.possible = this.#batches[this.#batches.length - 1].undoable;
   }
 
-  // A row: begin(), operands, end().
+  // To write a row, call begin(), write the operands, and call end().
 
   begin(op: number, key: Uint8Array, start: number, end: number): void {
     this.#rowStart = this.#writer.length;
@@ -168,7 +168,7 @@ export class UndoLog {
     writer.uint32(writer.length - this.#rowStart);
   }
 
-  /** The record of a deleted or replaced value, in no index any more, with the expiry it had; it takes `bytes`. */
+  /** Keeps the unlinked record of a deleted or replaced value, with its expiry. `bytes` is its memory size. */
   keepRecord(record: number, expiresAtMs: number, bytes: number): void {
     this.#rowStart = this.#writer.length;
     this.#tooLong = false;
@@ -182,7 +182,7 @@ export class UndoLog {
     this.end();
   }
 
-  /** What went out of use. */
+  /** Keeps dropped tables until their batch is committed. */
   keepPart(part: DroppedPart): void {
     this.#parts.push(part);
     this.#rowStart = this.#writer.length;
@@ -192,7 +192,7 @@ export class UndoLog {
     this.end();
   }
 
-  /** The open batch cannot be undone. */
+  /** Marks the open batch as not undoable and discards its rows. */
   giveUp(): void {
     const open = this.#batches[this.#batches.length - 1];
     open.undoable = false;
@@ -200,7 +200,7 @@ export class UndoLog {
     this.#writer.length = open.rowStart;
   }
 
-  /** Everything up to this number is committed: what was kept for it is released. */
+  /** Releases everything that was kept for the batches up to and including `number`. */
   committed(number: number): void {
     const batches = this.#batches;
     if (batches[0].number > number) return;
@@ -217,18 +217,21 @@ export class UndoLog {
     this.#dropRows(batches[0].rowStart);
   }
 
-  /** Nothing was kept: the whole keyspace has been forgotten. */
+  /** Resets the log without freeing anything, after the whole keyspace was cleared. */
   forget(): void {
     this.#parts = [];
     this.#startAnew(this.#batches[this.#batches.length - 1].number);
   }
 
-  /** Can everything after this number be undone? */
+  /** True if all batches after `afterNumber` can be undone. */
   canUndo(afterNumber: number): boolean {
     return this.#batches.every((batch) => batch.number <= afterNumber || batch.undoable);
   }
 
-  /** Hands out the rows after `afterNumber`, the newest first, and forgets them and what they restore. */
+  /**
+   * Passes the rows of the batches after `afterNumber` to `apply`, newest first, and removes them and their kept
+   * records.
+   */
   takeRows(afterNumber: number, apply: RowTaker): void {
     const batches = this.#batches;
     while (batches.length > 0 && batches[batches.length - 1].number > afterNumber) {
@@ -240,7 +243,7 @@ export class UndoLog {
     else this.#startAnew(afterNumber + 1);
   }
 
-  /** What the open batch has from now on can be undone alone, as long as it is {@link possible}. */
+  /** Sets a savepoint. Later changes in the open batch can be undone separately while {@link possible} is true. */
   mark(): void {
     if (!this.possible) this.#pushOpen(this.#batches[this.#batches.length - 1].number);
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
@@ -248,7 +251,7 @@ export class UndoLog {
     this.#markedKept = this.#keptEnd - keptStart;
   }
 
-  /** As {@link takeRows}, of those after the mark. */
+  /** Like {@link takeRows}, for the rows after the mark. */
   takeMarked(apply: RowTaker): void {
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
     this.#takeFrom(rowStart + this.#markedRows, keptStart + this.#markedKept, apply);
@@ -267,12 +270,12 @@ export class UndoLog {
     this.#keptEnd = keptStart;
   }
 
-  /** What went out of use and is not committed, the newest last. */
+  /** The uncommitted drops, newest last. */
   get parts(): readonly DroppedPart[] {
     return this.#parts;
   }
 
-  /** The part that was kept last, which is in use again. */
+  /** Removes and returns the newest drop, which is being undone. */
   takePart(): DroppedPart | undefined {
     return this.#parts.pop();
   }
@@ -312,7 +315,7 @@ export class UndoLog {
     for (const batch of this.#batches) batch.rowStart -= count;
   }
 
-  /** Drops what was released, or makes the array longer. */
+  /** Reallocates the array of kept records: removes released entries and leaves space for as many again. */
   #makeRoom(): void {
     const live = this.#kept.subarray(this.#keptStart, this.#keptEnd);
     const grown = new Int32Array(Math.max(256, live.length * 2));

@@ -5,7 +5,7 @@ import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 
-/** What an undo brings back. */
+/** Returns the state that an undo must restore. */
 function state({ keyspace }: Driver): unknown {
   const slots: number[] = [];
   for (let slot = 0; slot < TABLE_COUNT; slot++) {
@@ -20,7 +20,7 @@ for (const [seed, keys, elements] of [
   [3, 3, 2000],
   [4, 400, 20],
 ]) {
-  test(`W6: undo restores content, expiry and counts of any batch not committed (seed ${seed})`, () => {
+  test(`W6: undo restores the content, expiry and counts from before any uncommitted batch (seed ${seed})`, () => {
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const { keyspace } = driver;
@@ -57,7 +57,7 @@ for (const [seed, keys, elements] of [
         undone++;
       }
       keyspace.committed(index - 1);
-      // time goes on only when nothing can be undone that would have to expire once more
+      // Advance the time only when no change can be undone, so that no key has to expire twice.
       keyspace.nowMs += random.below(100);
     }
     expect(undone).toBeGreaterThan(60);
@@ -74,7 +74,7 @@ for (const [seed, keys, elements] of [
   [6, 40, 300],
   [7, 3, 2000],
 ]) {
-  test(`a savepoint takes back a part of the open batch, and nothing before it (seed ${seed})`, () => {
+  test(`a rollback to a savepoint reverts only the changes after it (seed ${seed})`, () => {
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const { keyspace } = driver;
@@ -93,7 +93,7 @@ for (const [seed, keys, elements] of [
       keyspace.setSavepoint();
       const watched = [...dump.keys()].map((key) => keyspace.watch(utf8(key), 0, key.length));
       change(60);
-      // what is done in a pause
+      // Background work that runs while a script is paused.
       keyspace.committed(index - 1);
       keyspace.freeSlice(random.below(50));
       keyspace.compactSlice(random.below(50));
@@ -120,7 +120,7 @@ for (const [seed, keys, elements] of [
   });
 }
 
-test('a savepoint is reachable after what cannot be undone, and not beyond it', () => {
+test('a savepoint works if it is set after a change that cannot be undone, but not before one', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.hashSet('h', 'f', 'x'.repeat(5000));
@@ -135,14 +135,14 @@ test('a savepoint is reachable after what cannot be undone, and not beyond it', 
   expect(keyspace.mayGoBack).toBe(false);
 });
 
-test('W6: a batch that cannot be undone is refused as a whole, and later ones are not', () => {
+test('W6: undo refuses a batch that is not undoable, but still reverts later batches', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('a', '1');
   driver.hashSet('h', 'f', 'x'.repeat(5000));
   driver.hashSet('h', 'g', '1');
   keyspace.openBatch = 2;
-  // the old value is too long to be noted
+  // The old value is too long to record.
   driver.hashSet('h', 'f', 'y');
   driver.set('a', '2');
   keyspace.openBatch = 3;
@@ -154,7 +154,7 @@ test('W6: a batch that cannot be undone is refused as a whole, and later ones ar
   expect(keyspace.digest()).toBe(digest);
 });
 
-test('W6: undo of a large collection or string costs no copy of it', () => {
+test('W6: undo does not copy a large collection or string', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   for (let i = 0; i < 5000; i++) driver.push('list', false, `element ${i}`);
@@ -173,7 +173,7 @@ test('W6: undo of a large collection or string costs no copy of it', () => {
   expect(keyspace.digest()).toBe(digest);
 });
 
-test('W2, W6: hazards of what is undone are over, others are not', () => {
+test('W2, W6: undo ends only the hazards of the undone batches', () => {
   const driver = new Driver('primary');
   driver.set('a', '1');
   driver.keyspace.openBatch = 2;

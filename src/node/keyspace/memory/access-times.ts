@@ -1,34 +1,34 @@
 /**
- * How keys were used, in the upper 24 bits of a record's first word (the *stamp*): when last, in seconds modulo 2^24.
- * While uses are counted (an LFU policy) it is, as in Redis, the minute of the last use modulo 2^16, and below it a
- * count of 8 bits that grows ever more rarely and shrinks with time.
+ * Tracks key accesses for LRU and LFU eviction, in the upper 24 bits of a record's first word (the *stamp*). Normally
+ * the stamp is the last access time in seconds modulo 2^24. Under an LFU policy it is, as in Redis, the minute of the
+ * last access modulo 2^16, followed by an 8-bit logarithmic counter that decays over time.
  *
- * Neither is logged: each member goes by the uses that it sees. When the policy changes, stamps keep their bits and
- * mean something else, until the keys have been used again.
+ * Stamps are not logged: each member tracks the accesses that it sees. After a policy change, existing stamps are
+ * misinterpreted until their keys are accessed again.
  */
 import { Prng } from '#base/prng.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { NO_TIME_MASK, TIME_MODULUS, TIME_SHIFT } from '#node/keyspace/record.ts';
 
-/** What a new key counts, so that it is not the first to go. */
+/** The initial count of a new key, so that it is not evicted first. */
 const FIRST_COUNT = 5;
 const MOST_COUNT = 255;
 const COUNT_BITS = 8;
 const MINUTE_MODULUS = 2 ** 16;
 
 export class AccessTimes {
-  /** `lfu-log-factor`: the higher, the more uses it takes to count one more. */
+  /** `lfu-log-factor`: the higher it is, the more accesses are needed to increment the count. */
   logFactor = 10;
-  /** `lfu-decay-time`: minutes without a use that take one off the count; 0 for never. */
+  /** `lfu-decay-time`: the idle minutes after which the count is decremented; 0 for never. */
   decayMinutes = 1;
   readonly #words: readonly Int32Array[];
   readonly #random = new Prng(1);
   #nowSeconds = 0;
-  /** What a key that is made now gets. */
+  /** The stamp for a key that is created now. */
   #fresh = 0;
   #counting = false;
   #kept = false;
-  /** A use is more, or less, than giving the key the fresh stamp. */
+  /** True if an access does not simply assign the fresh stamp (LFU or no-touch). */
   #isSpecial = false;
 
   constructor(arena: Arena) {
@@ -46,7 +46,7 @@ export class AccessTimes {
     this.#refresh();
   }
 
-  /** Uses are counted. */
+  /** True under an LFU policy, where accesses are counted. */
   get counting(): boolean {
     return this.#counting;
   }
@@ -57,7 +57,7 @@ export class AccessTimes {
     this.kept = this.#kept;
   }
 
-  /** Finding a key, or changing a part of its value, is no use of it (CLIENT NO-TOUCH). */
+  /** If true, finding a key or changing part of its value is not an access (CLIENT NO-TOUCH). */
   get kept(): boolean {
     return this.#kept;
   }
@@ -67,25 +67,27 @@ export class AccessTimes {
     this.#isSpecial = kept || this.#counting;
   }
 
-  /** The stamp of a new key, in its place in the word. */
+  /** The stamp of a new key, shifted to its position in the word. */
   get fresh(): number {
     return this.#fresh;
   }
 
-  /** The stamp of a key whose whole value is replaced, by its first word: only a count goes on. */
+  /**
+   * Returns the stamp for a key whose whole value is replaced, given its first word. Only an LFU count carries over.
+   */
   afterReplacing(head: number): number {
     if (!this.#counting) return this.#fresh;
     return this.#kept ? head & ~NO_TIME_MASK : this.#counted(head);
   }
 
-  /** `next`, which is new, has taken the place of `old` with another value. */
+  /** Sets the stamp of the new record `next`, which replaces `old` with a different value. */
   replacedWhole(old: number, next: number): void {
     if (!this.#counting) return;
     const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << 1];
     this.#setStamp(next, this.afterReplacing(head));
   }
 
-  /** The record is used. */
+  /** Records an access to the record. */
   touch(record: number): void {
     const words = this.#words[record >>> CHUNK_SHIFT];
     const at = (record & UNIT_MASK) << 1;
@@ -96,39 +98,39 @@ export class AccessTimes {
       stamp = this.#counted(old);
     }
     const head = (old & NO_TIME_MASK) | stamp;
-    // most are used again within the second: what is not written need not leave the processor's cache
+    // Hot keys are accessed repeatedly within a second. Skipping the write keeps the cache line clean.
     if (old !== head) words[at] = head;
   }
 
-  /** `next`, which is new, takes the place of `old` with the same value, of which a part will change. */
+  /** Sets the stamp of the new record `next`, which replaces `old` with the same value before a partial change. */
   replaced(old: number, next: number): void {
     if (!this.#isSpecial) return;
     const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << 1];
     this.#setStamp(next, this.#kept ? head & ~NO_TIME_MASK : this.#counted(head));
   }
 
-  /** The record was used so many seconds ago; nothing while uses are counted. */
+  /** Sets the record's idle time. Does nothing under an LFU policy. */
   setIdle(record: number, seconds: number): void {
     if (this.#counting) return;
-    // more than half of the circle would be the future
+    // An age above half of the modulus would be read as a future time.
     const age = Math.min(seconds, this.#nowSeconds, TIME_MODULUS / 2);
     this.#setStamp(record, (this.#nowSeconds - age) << TIME_SHIFT);
   }
 
-  /** The record has this count; nothing while uses are not counted. */
+  /** Sets the record's access count. Does nothing unless an LFU policy is active. */
   setCount(record: number, count: number): void {
     if (this.#counting) this.#setStamp(record, this.#stampOf(count));
   }
 
-  /** Seconds since the Unix epoch of the use that a first word says. */
+  /** Returns the last access time in a record's first word, in seconds since the Unix epoch. */
   secondsOf(head: number): number {
     const nowSeconds = this.#nowSeconds;
     const age = (nowSeconds - (head >>> TIME_SHIFT) + TIME_MODULUS) % TIME_MODULUS;
-    // half of the circle is the future: a clock that was set back, or another member's
+    // An age above half of the modulus is a future time, from a clock that was set back or from another member.
     return age > TIME_MODULUS / 2 ? nowSeconds : nowSeconds - age;
   }
 
-  /** The count that a first word says, without what time has taken off it. */
+  /** Returns the access count in a record's first word, after decay. */
   countOf(head: number): number {
     const stamp = head >>> TIME_SHIFT;
     const count = stamp & MOST_COUNT;
@@ -137,7 +139,7 @@ export class AccessTimes {
     return Math.max(0, count - Math.floor(minutes / this.decayMinutes));
   }
 
-  /** How much a record is out of use: the higher, the rather it goes. */
+  /** Returns the record's eviction score. Records with a higher score are evicted first. */
   disuseOf(record: number): number {
     const head = this.#words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
     return this.#counting
@@ -153,7 +155,7 @@ export class AccessTimes {
     this.#fresh = this.#counting ? this.#stampOf(FIRST_COUNT) : this.#nowSeconds << TIME_SHIFT;
   }
 
-  /** The stamp after one more use. */
+  /** Returns the stamp after one more access. */
   #counted(head: number): number {
     let count = this.countOf(head);
     if (count < MOST_COUNT) {

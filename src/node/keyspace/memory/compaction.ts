@@ -1,25 +1,25 @@
 /**
- * Gives memory back that is scattered over half-empty slabs: walks all slots in slices, again and again while it
- * is worth it, and moves records, tables and the blocks of collections out of what is mostly empty.
+ * Defragments the arena. It scans all slots in slices, in repeated rounds, and moves records, tables and collection
+ * blocks out of sparse slabs so that their memory can be released.
  *
- * It starts when the arena holds much more than is used, and stops when that is not so any more, or when a round
- * did not help.
+ * Compaction starts when the arena holds much more memory than is used. It stops when that is no longer true, or when
+ * several rounds in a row make no progress.
  */
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 
-/** More than is used, in parts of what is used, when it starts and when it stops. */
+/** The ratios of wasted to used memory at which compaction starts and stops. */
 const STARTS_ABOVE = 0.3;
 const STOPS_BELOW = 0.15;
-/** Less than this is not worth any work: the slabs of classes that are hardly used. */
+/** Less waste than this is ignored: the slabs of rarely used size classes account for it. */
 const LEAST_BYTES = 32 * 1024 * 1024;
-/** Bytes that have to be freed or made before a round is tried that follows one which did not help. */
+/** After compaction gives up, the waste must grow by this many bytes before it is retried. */
 const RETRY_AFTER_BYTES = 64 * 1024 * 1024;
-/** What is left of the waste after a round that helped, at most. */
+/** A round made progress if less than this fraction of the waste remains. */
 const HELPED = 0.9;
-/** A round may only prepare for the next: blocks are close together, but the last of a chunk is not moved yet. */
+/** A round may only prepare for the next one, for example when the last block of a chunk is not moved yet. */
 const MOST_ROUNDS_IN_VAIN = 4;
 const EMPTY_SLOTS_PER_UNIT = 32;
 const SCANNED_RECORDS = 256;
@@ -30,15 +30,15 @@ type CompactionStore = Pick<
 >;
 
 export class Compaction {
-  /** A round is under way. */
+  /** True while a round is in progress. */
   active = false;
   /** Records moved since the start. */
   moves = 0;
   readonly #store: CompactionStore;
   #slot = 0;
-  /** Records of the slot before this hash have been looked at. */
+  /** Records of the slot before this hash have been processed. */
   #cursor = 0;
-  /** After the records: the collections before this hash have been, and of the one at it, so much. */
+  /** The second phase of a slot: the hash of the next collection to process, and the cursor within that collection. */
   #valueCursor = -1;
   #partCursor = 0;
   readonly #records: number[] = [];
@@ -54,7 +54,7 @@ export class Compaction {
     this.#store = store;
   }
 
-  /** Looks at about so many records and elements; true when there is more to do now. */
+  /** Processes about `budget` records and elements. Returns true if work remains. */
   slice(budget: number): boolean {
     if (!this.active && !this.#worthIt()) return false;
     this.#store.forget();
@@ -63,7 +63,7 @@ export class Compaction {
     return this.active;
   }
 
-  /** The keyspace was emptied. */
+  /** Stops compaction after the keyspace was emptied. */
   stop(): void {
     this.active = false;
     this.#wasteGivenUp = 0;
@@ -107,7 +107,7 @@ export class Compaction {
     return Math.min(count, most) + 1;
   }
 
-  /** Goes on with the collections of the slot; what was left off is found again by its hash. */
+  /** Continues with the collections of the slot. An unfinished collection is found again by its hash. */
   #compactValues(most: number): number {
     const { table, index } = this.#store;
     const records = this.#records;
