@@ -1,22 +1,24 @@
 /**
- * The memory of an arena in the large: chunks of 16 MiB, cut into slabs of one of three sizes, and chunks of one
- * block each for what is larger than any slab's blocks.
+ * Manages the memory behind the arena allocator in chunks. A 16 MiB chunk is divided into slabs of one of three sizes.
+ * A block that is too large for any slab gets its own chunk.
  *
- * Every page of 64 KiB has a record of eight words in `slabs`. That of a slab's first page is the slab's; the
- * others only repeat its class, so that the class of a block is one look-up by its address.
+ * Every 64 KiB page has an eight-word record in `slabs`. The record of a slab's first page describes the slab. The
+ * other records only repeat its size class, so finding a block's class takes one lookup by address.
  *
- * Invariants: chunk 0 is never used, so neither address 0 nor page 0 is anybody's; a chunk without a slab in use
- * is released, but for one that is kept against thrashing; `bytes`, `words`, `floats` and `views` of a chunk are
- * the same memory.
+ * Invariants: chunk 0 is never used, so address 0 and page 0 are never allocated. A chunk with no slab in use is
+ * released, except for one spare that prevents thrashing. A chunk's `bytes`, `words`, `floats` and `views` share the
+ * same memory.
  *
- * Giving 16 MiB back to the system takes it a millisecond, and chunks may become empty by the hundred. So what is
- * released is only put aside: the owner calls `giveBack`, now and then.
+ * Returning 16 MiB to the operating system takes a millisecond, and hundreds of chunks can become empty at once.
+ * Released chunks are therefore only queued, and the owner calls `giveBack` periodically.
  */
 import { invariant } from '#base/invariant.ts';
 
 /** address >>> CHUNK_SHIFT is the number of the chunk. */
 export const CHUNK_SHIFT = 21;
-/** (address & UNIT_MASK) << 3 is the byte offset in the chunk, << 1 the word's, without a shift the float's. */
+/**
+ * With offset = address & UNIT_MASK: offset << 3 indexes a chunk's bytes, offset << 1 its words, and offset its floats.
+ */
 export const UNIT_MASK = 0x1fffff;
 export const CHUNK_BYTES = 1 << 24;
 export const MOST_CHUNKS = 2048;
@@ -27,7 +29,7 @@ const PAGES_PER_CHUNK = 256;
 
 /** Kinds of slabs: 64 KiB, 1 MiB, 16 MiB. */
 export const SLAB_BYTES: readonly number[] = [1 << 16, 1 << 20, 1 << 24];
-/** The binary logarithm of a slab's pages, by its kind. */
+/** Log2 of the number of pages in a slab, by slab kind. */
 const SLAB_PAGES_SHIFT: readonly number[] = [0, 4, 8];
 
 /** Words of a page's record: `slabs[(page << 3) + …]`. */
@@ -35,18 +37,18 @@ export const CLASS = 0;
 export const USED_BLOCKS = 1;
 /** The first free block, 0 for none. */
 export const FREE_BLOCK = 2;
-/** The first block that was never used, if there is one. */
+/** The first block that was never allocated, if there is one. */
 export const FRESH_BLOCK = 3;
-/** Neighbours in a list of slabs. */
+/** Links of a list of slabs. */
 export const NEXT_SLAB = 4;
 export const PREVIOUS_SLAB = 5;
 
-/** What a chunk is used for, besides a kind of slabs. */
+/** Chunk states other than holding slabs of one kind. */
 const NOT_HELD = -1;
 const ONE_BLOCK = 3;
 const SPARE = 4;
 
-/** The memory that can be addressed, or that the system gives, is used up. */
+/** Thrown when the arena's address space or the system's memory is exhausted. */
 export class ArenaFullError extends Error {
   readonly code = 'ARENA_FULL';
 }
@@ -63,27 +65,27 @@ export class ArenaChunks {
   readonly floats: Float64Array[] = [];
   readonly views: DataView[] = [];
   reservedBytes = 0;
-  /** Numbers that no chunk has. */
+  /** The count of unused chunk numbers. */
   chunksLeft: number;
-  /** The records of pages; replaced by a larger array as chunks are added. */
+  /** The page records. A larger array replaces this one as chunks are added. */
   slabs = new Int32Array(0);
 
   readonly #firstChunk: number;
   readonly #endChunk: number;
   readonly #use = new Int8Array(MOST_CHUNKS).fill(NOT_HELD);
   readonly #usedSlabs = new Int32Array(MOST_CHUNKS);
-  /** The first page of the first free slab of a chunk; the next is in the page's record. */
+  /** For each chunk, the first page of its first free slab. That page's record links to the next free slab. */
   readonly #freeSlab = new Int32Array(MOST_CHUNKS);
-  /** The chunk that slabs of a kind are taken from, 0 for none. */
+  /** For each slab kind, the chunk that supplies new slabs, or 0. */
   readonly #source = new Int32Array(SLAB_BYTES.length);
-  /** How many free slabs of a kind there are in all chunks. */
+  /** For each slab kind, the number of free slabs in all chunks. */
   readonly #freeSlabs = new Int32Array(SLAB_BYTES.length);
   #spare = 0;
-  /** The memory of released chunks, to be used again or given back to the system. */
+  /** Buffers of released chunks, which will be reused or returned to the operating system. */
   readonly #released: ArrayBuffer[] = [];
 
   constructor(firstChunk: number, endChunk: number) {
-    invariant(firstChunk >= 1 && endChunk <= MOST_CHUNKS, 'chunks are numbered 1 to 2047');
+    invariant(firstChunk >= 1 && endChunk <= MOST_CHUNKS, 'chunk numbers must be from 1 to 2047');
     this.#firstChunk = firstChunk;
     this.#endChunk = endChunk;
     this.chunksLeft = endChunk - firstChunk;
@@ -94,7 +96,7 @@ export class ArenaChunks {
     return (page >>> SLAB_PAGES_SHIFT[kind]) << SLAB_PAGES_SHIFT[kind];
   }
 
-  /** The first page of a slab of `kind` for blocks of a class. Throws {@link ArenaFullError}. */
+  /** Allocates a slab of `kind` for a size class and returns its first page. Throws {@link ArenaFullError}. */
   takeSlab(kind: number, sizeClass: number): number {
     let chunk = this.#sourceOf(kind);
     if (chunk === 0) {
@@ -114,7 +116,7 @@ export class ArenaChunks {
     return page;
   }
 
-  /** Takes back a slab without blocks in use. */
+  /** Frees a slab that has no blocks in use. */
   giveSlab(page: number, kind: number): void {
     const chunk = page >>> (CHUNK_SHIFT - PAGE_SHIFT);
     this.#setClass(page, kind, 0);
@@ -133,7 +135,7 @@ export class ArenaChunks {
     }
   }
 
-  /** Whether a slab stands in a chunk that is mostly empty, and the next would come from another one. */
+  /** Whether the slab is in a mostly empty chunk and the next slab would come from a different chunk. */
   isSparse(page: number, kind: number): boolean {
     const chunk = page >>> (CHUNK_SHIFT - PAGE_SHIFT);
     if (this.#usedSlabs[chunk] << 1 > PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind]) return false;
@@ -141,7 +143,7 @@ export class ArenaChunks {
     return source !== 0 && source !== chunk;
   }
 
-  /** The address of a block that has a chunk of its own, of the class given. */
+  /** Allocates a block in its own chunk, records its size class and returns its address. */
   takeBlock(byteLength: number, sizeClass: number): number {
     const chunk = this.#hold((byteLength + 7) & ~7);
     this.#use[chunk] = ONE_BLOCK;
@@ -155,7 +157,7 @@ export class ArenaChunks {
     this.#release(chunk);
   }
 
-  /** Gives the memory of one released chunk back to the system; true when there are more. */
+  /** Returns one released chunk to the operating system. Returns true if more remain. */
   giveBack(): boolean {
     this.#released.pop()?.transfer(0);
     return this.#released.length > 0;
@@ -180,7 +182,7 @@ export class ArenaChunks {
     for (let at = page; at < end; at++) slabs[(at << 3) + CLASS] = sizeClass;
   }
 
-  /** The chunk that the next slab comes from; 0 when a new one is needed. */
+  /** Returns the chunk that supplies the next slab, or 0 if a new chunk is needed. */
   #sourceOf(kind: number): number {
     if (this.#freeSlabs[kind] === 0) return 0;
     const source = this.#source[kind];
@@ -189,7 +191,7 @@ export class ArenaChunks {
     return this.#source[kind];
   }
 
-  /** Slabs come from the fullest chunk, so that others may run empty. */
+  /** Slabs come from the fullest chunk, so that the other chunks can become empty. */
   #fullestChunk(kind: number): number {
     let found = 0;
     for (let chunk = this.#firstChunk; chunk < this.bytes.length; chunk++) {
@@ -199,7 +201,7 @@ export class ArenaChunks {
     return found;
   }
 
-  /** A chunk whose slabs, of `kind`, are all free. */
+  /** Divides a new or spare chunk into free slabs of `kind` and returns its number. */
   #cutChunk(kind: number): number {
     let chunk = this.#spare;
     if (chunk === 0) chunk = this.#hold(CHUNK_BYTES);
@@ -219,7 +221,7 @@ export class ArenaChunks {
     return chunk;
   }
 
-  /** Gets memory from the system under the lowest free number. */
+  /** Allocates a chunk's buffer and assigns it the lowest unused chunk number. */
   #hold(byteLength: number): number {
     const chunk = this.#use.indexOf(NOT_HELD, this.#firstChunk);
     if (chunk === -1 || chunk >= this.#endChunk) {
@@ -236,7 +238,9 @@ export class ArenaChunks {
       const released = byteLength === CHUNK_BYTES ? this.#released.pop() : undefined;
       buffer = released ?? new ArrayBuffer(byteLength);
     } catch (error) {
-      throw new ArenaFullError(`the system has no ${byteLength} bytes more`, { cause: error });
+      throw new ArenaFullError(`could not allocate ${byteLength} bytes from the operating system`, {
+        cause: error,
+      });
     }
     while (this.bytes.length <= chunk) this.#addPlace();
     this.bytes[chunk] = new Uint8Array(buffer);
@@ -255,7 +259,7 @@ export class ArenaChunks {
     this.views.push(NO_VIEW);
   }
 
-  /** What is larger than a chunk goes back at once: not when the collector gets to it. */
+  /** Releases a chunk. The buffer of a single-block chunk is freed at once, without waiting for garbage collection. */
   #release(chunk: number): void {
     const { buffer } = this.bytes[chunk];
     this.reservedBytes -= buffer.byteLength;

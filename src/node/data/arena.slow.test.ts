@@ -10,7 +10,7 @@ interface Block {
   readonly mark: number;
 }
 
-/** Writes a mark at both ends of a block, so that blocks that overlap are seen. */
+/** Writes a mark at both ends of a block, to detect overlapping blocks. */
 function mark(arena: Arena, { address, length, mark }: Block): void {
   const bytes = arena.bytes[address >>> CHUNK_SHIFT];
   const at = (address & UNIT_MASK) * 8;
@@ -29,7 +29,7 @@ function isMarked(arena: Arena, { address, length, mark }: Block): boolean {
   return true;
 }
 
-/** Checks and marks a block that was just allocated; its capacity. */
+/** Checks and marks a newly allocated block, and returns its capacity. */
 function checkNew(arena: Arena, block: Block): number {
   const { address, length } = block;
   const capacity = arena.capacity(address);
@@ -55,10 +55,10 @@ function drawLength(random: Prng): number {
   return random.below(6_000_000);
 }
 
-test('blocks keep to themselves, and when all are freed nothing is left', () => {
+test('blocks do not overlap, and freeing all of them leaves no memory in use', () => {
   for (const seed of [1, 2, 3]) {
     const random = new Prng(seed);
-    // the chunks that are used go past 16 GiB, where addresses become negative
+    // The chunks extend past 16 GiB, where addresses become negative.
     const arena = new Arena(1021);
     const blocks: Block[] = [];
     let used = 0;
@@ -86,7 +86,7 @@ test('blocks keep to themselves, and when all are freed nothing is left', () => 
   }
 });
 
-test('the memory of one class goes to another once its slabs are empty', () => {
+test('empty slabs of one size class are reused for another', () => {
   const arena = new Arena();
   const fill = (length: number): void => {
     const blocks: number[] = [];
@@ -100,7 +100,7 @@ test('the memory of one class goes to another once its slabs are empty', () => {
   expect(arena.usedBytes).toBe(0);
 });
 
-test('a block above the largest class is given back to the system at once', () => {
+test('a block above the largest size class is returned to the operating system at once', () => {
   const arena = new Arena();
   const address = arena.alloc(LARGEST_CLASS_BYTES + 1);
   expect(arena.reservedBytes).toBe(LARGEST_CLASS_BYTES + 8);
@@ -112,7 +112,7 @@ test('a block above the largest class is given back to the system at once', () =
   expect(arena.alloc(LARGEST_CLASS_BYTES + 1)).toBe(address);
 });
 
-test('when the addresses are used up, alloc fails with a code and changes nothing', () => {
+test('when the address space is exhausted, alloc throws ARENA_FULL and changes nothing', () => {
   const arena = new Arena(2046, 2048);
   const blocks: number[] = [];
   const fill = (): void => {
@@ -130,7 +130,7 @@ test('when the addresses are used up, alloc fails with a code and changes nothin
   expect(blocks.length).toBe(32);
 });
 
-test('moving sparse blocks, a few times over, gives most of an emptied memory back', () => {
+test('a few passes of moving sparse blocks release most of the unused memory', () => {
   for (const seed of [4, 5]) {
     const random = new Prng(seed);
     const arena = new Arena();
@@ -157,7 +157,7 @@ test('moving sparse blocks, a few times over, gives most of an emptied memory ba
     }
     expect(arena.usedBytes).toBe(usedBytes);
     expect(arena.reservedBytes).toBeLessThan(usedBytes * 1.2 + 3 * CHUNK_BYTES);
-    // and then there is hardly a reason to move anything again
+    // The last pass finds almost nothing to move.
     expect(moved).toBeLessThan(blocks.length / 20);
     for (const block of blocks) arena.free(block);
     expect(arena.usedBytes).toBe(0);

@@ -1,16 +1,16 @@
 /**
- * Memory outside the V8 heap for everything the keyspace holds. A heap of millions of small objects stalls for
- * hundreds of milliseconds when it is collected; here V8 sees a few large buffers.
+ * The arena: an allocator for all keys and values, outside the V8 heap. Collecting a heap of millions of small objects
+ * stalls the process for hundreds of milliseconds. With the arena, V8 sees only a few large buffers.
  *
- * An address is a signed 32-bit integer in units of 8 bytes, 0 is null, so 32 GiB can be named. Beyond 16 GiB
- * addresses are negative: take them apart by `>>>` and `&`, compare them only with `===`.
+ * An address is a signed 32-bit integer in units of 8 bytes, so 32 GiB is addressable; 0 is null. Addresses beyond 16
+ * GiB are negative: decompose them with `>>>` and `&`, and compare them only with `===`.
  *
- * Blocks come in size classes: steps of 8 bytes up to 256, then eighths of a power of two up to 4 MiB. A slab
- * holds blocks of one class and a list of its free ones, so when it is empty any class can have it. A larger
- * block has a chunk number and a buffer of its own.
+ * Blocks have size classes: steps of 8 bytes up to 256, then eighths of a power of two up to 4 MiB. A slab holds blocks
+ * of one class and its own free list, so an empty slab can be reused for any class. A larger block has its own chunk
+ * number and buffer.
  *
- * Invariants: `#open[c]` heads the list of the slabs of class c that have room, and blocks are taken from the
- * head; a slab is in that list if and only if it has room; a slab whose last block is freed is given back.
+ * Invariants: `#open[c]` heads a list of the slabs of class c, and blocks are allocated from the head. A slab is in
+ * that list if and only if it has a free block. A slab is released when its last block is freed.
  */
 import { invariant } from '#base/invariant.ts';
 import {
@@ -31,10 +31,10 @@ import {
 
 export { ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from './arena-chunks.ts';
 
-/** Blocks above this have a buffer of their own. */
+/** A larger block has its own buffer. */
 export const LARGEST_CLASS_BYTES = 1 << 22;
 const LARGEST_CLASS = 144;
-/** The class of blocks with a buffer of their own. */
+/** The size class of blocks that have their own buffer. */
 const OWN_BUFFER = LARGEST_CLASS + 1;
 /** The largest classes in slabs of 64 KiB and of 1 MiB. */
 const LARGEST_OF_SMALL_SLABS = 80;
@@ -58,7 +58,7 @@ function slabKind(sizeClass: number): number {
   return sizeClass <= LARGEST_OF_MIDDLE_SLABS ? 1 : 2;
 }
 
-/** By class: the bytes of a block, and how many of them a slab holds. */
+/** For each size class, the block size in bytes and the number of blocks in a slab. */
 const CLASS_BYTES = Int32Array.from({ length: LARGEST_CLASS + 1 }, (_, c) => classBytes(c));
 const CLASS_BLOCKS = Int32Array.from({ length: LARGEST_CLASS + 1 }, (_, c) =>
   c === 0 ? 0 : Math.floor(SLAB_BYTES[slabKind(c)] / classBytes(c)),
@@ -72,12 +72,15 @@ export class Arena {
   readonly views: readonly DataView[];
 
   readonly #chunks: ArenaChunks;
-  /** The first slab of each class that has room, 0 for none. */
+  /** For each size class, the first slab that has a free block, or 0. */
   readonly #open = new Int32Array(LARGEST_CLASS + 1);
-  /** An array, because a number in a field is allocated anew when it leaves the range of small integers. */
+  /** An array, because V8 allocates a heap number for a field that leaves the small-integer range. */
   readonly #usedBytes = new Float64Array(1);
 
-  /** @param firstChunk the first chunk number that is used, and @param endChunk the one after the last. */
+  /**
+   * @param firstChunk the first chunk number to use.
+   * @param endChunk the chunk number after the last one to use.
+   */
   constructor(firstChunk = 1, endChunk = MOST_CHUNKS) {
     this.#chunks = new ArenaChunks(firstChunk, endChunk);
     this.bytes = this.#chunks.bytes;
@@ -87,9 +90,8 @@ export class Arena {
   }
 
   /**
-   * Reads the beginning of each block, 0 standing for none, and gives something made of what was read, which the caller
-   * has to keep, or a compiler leaves the reading out. Nothing waits for what comes, so that the cache misses overlap:
-   * who reads these blocks next, and branches by what is in them, finds them there.
+   * Prefetches blocks into the CPU cache by reading the first word of each; address 0 is skipped. No branch depends on
+   * the reads, so their cache misses overlap. The caller must store the result, or the compiler may remove the reads.
    */
   touch(addresses: Int32Array, count: number): number {
     const { words } = this;
@@ -101,24 +103,24 @@ export class Arena {
     return seen;
   }
 
-  /** The bytes of the blocks in use, as their classes have them. */
+  /** Bytes of the blocks in use, rounded up to their size classes. */
   get usedBytes(): number {
     return this.#usedBytes[0];
   }
 
-  /** The bytes held from the system, but for what {@link giveBack} is to give back. */
+  /** Bytes held from the operating system, excluding chunks that are queued for {@link giveBack}. */
   get reservedBytes(): number {
     return this.#chunks.reservedBytes;
   }
 
-  /** How many more chunks can be addressed: of 16 MiB each, or for one block that is larger than 4 MiB. */
+  /** How many more chunks can be addressed. A chunk holds 16 MiB of slabs or one block above 4 MiB. */
   get chunksLeft(): number {
     return this.#chunks.chunksLeft;
   }
 
   /**
-   * The address of a block of at least `byteLength` bytes; what they are is not defined.
-   * Throws {@link ArenaFullError}, and has changed nothing then.
+   * Returns the address of an uninitialized block of at least `byteLength` bytes. If it throws {@link ArenaFullError},
+   * nothing has changed.
    */
   alloc(byteLength: number): number {
     if (byteLength > LARGEST_CLASS_BYTES) return this.#allocOwn(byteLength);
@@ -141,7 +143,7 @@ export class Arena {
     return address;
   }
 
-  /** As {@link alloc}, but 0 when the arena is full: for what can as well be left undone. */
+  /** Like {@link alloc}, but returns 0 if the arena is full. Use it for optional work. */
   allocOrNone(byteLength: number): number {
     try {
       return this.alloc(byteLength);
@@ -151,7 +153,7 @@ export class Arena {
     }
   }
 
-  /** Takes a block back. */
+  /** Frees a block. */
   free(address: number): void {
     const { slabs } = this.#chunks;
     let page = address >>> PAGE_SHIFT;
@@ -165,7 +167,7 @@ export class Arena {
     }
     const at = page << 3;
     const used = slabs[at + USED_BLOCKS];
-    invariant(sizeClass > 0 && used > 0, 'a block that is freed is in use');
+    invariant(sizeClass > 0 && used > 0, 'a block must be allocated before it is freed');
     this.#usedBytes[0] -= CLASS_BYTES[sizeClass];
     if (used === CLASS_BLOCKS[sizeClass]) this.#link(page, sizeClass);
     slabs[at + USED_BLOCKS] = used - 1;
@@ -185,7 +187,9 @@ export class Arena {
     return CLASS_BYTES[sizeClass];
   }
 
-  /** Whether a new block of `byteLength` bytes would be as large as the one at `address`: it can stay there. */
+  /**
+   * Whether a new block of `byteLength` bytes would have the size of the block at `address`, so that no move is needed.
+   */
   fits(address: number, byteLength: number): boolean {
     const sizeClass = this.#chunks.slabs[((address >>> PAGE_SHIFT) << 3) + CLASS];
     if (byteLength <= LARGEST_CLASS_BYTES) return classOf(byteLength) === sizeClass;
@@ -195,8 +199,8 @@ export class Arena {
   }
 
   /**
-   * Whether moving the block elsewhere helps to empty a slab, or a chunk, that is mostly unused. It sees to it
-   * that a new block would come from elsewhere.
+   * Whether moving the block helps to empty a mostly unused slab or chunk. If so, this also ensures that the next
+   * allocation comes from elsewhere.
    */
   isSparse(address: number): boolean {
     const { slabs } = this.#chunks;
@@ -214,7 +218,7 @@ export class Arena {
     return true;
   }
 
-  /** Gives a part of the memory that is free, about a millisecond's, back to the system; true when there is more. */
+  /** Returns some free memory to the operating system, which takes about 1 ms. Returns true if more remains. */
   giveBack(): boolean {
     return this.#chunks.giveBack();
   }
@@ -237,7 +241,7 @@ export class Arena {
     this.#chunks.giveBlock(address >>> CHUNK_SHIFT);
   }
 
-  /** Takes a slab and makes it the head of its list; it is used at once. */
+  /** Allocates a slab and makes it the head of its list. The caller allocates from it immediately. */
   #openSlab(sizeClass: number): number {
     const page = this.#chunks.takeSlab(slabKind(sizeClass), sizeClass);
     const { slabs } = this.#chunks;
@@ -250,8 +254,8 @@ export class Arena {
   }
 
   /**
-   * Puts a slab into the list of those with room: second, so that the head is filled up first, and the fuller
-   * ones, which were full last, come before the emptier ones.
+   * Inserts a slab second in the list of slabs with free blocks. The head thus fills up first, and slabs that were full
+   * most recently precede emptier ones.
    */
   #link(page: number, sizeClass: number): void {
     const { slabs } = this.#chunks;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { halfSipHash } from './half-sip-hash.ts';
 
-/** HalfSipHash with c and d rounds, by the paper's text: slow, in other words than the code under test. */
+/** A slow, independent implementation of HalfSipHash with c and d rounds, which follows the paper. */
 function reference(bytes: number[], keys: [number, number], c: number, d: number): number {
   const v = new Uint32Array([keys[0], keys[1], 0x6c796765 ^ keys[0], 0x74656462 ^ keys[1]]);
   const rotate = (i: number, by: number): void => {
@@ -37,8 +37,8 @@ function reference(bytes: number[], keys: [number, number], c: number, d: number
   return v[1] ^ v[3];
 }
 
-test('equals HalfSipHash-1-3 for every length, wherever the bytes stand', () => {
-  // the reference code's first two vectors for 2-4 (key 00..07) pin the test's own model
+test('matches HalfSipHash-1-3 for every length, at an unaligned offset', () => {
+  // The first two HalfSipHash-2-4 vectors of the reference code (key 00..07) validate the test's model.
   expect(reference([], [0x03020100, 0x07060504], 2, 4)).toBe(0x5b9f35a9 | 0);
   expect(reference([0], [0x03020100, 0x07060504], 2, 4)).toBe(0xb85a4727 | 0);
   const bytes = Uint8Array.from({ length: 300 }, (_, i) => (i * 37) & 0xff);

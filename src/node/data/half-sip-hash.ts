@@ -1,11 +1,11 @@
 /**
- * HalfSipHash-1-3 (Aumasson and Bernstein; the reference code's 32-bit variant of SipHash): a keyed hash, so
- * that a client who does not know the key cannot choose names that collide.
+ * Implements HalfSipHash-1-3, the 32-bit variant of SipHash (Aumasson and Bernstein). The hash is keyed, so a client
+ * that does not know the key cannot choose names that collide.
  */
 
 /**
- * The hash of bytes[start, end) under the key (key0, key1), as a signed 32-bit integer: V8 keeps those without
- * allocating. Written out in one piece: it runs once for every key of every command.
+ * Returns the hash of bytes[start, end) under the key (key0, key1) as a signed 32-bit integer, which V8 stores without
+ * allocating. The rounds are inlined because this runs for every key of every command.
  */
 export function halfSipHash(
   bytes: Uint8Array,
@@ -24,7 +24,7 @@ export function halfSipHash(
     if (at < whole) {
       word = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24);
     } else {
-      // the last word: what is left, and the length in its top byte
+      // The last word holds the remaining bytes, with the length in its top byte.
       word = (end - start) << 24;
       const rest = end - whole;
       if (rest > 2) word |= bytes[at + 2] << 16;

@@ -1,9 +1,11 @@
-/** Text that Redis keeps as a number: sets, listpacks and strings have a shorter form for it. */
+/**
+ * Recognizes text that Redis stores as a 64-bit integer, which has a compact encoding in sets, listpacks and strings.
+ */
 
 /** The digits of 2^63. */
 const LIMIT = '9223372036854775808';
 
-/** Is bytes[start, end) a 64-bit integer as it would be printed? (Redis: string2ll) */
+/** Whether bytes[start, end) is a signed 64-bit integer in canonical decimal form (Redis: string2ll). */
 export function isInt64(bytes: Uint8Array, start: number, end: number): boolean {
   const length = end - start;
   if (length === 0 || length > 20) return false;

@@ -8,8 +8,8 @@ function sum(a: string, b: string): string | undefined {
   return result.infinite ? 'inf' : formatLongDouble(result);
 }
 
-test('sums are those of an 80-bit long double, printed with 17 decimals', () => {
-  // expected values: redis-server 7.0.15 on x86-64
+test('sums match an 80-bit long double printed with 17 decimals', () => {
+  // The expected values come from redis-server 7.0.15 on x86-64.
   const cases: [string, string, string][] = [
     ['3', '1.1', '4.1'],
     ['0.1', '0.2', '0.3'],
@@ -26,7 +26,7 @@ test('sums are those of an 80-bit long double, printed with 17 decimals', () => 
   for (const [a, b, expected] of cases) expect([a, b, sum(a, b)]).toEqual([a, b, expected]);
 });
 
-test('what strtold would not take whole is refused', () => {
+test('malformed, NaN and out-of-range input is rejected', () => {
   for (const text of ['', ' 1', '1 ', 'nan', '.', 'e1', '1e', '0x', '--1', '1e5000', '1e-5000']) {
     expect([text, parseLongDouble(text)]).toEqual([text, undefined]);
   }

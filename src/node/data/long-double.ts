@@ -1,8 +1,9 @@
 /**
- * Numbers as INCRBYFLOAT and HINCRBYFLOAT count: Redis uses the x86 `long double` (a 64-bit mantissa) there and
- * prints it with 17 decimals, so a JavaScript double would give other digits (3 + 1.1 would not be 4.1).
- * Values here are exact integers times powers of two, rounded to 64 bits where that type rounds (to nearest,
- * ties to even), so results are those of Redis on x86, on every machine. Not for hot paths.
+ * Emulates the x86 `long double` (64-bit mantissa) for INCRBYFLOAT and HINCRBYFLOAT. Redis computes with that type and
+ * prints 17 decimals, so a JavaScript double would produce different digits (3 + 1.1 would not be 4.1).
+ *
+ * A value is an exact integer times a power of two, rounded to 64 bits (to nearest, ties to even) whenever a `long
+ * double` would be. On every machine, results therefore match Redis on x86. Too slow for hot paths.
  */
 import { invariant } from '#base/invariant.ts';
 
@@ -17,10 +18,10 @@ export interface LongDouble {
 const MANTISSA_BITS = 64;
 /** Values are below 2^16384. */
 const MOST_BITS = 16384;
-/** Decimal exponents beyond these over- or underflow, whatever the digits. */
+/** Decimal exponents outside this range overflow or underflow, regardless of the digits. */
 const MOST_DECIMAL = 4933;
 const LEAST_DECIMAL = -4951;
-/** Longest text that is read (Redis: MAX_LONG_DOUBLE_CHARS). */
+/** The length limit for parsed text (Redis: MAX_LONG_DOUBLE_CHARS). */
 const MOST_CHARACTERS = 5 * 1024;
 const DECIMALS = 17;
 
@@ -36,8 +37,8 @@ const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]*)(?:\.([0-9a-fA-F]*))?(?:[pP]([+-
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * `text` as Redis' string2ld reads it (the whole of what strtold takes, but no NaN and nothing that over- or
- * underflows), or undefined.
+ * Parses `text` like string2ld in Redis. Returns undefined if strtold would not consume all of it, and for NaN,
+ * overflow and underflow.
  */
 export function parseLongDouble(text: string): LongDouble | undefined {
   if (text.length === 0 || text.length >= MOST_CHARACTERS) return undefined;
@@ -53,15 +54,15 @@ export function parseLongDouble(text: string): LongDouble | undefined {
 
 /** a + b, rounded; an infinity on overflow. Neither may be infinite. */
 export function addLongDouble(a: LongDouble, b: LongDouble): LongDouble {
-  invariant(!a.infinite && !b.infinite, 'infinities are refused before they are added');
+  invariant(!a.infinite && !b.infinite, 'cannot add an infinite long double');
   const exponent = Math.min(a.exponent, b.exponent);
   const sum = aligned(a, exponent) + aligned(b, exponent);
   return roundRatio(sum < 0n, sum < 0n ? -sum : sum, 1n, exponent);
 }
 
-/** With up to 17 decimals and no zeros at the end, as Redis prints it. The value is finite. */
+/** Formats a finite value like Redis, with up to 17 decimals and no trailing zeros. */
 export function formatLongDouble(value: LongDouble): string {
-  invariant(!value.infinite, 'infinities are refused before they are printed');
+  invariant(!value.infinite, 'cannot format an infinite long double');
   const { mantissa, exponent } = value;
   const scaled = mantissa * 10n ** BigInt(DECIMALS);
   const digits = exponent >= 0 ? scaled << BigInt(exponent) : shiftRight(scaled, -exponent, false);
@@ -107,7 +108,7 @@ function roundRatio(
   exponent: number,
 ): LongDouble {
   if (numerator === 0n) return { ...LONG_DOUBLE_ZERO, negative: false };
-  // two bits more than the mantissa, and whether anything is left below them
+  // Compute two more bits than the mantissa has, and whether there is a remainder below them.
   const shift = MANTISSA_BITS + 2 - (bitLength(numerator) - bitLength(denominator));
   const dividend = shift > 0 ? numerator << BigInt(shift) : numerator;
   const divisor = shift > 0 ? denominator : denominator << BigInt(-shift);
@@ -120,7 +121,10 @@ function roundRatio(
   return { negative, infinite, mantissa, exponent: scale };
 }
 
-/** value / 2^bits, to nearest, ties to even; `rest`: there is more below the last bit of `value`. */
+/**
+ * Returns value / 2^bits, rounded to nearest, ties to even. `rest` means that there is a remainder below the last bit
+ * of `value`.
+ */
 function shiftRight(value: bigint, bits: number, rest: boolean): bigint {
   if (bits === 0) return value;
   const floor = value >> BigInt(bits);

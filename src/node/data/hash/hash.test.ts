@@ -10,7 +10,7 @@ function shown({ bytes, start, end }: ByteRange): string {
   return latin1(bytes, start, end);
 }
 
-/** A hash and the map that it must equal. */
+/** A hash and a model Map that it must match. */
 class Checked {
   readonly hash: Hash;
   root: number;
@@ -87,7 +87,7 @@ class Checked {
   }
 }
 
-test('a small hash is a map in the order of first setting', () => {
+test('a small hash behaves like a Map and keeps insertion order', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Prng(seed);
     const arena = new Arena();
@@ -105,9 +105,9 @@ test('a small hash is a map in the order of first setting', () => {
   }
 });
 
-test('a field is found within and after runs of pairs of one size, and not past the last', () => {
+test('find works within and after runs of equally sized pairs, and stops at the last pair', () => {
   const checked = new Checked(new Arena());
-  // the same length of field, of value, and of both together
+  // Consecutive runs share the field length, the value length or the total length.
   const sizes = [
     [6, 2],
     [6, 3],
@@ -120,12 +120,12 @@ test('a field is found within and after runs of pairs of one size, and not past 
     }
   }
   for (const [field, value] of checked.model) expect(checked.get(field)).toBe(value);
-  // its bytes are still in the block
+  // The deleted pair's bytes remain in the block.
   checked.delete('32ffff');
   expect(checked.get('32ffff')).toBeUndefined();
 });
 
-test('a hash is a map beyond 10^5 fields and down to none', () => {
+test('a hash behaves like a Map while it grows beyond 10^5 fields and shrinks to empty', () => {
   const seed = 5;
   const random = new Prng(seed);
   const arena = new Arena(1023);
@@ -149,7 +149,7 @@ test('a hash is a map beyond 10^5 fields and down to none', () => {
   expect(arena.usedBytes).toBe(usedBytes - 8);
 });
 
-test('fields and values of every length up to megabytes, each replaced by each', () => {
+test('fields and values can be megabytes long, and a value can be replaced by one of any length', () => {
   const arena = new Arena();
   const lengths = [0, 1, 255, 256, 4096, 70_000, 4_500_000];
   for (const length of lengths) {
@@ -167,7 +167,7 @@ test('fields and values of every length up to megabytes, each replaced by each',
   expect(arena.usedBytes).toBe(0);
 });
 
-test('a hash is packed up to 64 fields, 255 bytes in each and 4096 in all', () => {
+test('a hash stays packed up to 64 fields, 255 bytes per field or value and 4096 bytes in total', () => {
   const arena = new Arena();
   const isPacked = (fields: number, fieldLength: number, valueLength: number): boolean => {
     const checked = new Checked(arena);
@@ -190,7 +190,7 @@ test('a hash is packed up to 64 fields, 255 bytes in each and 4096 in all', () =
   expect(arena.usedBytes).toBe(0);
 });
 
-test('a walk gives what stays exactly once while other fields come and go', () => {
+test('a scan returns each stable field exactly once while other fields are added and removed', () => {
   for (const seed of [1, 2, 3]) {
     const random = new Prng(seed);
     const checked = new Checked(new Arena(), [seed, 2]);
@@ -217,7 +217,7 @@ test('a walk gives what stays exactly once while other fields come and go', () =
   }
 });
 
-test('every field is drawn sooner or later, in both forms', () => {
+test('random eventually returns every field, in packed and table form', () => {
   for (const size of [1, 60, 600]) {
     const random = new Prng(size);
     const checked = new Checked(new Arena());
@@ -234,7 +234,7 @@ test('every field is drawn sooner or later, in both forms', () => {
   }
 });
 
-test('a copy is equal and shares nothing, in both forms', () => {
+test('a copy is equal to and independent of its source, in packed and table form', () => {
   for (const size of [0, 50, 5000]) {
     const arena = new Arena();
     const checked = new Checked(arena);
@@ -253,7 +253,7 @@ test('a copy is equal and shares nothing, in both forms', () => {
   }
 });
 
-test('what a hash takes is what the arena says', () => {
+test('memoryBytes matches the used bytes of the arena', () => {
   for (const size of [0, 1, 64, 65, 400]) {
     const arena = new Arena();
     const checked = new Checked(arena);
@@ -267,7 +267,7 @@ test('what a hash takes is what the arena says', () => {
   expect(Math.abs(ratio - 1)).toBeLessThan(0.05);
 });
 
-test('compaction changes no hash and gives memory back', () => {
+test('compaction preserves the content of hashes and releases memory', () => {
   const random = new Prng(9);
   const arena = new Arena();
   const all: Checked[] = [];
@@ -298,7 +298,7 @@ test('compaction changes no hash and gives memory back', () => {
   for (const checked of left) checked.check();
 });
 
-test('when memory runs out, a set fails and changes nothing, in whatever step', () => {
+test('setting a field changes nothing if any of its allocations fails', () => {
   for (const size of [10, 64, 65, 300]) {
     const arena = new Arena(2046, 2048);
     const checked = new Checked(arena);
@@ -311,7 +311,7 @@ test('when memory runs out, a set fails and changes nothing, in whatever step', 
     };
     for (let i = 0; i < size; i++) checked.set(`f${i}`, 'v');
     fill();
-    // one block is given back at a time, so that each allocation in turn is the one that fails
+    // Free a few blocks at a time, so that each allocation fails in turn.
     let failures = 0;
     for (;;) {
       const { usedBytes } = arena;

@@ -1,11 +1,13 @@
 /**
- * Hashes: fields to values, in the arena. Small ones are packed in one block (packed.ts) and keep the order in
- * which fields were first set; larger ones are a table (table.ts), in no order, and never become packed again.
+ * Implements the Redis hash type in the arena. A small hash is packed into one block (packed.ts) and keeps insertion
+ * order. A larger hash is an unordered table (table.ts) and never becomes packed again.
  *
- * A hash is named by its root; word 1 of it says which form it has. Reading is about the hash that was opened, by
- * position: `find`, `first`, `next`, `scan` and `random` move `field` and `value`, which are valid until something
- * in the arena changes. A change is about the field that `seek` looked for, with nothing between but `goToSought`;
- * it leaves the new root in `root`, and that hash open. Bytes given to a change must not lie in the arena.
+ * A hash is identified by its root address; word 1 of the root indicates the form. Reads apply to the open hash:
+ * `find`, `first`, `next`, `scan` and `random` set `field` and `value`, which are valid until anything in the arena
+ * changes.
+ *
+ * A change applies to the field of the last `seek`, and only `goToSought` may be called in between. The change stores
+ * the new root in `root` and leaves that hash open. Bytes passed to a change must not be in the arena.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
@@ -17,7 +19,7 @@ import { ROOT_BYTES, TABLE, Table } from '#node/data/table.ts';
 export class Hash {
   readonly field = new ByteRange();
   readonly value = new ByteRange();
-  /** Where the hash that was changed last is now. */
+  /** The current root of the most recently changed hash. */
   root = 0;
 
   readonly #arena: Arena;
@@ -25,9 +27,9 @@ export class Hash {
   readonly #table: Table;
   #open = 0;
   #openIsPacked = true;
-  /** The pair of a packed hash that `first` or `next` went to, as its offset in the block. */
+  /** In a packed hash, the block offset of the pair that `first` or `next` selected. */
   #at = 0;
-  /** What {@link seek} found: a pair or -1, an entry or 0; and the hash of its name, in a table. */
+  /** The result of {@link seek}: a pair or -1 if packed; otherwise an entry or 0, and the hash of the field name. */
   #sought = 0;
   #soughtHash = 0;
   #visit: () => void = () => undefined;
@@ -50,13 +52,13 @@ export class Hash {
     return this.#packed.create();
   }
 
-  /** Reading is about this hash from now on. */
+  /** Selects the hash for subsequent reads. */
   open(root: number): void {
     this.#open = root;
     this.#openIsPacked = this.isPacked(root);
   }
 
-  /** Fields of the open hash. */
+  /** The number of fields in the open hash. */
   get size(): number {
     return this.#table.size(this.#open);
   }
@@ -66,7 +68,7 @@ export class Hash {
     return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1] < TABLE;
   }
 
-  /** Goes to the field bytes[start, end); false when it is not there. */
+  /** Moves to the field bytes[start, end). Returns false if it does not exist. */
   find(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#openIsPacked) {
       const pair = this.#packed.find(this.#open, bytes, start, end);
@@ -77,13 +79,13 @@ export class Hash {
     return this.#show(this.#entry(this.#open, bytes, start, end));
   }
 
-  /** Is bytes[start, end) a field of this hash? Neither opens it nor moves the position. */
+  /** Whether the hash has the field bytes[start, end). Does not open the hash or move the position. */
   contains(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.isPacked(root)) return this.#packed.find(root, bytes, start, end) !== -1;
     return this.#entry(root, bytes, start, end) !== 0;
   }
 
-  /** Goes to the first field; false when there is none. */
+  /** Moves to the first field. Returns false if the hash is empty. */
   first(): boolean {
     if (!this.#openIsPacked) {
       this.#table.begin(this.#open);
@@ -92,14 +94,14 @@ export class Hash {
     return this.#showAt(this.#packed.first(this.#open));
   }
 
-  /** Goes to the field after the one that `first` or `next` went to. */
+  /** Moves to the field after the one that `first` or `next` selected. */
   next(): boolean {
     if (!this.#openIsPacked) return this.#show(this.#table.next());
     const at = ((this.#open & UNIT_MASK) << 3) + this.#at;
     return this.#showAt(this.#packed.after(this.#open, at));
   }
 
-  /** Goes to some field, each as likely as any other; false when there is none. */
+  /** Moves to a uniformly random field. Returns false if the hash is empty. */
   random(prng: Prng): boolean {
     if (!this.#openIsPacked) return this.#show(this.#table.random(this.#open, prng));
     if (this.size === 0) return false;
@@ -112,9 +114,9 @@ export class Hash {
   }
 
   /**
-   * One step of a walk: goes to about `count` fields, all of them in a packed hash, and calls `visit` at each.
-   * Returns the cursor to go on with, 0 when the walk is over; it starts with 0. A field that stays during a
-   * whole walk is given at least once, and exactly once unless the hash ceases to be packed meanwhile.
+   * Runs one scan step: calls `visit` at about `count` fields, or at all fields of a packed hash. Start with cursor 0.
+   * Returns the next cursor, or 0 at the end. A field that exists throughout the scan is visited at least once, and
+   * exactly once unless the hash converts to a table meanwhile.
    */
   scan(cursor: number, count: number, visit: () => void): number {
     if (!this.#openIsPacked) {
@@ -130,29 +132,33 @@ export class Hash {
     return 0;
   }
 
-  // Passing: each field that a hash has at one moment is visited once, while it changes (table.ts). Not of packed ones.
+  // A pass visits each field that existed at its start once, while the hash changes (table.ts). Packed hashes have no
+  // passes.
 
-  /** The fields that this hash has now are to be passed. */
+  /** Starts a pass over the current fields of the hash. */
   beginPass(root: number): void {
     this.#table.beginPass(root);
   }
 
-  /** As {@link scan}, but of the fields that have not been passed. */
+  /** Like {@link scan}, but visits only fields that the pass has not visited. */
   passSlice(cursor: number, count: number, visit: () => void): number {
     this.#visit = visit;
     return this.#table.scan(this.#open, cursor, count, this.#passEntry);
   }
 
-  /** Passes the field bytes[start, end) of the open hash and goes to it; false when that is not to be done. */
+  /**
+   * Marks the field bytes[start, end) of the open hash as visited and moves to it. Returns false if it is absent or
+   * already marked.
+   */
   passField(bytes: Uint8Array, start: number, end: number): boolean {
     const entry = this.#entry(this.#open, bytes, start, end);
     if (entry === 0 || !this.#table.pass(this.#open, entry)) return false;
     return this.#show(entry);
   }
 
-  // Changing: a field is looked for once, and what is done to it follows.
+  // Changes: `seek` looks up a field once, and the following call modifies it.
 
-  /** Opens this hash and looks for the field bytes[start, end), to change it; false when it is not there. */
+  /** Opens the hash and looks up the field bytes[start, end) for a change. Returns false if it does not exist. */
   seek(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     this.root = root;
     this.open(root);
@@ -165,15 +171,15 @@ export class Hash {
     return this.#sought !== 0;
   }
 
-  /** Goes to the field sought last, which is there. */
+  /** Moves to the field of the last `seek`, which must exist. */
   goToSought(): void {
     if (this.#openIsPacked) this.#showPair(this.#sought);
     else this.#showEntry(this.#sought);
   }
 
   /**
-   * Gives the field sought last, whose name this is, a value, and opens the hash anew; the field is added if it is
-   * not there. When it throws ArenaFullError, nothing has changed.
+   * Sets or adds the field of the last `seek`, whose name must be passed again, and reopens the hash. If it throws
+   * ArenaFullError, nothing has changed.
    */
   put(
     field: Uint8Array,
@@ -201,7 +207,7 @@ export class Hash {
     this.#open = this.root;
   }
 
-  /** Removes the field sought last, which is there, and opens the hash anew. */
+  /** Removes the field of the last `seek`, which must exist, and reopens the hash. */
   removeSought(): void {
     if (this.#openIsPacked) {
       this.root = this.#packed.remove(this.#open, this.#sought);
@@ -212,7 +218,7 @@ export class Hash {
     this.#arena.free(this.#sought);
   }
 
-  /** The root of an equal hash that shares nothing with this one. */
+  /** Returns the root of a deep copy. */
   copy(root: number): number {
     if (this.isPacked(root)) return this.#packed.copy(root);
     const copy = this.#createTable();
@@ -225,7 +231,7 @@ export class Hash {
     return copy;
   }
 
-  /** Frees up to so many fields; the root of what is left, 0 when all is gone. */
+  /** Frees up to `maxElements` fields. Returns the root of the remainder, or 0 if everything is freed. */
   freeSlice(root: number, maxElements: number): number {
     if (!this.isPacked(root)) {
       this.#table.freeSlice(root, maxElements);
@@ -235,15 +241,15 @@ export class Hash {
     return 0;
   }
 
-  /** Bytes that the hash takes in the arena; of large ones, what the fields take is estimated by a sample. */
+  /** Returns the arena bytes that the hash uses. For a large hash, field sizes are estimated from a sample. */
   memoryBytes(root: number): number {
     const own = this.#arena.capacity(root);
     return this.isPacked(root) ? own : own + this.#table.memoryBytes(root);
   }
 
   /**
-   * Moves blocks that the arena wants elsewhere, looking at about so many fields; the cursor to go on with, 0
-   * when it is through. Leaves the root in `root`.
+   * Moves blocks out of sparse slabs, checking about `maxElements` fields. Returns the next cursor, or 0 at the end.
+   * Stores the new root in `root`.
    */
   compactSlice(root: number, cursor: number, maxElements: number): number {
     this.root = root;
@@ -284,7 +290,7 @@ export class Hash {
     this.value.set(bytes, view, middle, middle + bytes[pair + 1]);
   }
 
-  /** Goes to the pair at `pair`, if one is there. */
+  /** Moves to the pair at `pair`. Returns false at the end of the block. */
   #showAt(pair: number): boolean {
     if (pair >= this.#packed.end(this.#open)) return false;
     this.#at = pair - ((this.#open & UNIT_MASK) << 3);
@@ -321,7 +327,7 @@ export class Hash {
     table.insertOrFree(root, this.#soughtHash, entry);
   }
 
-  /** As {@link put}, in a packed hash that has to become a table for it. */
+  /** Like {@link put}, for a packed hash that must first convert to a table. */
   #putConverted(
     field: Uint8Array,
     fieldStart: number,
@@ -372,7 +378,7 @@ export class Hash {
     this.#arena.free(root);
   }
 
-  /** The root of a table that is equal to a packed hash. */
+  /** Copies a packed hash into a new table and returns its root. */
   #tableOf(root: number): number {
     const packed = this.#packed;
     const table = this.#table;

@@ -1,12 +1,11 @@
 /**
- * A few short pairs of field and value in one block of the arena, in the order in which the fields were first
- * set: what small hashes and sets are. Nothing else per pair costs less memory, and looking through some dozens
- * of them is as fast as a table.
+ * The packed form of small hashes and sets: a few short field-value pairs in one arena block, in insertion order. This
+ * form uses the least memory per pair, and a linear search of a few dozen pairs is as fast as a table.
  *
- *     [count u32][bytes used u32], then of each pair [field length u8][value length u8][field][value]
+ *     [count u32][bytes used u32], then for each pair [field length u8][value length u8][field][value]
  *
- * Pairs are named by the byte offset of their start in the block's chunk; -1 is none. Methods that change a
- * block return where it is afterwards. A block that cannot take a pair (`takes`) is the caller's to convert.
+ * A pair is identified by its byte offset in the block's chunk; -1 means none. Methods that change a block return its
+ * new address. If a pair does not fit (`takes`), the caller must convert the block to a table.
  */
 import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -27,14 +26,14 @@ export class Packed {
     this.#words = arena.words;
   }
 
-  /** An empty block. */
+  /** Allocates an empty block. */
   create(): number {
     const root = this.#arena.alloc(HEADER);
     this.#setHeader(root, 0, HEADER);
     return root;
   }
 
-  /** Whether a pair of these lengths has room in place of the one at `old`, or besides all when that is -1. */
+  /** Whether a pair with these lengths fits as a replacement for `old`, or as a new pair if `old` is -1. */
   takes(root: number, old: number, fieldLength: number, valueLength: number): boolean {
     if (fieldLength > LONGEST || valueLength > LONGEST) return false;
     const words = this.#words[root >>> CHUNK_SHIFT];
@@ -60,7 +59,7 @@ export class Packed {
         pair = (pair + step) | 0;
         continue;
       }
-      // a step that stays is known before the next lengths are read, so the processor runs ahead
+      // While the lengths repeat, the step is known before the next read, so the CPU can run ahead.
       do {
         const from = (pair + PAIR_HEADER) | 0;
         if (tailOf(heldView, from, length) === tail) {
@@ -72,12 +71,12 @@ export class Packed {
     return -1;
   }
 
-  /** Where the first pair is, or would be. */
+  /** Returns the offset of the first pair, or the end if there is none. */
   first(root: number): number {
     return ((root & UNIT_MASK) << 3) + HEADER;
   }
 
-  /** Where the pair after one is, or would be. */
+  /** Returns the offset of the pair after `pair`, or the end if there is none. */
   after(root: number, pair: number): number {
     const held = this.#arena.bytes[root >>> CHUNK_SHIFT];
     return pair + PAIR_HEADER + held[pair] + held[pair + 1];
@@ -104,7 +103,7 @@ export class Packed {
     return this.#arena.bytes[root >>> CHUNK_SHIFT][pair + 1];
   }
 
-  /** Adds a pair whose field is not there. */
+  /** Appends a pair whose field does not exist yet. */
   append(
     root: number,
     field: Uint8Array,
@@ -133,7 +132,7 @@ export class Packed {
     return next;
   }
 
-  /** Gives the pair another value. */
+  /** Replaces the value of a pair. */
   setValue(root: number, pair: number, value: Uint8Array, start: number, end: number): number {
     const length = end - start;
     const change = length - this.valueLength(root, pair);
@@ -151,7 +150,7 @@ export class Packed {
     return change < 0 ? this.#shrink(next) : next;
   }
 
-  /** Takes the pair out. */
+  /** Removes a pair. */
   remove(root: number, pair: number): number {
     const after = this.after(root, pair);
     this.#moveTail(root, after, pair - after);
@@ -159,7 +158,7 @@ export class Packed {
     return this.#shrink(root);
   }
 
-  /** A block of the same bytes. */
+  /** Returns a copy of the block. */
   copy(root: number): number {
     const used = this.usedBytes(root);
     const next = this.#arena.alloc(used);
@@ -167,7 +166,7 @@ export class Packed {
     return next;
   }
 
-  /** Moves the block elsewhere; where it is now, the same place when the arena is full. */
+  /** Moves the block and returns its new address, or the old address if the arena is full. */
   move(root: number): number {
     const used = this.usedBytes(root);
     const next = this.#arena.allocOrNone(used);
@@ -191,7 +190,7 @@ export class Packed {
     copyBytes(views[to >>> CHUNK_SHIFT], toAt, views[from >>> CHUNK_SHIFT], fromAt, count);
   }
 
-  /** Moves what stands from `from` to the end of the pairs by `change` bytes; there is room. */
+  /** Shifts the bytes from `from` to the end of the pairs by `change` bytes. The block must be large enough. */
   #moveTail(root: number, from: number, change: number): void {
     const end = this.end(root);
     if (from < end) {
@@ -200,7 +199,7 @@ export class Packed {
     this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1] += change;
   }
 
-  /** Room for `wanted` bytes; moves the `used` bytes when the block does not have it. */
+  /** Ensures capacity for `wanted` bytes, moving the `used` bytes to a larger block if necessary. */
   #resize(root: number, used: number, wanted: number): number {
     if (wanted <= this.#arena.capacity(root)) return root;
     const next = this.#arena.alloc(wanted);

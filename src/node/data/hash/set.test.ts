@@ -14,7 +14,7 @@ function members(set: SetValue, root: number): string[] {
   return out;
 }
 
-test('a set is a set, small and large', () => {
+test('small and large sets behave like a JavaScript Set', () => {
   for (const [seed, names, steps] of [
     [1, 40, 3000],
     [2, 300, 5000],
@@ -57,7 +57,7 @@ test('a set is a set, small and large', () => {
   }
 });
 
-test('looking into another set does not move the position', () => {
+test('calling contains on another set does not move the position', () => {
   const arena = new Arena();
   const set = new SetValue(arena, [1, 2]);
   const build = (count: number): number => {
@@ -85,7 +85,7 @@ test('looking into another set does not move the position', () => {
   }
 });
 
-test('a copy and a walk of a set have all members, and a slice frees some', () => {
+test('a copy and a scan have all members, and a set can be freed in slices', () => {
   for (const size of [30, 1000]) {
     const arena = new Arena();
     const set = new SetValue(arena, [3, 4]);

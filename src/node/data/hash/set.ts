@@ -1,6 +1,6 @@
 /**
- * Sets of byte strings: hashes (hash.ts) whose values are empty, so with the same two forms, roots and rules for
- * positions. That costs a byte a member in packed ones and four in tables, for half the code.
+ * Implements the Redis set type as a hash (hash.ts) with empty values, so the same two forms and the same rules for
+ * roots and positions apply. This halves the code and costs one byte per member when packed and four in a table.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
@@ -18,7 +18,7 @@ export class SetValue {
     this.member = this.#hash.field;
   }
 
-  /** Where the set that was changed last is now. */
+  /** The current root of the most recently changed set. */
   get root(): number {
     return this.#hash.root;
   }
@@ -28,12 +28,12 @@ export class SetValue {
     return this.#hash.create();
   }
 
-  /** Reading is about this set from now on. */
+  /** Selects the set for subsequent reads. */
   open(root: number): void {
     this.#hash.open(root);
   }
 
-  /** Members of the open set. */
+  /** The number of members in the open set. */
   get size(): number {
     return this.#hash.size;
   }
@@ -43,81 +43,81 @@ export class SetValue {
     return this.#hash.isPacked(root);
   }
 
-  /** Goes to the member bytes[start, end) of the open set; false when it is not there. */
+  /** Moves to the member bytes[start, end) of the open set. Returns false if it does not exist. */
   has(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#hash.find(bytes, start, end);
   }
 
-  /** Is bytes[start, end) in this set? Neither opens it nor moves the position. */
+  /** Whether the set contains bytes[start, end). Does not open the set or move the position. */
   contains(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     return this.#hash.contains(root, bytes, start, end);
   }
 
-  /** Goes to the first member; false when there is none. */
+  /** Moves to the first member. Returns false if the set is empty. */
   first(): boolean {
     return this.#hash.first();
   }
 
-  /** Goes to the member after the one that `first` or `next` went to. */
+  /** Moves to the member after the one that `first` or `next` selected. */
   next(): boolean {
     return this.#hash.next();
   }
 
-  /** Goes to some member, each as likely as any other; false when there is none. */
+  /** Moves to a uniformly random member. Returns false if the set is empty. */
   random(prng: Prng): boolean {
     return this.#hash.random(prng);
   }
 
-  /** One step of a walk, as {@link Hash.scan}. */
+  /** Runs one scan step; see {@link Hash.scan}. */
   scan(cursor: number, count: number, visit: () => void): number {
     return this.#hash.scan(cursor, count, visit);
   }
 
-  /** As {@link Hash.beginPass}. */
+  /** See {@link Hash.beginPass}. */
   beginPass(root: number): void {
     this.#hash.beginPass(root);
   }
 
-  /** As {@link Hash.passSlice}. */
+  /** See {@link Hash.passSlice}. */
   passSlice(cursor: number, count: number, visit: () => void): number {
     return this.#hash.passSlice(cursor, count, visit);
   }
 
-  /** As {@link Hash.passField}. */
+  /** See {@link Hash.passField}. */
   passMember(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#hash.passField(bytes, start, end);
   }
 
-  /** Adds bytes[start, end) and opens the set anew; false when it is there already. */
+  /** Adds bytes[start, end) and reopens the set. Returns false if the member already exists. */
   add(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#hash.seek(root, bytes, start, end)) return false;
     this.#hash.put(bytes, start, end, NO_VALUE, 0, 0);
     return true;
   }
 
-  /** Removes bytes[start, end) and opens the set anew; false when it is not there. */
+  /** Removes bytes[start, end) and reopens the set. Returns false if the member does not exist. */
   remove(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (!this.#hash.seek(root, bytes, start, end)) return false;
     this.#hash.removeSought();
     return true;
   }
 
-  /** The root of an equal set that shares nothing with this one. */
+  /** Returns the root of a deep copy. */
   copy(root: number): number {
     return this.#hash.copy(root);
   }
 
-  /** Frees up to so many members; the root of what is left, 0 when all is gone. */
+  /** Frees up to `maxElements` members. Returns the root of the remainder, or 0 if everything is freed. */
   freeSlice(root: number, maxElements: number): number {
     return this.#hash.freeSlice(root, maxElements);
   }
 
-  /** Bytes that the set takes in the arena; of large ones, what the members take is estimated by a sample. */
+  /** Returns the arena bytes that the set uses. For a large set, member sizes are estimated from a sample. */
   memoryBytes(root: number): number {
     return this.#hash.memoryBytes(root);
   }
 
-  /** Moves blocks that the arena wants elsewhere, as {@link Hash.compactSlice}. */
+  /** Moves blocks out of sparse slabs; see {@link Hash.compactSlice}. */
   compactSlice(root: number, cursor: number, maxElements: number): number {
     return this.#hash.compactSlice(root, cursor, maxElements);
   }

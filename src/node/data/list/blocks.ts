@@ -1,28 +1,28 @@
 /**
- * The blocks of a list: elements in a row, with free space at either end, so that a push or a pop at an end moves
- * no bytes. A packed list is one such block; a large one is a chain of them (list.ts).
+ * Implements the blocks that store list elements. A block has free space at both ends, so a push or pop moves no bytes.
+ * A packed list is one block, and a large list is a chain of blocks (list.ts).
  *
- * Block, in the arena:
+ * Block layout in the arena:
  *
- *     word 0, 1   of the list: links of a node, count and form of a packed root
- *     word 2      start u16 | end u16 << 16: the bytes of the block that elements take
+ *     word 0, 1   used by the list: the links of a node, or the count and form of a packed root
+ *     word 2      start u16 | end u16 << 16: the byte range that the entries occupy
  *     word 3      count (12 bits) | long elements << 12 (10 bits) | capacity / 8 << 22 (10 bits)
  *     entries     0 to 253 bytes     [length u8][bytes][length u8]
  *                 to MOST_INLINE     [254][length u16][bytes][length u16][254]
  *                 longer             [255][address i32][255]; at the address: [length u32][bytes]
  *
- * An entry says its size at both ends, so a block is read in both directions.
+ * An entry stores its size at both ends, so a block can be read in both directions.
  *
- * Invariants: HEADER <= start <= end <= capacity <= NODE_BYTES; a block without elements has start = end.
+ * Invariants: HEADER <= start <= end <= capacity <= NODE_BYTES; an empty block has start = end.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
 /** Bytes before the first entry. */
 export const HEADER = 16;
-/** No block is larger. */
+/** The maximum size of a block. */
 export const NODE_BYTES = 4096;
-/** Elements up to here stand in the block; longer ones in arena blocks of their own. */
+/** Elements up to this length are stored inline. Each longer ("long") element has its own arena block. */
 export const MOST_INLINE = 1024;
 
 const MIDDLE = 254;
@@ -36,7 +36,7 @@ const COUNT_MASK = 0xfff;
 const LONG_MASK = 0x3ff;
 const CAPACITY_SHIFT = 22;
 
-/** Bytes of the entry of an element of `length` bytes. */
+/** Returns the entry size in bytes for an element of `length` bytes. */
 export function entryBytesOf(length: number): number {
   if (length < MIDDLE) return length + 2;
   return length <= MOST_INLINE ? length + MIDDLE_OVERHEAD : LONG_ENTRY;
@@ -44,7 +44,7 @@ export function entryBytesOf(length: number): number {
 
 export class ListBlocks {
   readonly #arena: Arena;
-  // what #passOver went over
+  // Results of `#passOver`.
   #boundary = 0;
   #passed = 0;
   #passedLong = 0;
@@ -53,7 +53,7 @@ export class ListBlocks {
     this.#arena = arena;
   }
 
-  /** A block without elements, of at least `bytes` bytes; words 0 and 1 are undefined. */
+  /** Allocates an empty block of at least `bytes` bytes. Words 0 and 1 are uninitialized. */
   make(bytes: number): number {
     const block = this.#arena.alloc(bytes);
     const words = this.#arena.words[block >>> CHUNK_SHIFT];
@@ -77,7 +77,7 @@ export class ListBlocks {
     return this.word(block, 3) & COUNT_MASK;
   }
 
-  /** How many of its elements have a block of their own. */
+  /** Returns the number of elements that have their own arena block. */
   longCount(block: number): number {
     return (this.word(block, 3) >>> 12) & LONG_MASK;
   }
@@ -94,7 +94,7 @@ export class ListBlocks {
     return this.word(block, 2) >>> 16;
   }
 
-  /** Bytes that entries take. */
+  /** Returns the bytes that the entries occupy. */
   used(block: number): number {
     const span = this.word(block, 2);
     return (span >>> 16) - (span & 0xffff);
@@ -120,7 +120,7 @@ export class ListBlocks {
     return (bytes[at - 3] | (bytes[at - 2] << 8)) + MIDDLE_OVERHEAD;
   }
 
-  /** Where the element `index` (0 to count) of the block starts, reached from the nearer end. */
+  /** Returns the offset of element `index` (0 to count), scanning from the nearer end. */
   offsetOf(block: number, index: number): number {
     const count = this.count(block);
     if (index <= count >> 1) {
@@ -133,7 +133,7 @@ export class ListBlocks {
     return offset;
   }
 
-  /** The address of a long element, 0 when the one at `offset` is not long. */
+  /** Returns the address of the long element at `offset`, or 0 if that element is inline. */
   longAt(block: number, offset: number): number {
     const at = ((block & UNIT_MASK) << 3) + offset;
     if (this.#arena.bytes[block >>> CHUNK_SHIFT][at] !== LONG) return 0;
@@ -146,8 +146,8 @@ export class ListBlocks {
   }
 
   /**
-   * Adds the entry of bytes[start, end) after the last or before the first; there must be room at that end. `long` is
-   * what `makeLong` has made for an element longer than MOST_INLINE, else 0.
+   * Adds bytes[start, end) at the head or tail, which must have enough free space. `long` is the result of `makeLong`
+   * for an element longer than MOST_INLINE, and 0 otherwise.
    */
   push(
     block: number,
@@ -187,7 +187,7 @@ export class ListBlocks {
     words[at + 2] = atHead ? (start + size) | (end << 16) : start | ((end - size) << 16);
   }
 
-  /** Puts an entry before `offset`; there must be room in the block, at whichever end. */
+  /** Inserts an entry before `offset`. The block must have enough free space, at either end. */
   insert(block: number, offset: number, bytes: Uint8Array, start: number, end: number): void {
     const long = end - start > MOST_INLINE ? this.makeLong(bytes, start, end) : 0;
     const at = this.#gap(block, offset, entryBytesOf(end - start));
@@ -196,7 +196,7 @@ export class ListBlocks {
     else this.#writeLong(block, at, long);
   }
 
-  /** Moves entries so that there are `size` bytes before the one at `offset`; returns where. */
+  /** Opens a gap of `size` bytes before the entry at `offset`, and returns the offset of the gap. */
   #gap(block: number, offset: number, size: number): number {
     const from = this.start(block);
     const to = this.end(block);
@@ -221,7 +221,7 @@ export class ListBlocks {
     return at;
   }
 
-  /** Removes `count` entries from `offset` on; returns where the entry after them starts then. */
+  /** Removes `count` entries starting at `offset`. Returns the new offset of the entry that follows them. */
   remove(block: number, offset: number, count: number): number {
     let stop = offset;
     for (let i = 0; i < count; i++) {
@@ -242,7 +242,7 @@ export class ListBlocks {
     return offset;
   }
 
-  /** Takes the entries block[from, to) and forgets all others; their long elements must be freed already. */
+  /** Keeps only the entries in block[from, to). The long elements of the other entries must already be freed. */
   keepOnly(block: number, from: number, to: number, count: number): void {
     this.#setSpan(block, from, to);
     this.setWord(block, 3, (this.word(block, 3) & ~COUNT_MASK) | count);
@@ -255,7 +255,7 @@ export class ListBlocks {
     this.#setSpan(block, HEADER, HEADER);
   }
 
-  /** Frees what the long elements of the block point to; the block must be freed or emptied next. */
+  /** Frees the block's long elements. The caller must then free or empty the block. */
   freeLongs(block: number): void {
     let left = this.longCount(block);
     for (let offset = this.start(block); left > 0; offset += this.entryBytesAt(block, offset)) {
@@ -266,8 +266,8 @@ export class ListBlocks {
   }
 
   /**
-   * Moves the entries within the block, all the free space to one end, or into a larger block (words 0 and 1 as
-   * they were) with some to spare, so that `size` more bytes fit at that end. Returns the block.
+   * Creates `size` bytes of free space at one end, by shifting the entries or by moving them to a larger block with
+   * spare capacity. Words 0 and 1 are preserved. Returns the block's address.
    */
   widen(block: number, atHead: boolean, size: number): number {
     const used = this.used(block);
@@ -298,7 +298,7 @@ export class ListBlocks {
     return next;
   }
 
-  /** Appends the entries of `right` to those of `left`, which has the room; `right` must be freed next. */
+  /** Appends the entries of `right` to `left`, which must have enough free space. The caller must then free `right`. */
   append(left: number, right: number): void {
     const end = this.end(left);
     const used = this.used(right);
@@ -308,7 +308,7 @@ export class ListBlocks {
     this.setWord(left, 3, this.word(left, 3) + (this.word(right, 3) & counts));
   }
 
-  /** Moves about the second half of the bytes to a new block and returns that. */
+  /** Moves about the second half of the bytes to a new block and returns the new block. */
   split(block: number): number {
     const start = this.start(block);
     const end = this.end(block);
@@ -325,7 +325,7 @@ export class ListBlocks {
     return next;
   }
 
-  /** Finds the boundary of entries nearest to `target`, and what stands before it. */
+  /** Finds the entry boundary nearest to `target` and counts the elements before it. */
   #passOver(block: number, start: number, target: number): void {
     let offset = start;
     this.#passed = 0;
@@ -340,7 +340,7 @@ export class ListBlocks {
     this.#boundary = offset;
   }
 
-  /** An equal block with copies of the long elements; words 0 and 1 are copied. */
+  /** Returns a copy of the block, including its long elements and words 0 and 1. */
   copy(block: number, bytes: number): number {
     const used = this.used(block);
     const next = this.make(bytes);
@@ -354,7 +354,7 @@ export class ListBlocks {
     return next;
   }
 
-  /** Gives a copied block long elements of its own; frees it when there is no memory for them. */
+  /** Copies the long elements of a copied block. Frees the block if the arena is full. */
   #copyLongs(block: number): void {
     let left = this.longCount(block);
     try {
@@ -365,7 +365,7 @@ export class ListBlocks {
         left--;
       }
     } catch (error) {
-      // those that are left are still the source's
+      // The remaining long elements still belong to the source.
       this.setWord(block, 3, this.word(block, 3) - left * ONE_LONG);
       this.freeLongs(block);
       this.#arena.free(block);
@@ -388,7 +388,7 @@ export class ListBlocks {
     return next;
   }
 
-  /** Moves the long elements of the block that lie in sparse places. */
+  /** Moves the block's long elements out of sparse slabs. */
   compactLongs(block: number): void {
     let left = this.longCount(block);
     for (let offset = this.start(block); left > 0; offset += this.entryBytesAt(block, offset)) {
@@ -414,7 +414,7 @@ export class ListBlocks {
     return sum;
   }
 
-  /** Writes the entry of an element that is not long to where there is room, or an entry of that size. */
+  /** Writes an inline entry at `offset`, into free space or over an entry of the same size. */
   overwrite(block: number, offset: number, bytes: Uint8Array, start: number, end: number): void {
     const chunk = block >>> CHUNK_SHIFT;
     const to = this.#arena.bytes[chunk];
@@ -435,7 +435,7 @@ export class ListBlocks {
     copyBytes(this.#arena.views[chunk], at, viewOf(bytes), start, length);
   }
 
-  /** A block of a long element. */
+  /** Allocates and fills the block of a long element. */
   makeLong(bytes: Uint8Array, start: number, end: number): number {
     const arena = this.#arena;
     const long = arena.alloc(LONG_HEADER + end - start);
@@ -454,7 +454,7 @@ export class ListBlocks {
     this.setWord(block, 3, this.word(block, 3) + ONE_LONG);
   }
 
-  /** If the element at `offset` is long: frees its bytes and counts one long element less. */
+  /** If the element at `offset` is long, frees its bytes and decrements the count of long elements. */
   freeLongAt(block: number, offset: number): void {
     const long = this.longAt(block, offset);
     if (long === 0) return;

@@ -1,7 +1,7 @@
 /**
- * How the blocks of a list hang together (see list.ts for the layout and the invariants): a packed root becoming a
- * chain, room at the ends and in the middle, nodes that come, go and merge. `root` is the list that a change is
- * about; each method that moves it leaves the new one there.
+ * Maintains the doubly linked chain of blocks ("nodes") of a list: converts a packed list to a chain, creates free
+ * space, and adds, removes and merges nodes. See list.ts for the layout and invariants. `root` identifies the list
+ * being changed, and a method that moves the root updates it.
  */
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { entryBytesOf, HEADER, type ListBlocks, MOST_INLINE, NODE_BYTES } from './blocks.ts';
@@ -12,7 +12,7 @@ export const LARGE = 1;
 export const ROOT_BYTES = 16;
 /** A new list holds elements of up to 14 bytes without moving. */
 export const FIRST_BYTES = 32;
-/** Neighbours with no more bytes than this together are merged. */
+/** Adjacent nodes are merged if their entries total at most this many bytes. */
 const LEAST_PAIR = NODE_BYTES / 2;
 
 export class ListChain {
@@ -35,7 +35,7 @@ export class ListChain {
     words[(this.root & UNIT_MASK) << 1] += change;
   }
 
-  /** The packed list this.root becomes a large one of one node, the same block. */
+  /** Converts the packed list at `root` to a large list whose only node is the same block. */
   unpack(): void {
     const blocks = this.#blocks;
     const node = this.root;
@@ -50,7 +50,7 @@ export class ListChain {
     this.root = root;
   }
 
-  /** A block with room for `size` more bytes at that end of the list, whose block there is `block`. */
+  /** Returns a head or tail block with `size` free bytes at that end. `block` is the current head or tail. */
   roomAtEnd(block: number, atHead: boolean, size: number): number {
     const blocks = this.#blocks;
     const used = blocks.used(block);
@@ -68,7 +68,7 @@ export class ListChain {
     return atHead ? blocks.widen(node, true, size) : node;
   }
 
-  /** Gives a block `size` more bytes of room at one end; returns where it is now. */
+  /** Creates `size` bytes of free space at one end of a block, and returns the block's new address. */
   widen(block: number, atHead: boolean, size: number): number {
     const packed = block === this.root;
     const wider = this.#blocks.widen(block, atHead, size);
@@ -79,7 +79,7 @@ export class ListChain {
     return wider;
   }
 
-  /** Lets a packed list that takes little of its block have a smaller one. */
+  /** Moves a packed list to a smaller block if it uses little of its current one. */
   shrink(root: number): void {
     const blocks = this.#blocks;
     const need = HEADER + blocks.used(root);
@@ -92,7 +92,7 @@ export class ListChain {
     }
   }
 
-  /** Puts an entry before `offset` of a block, splitting it if it must. */
+  /** Inserts an entry before `offset`, splitting the block if necessary. */
   insertAt(target: number, offset: number, bytes: Uint8Array, start: number, end: number): void {
     const blocks = this.#blocks;
     if (end - start > MOST_INLINE) this.unpack();
@@ -111,7 +111,7 @@ export class ListChain {
     blocks.insert(block, blocks.start(block) + relative, bytes, start, end);
   }
 
-  /** Splits a block and puts an entry `relative` bytes after where its first one starts. */
+  /** Splits a block and inserts an entry `relative` bytes after the start of its first entry. */
   #insertSplitting(
     block: number,
     relative: number,
@@ -128,19 +128,19 @@ export class ListChain {
     this.relink(right);
     const boundary = blocks.used(left);
     const size = entryBytesOf(end - start);
-    // at most half a block and half an entry: any entry fits into either part
+    // Each half holds at most half a block plus half an entry, so any entry fits into either.
     if (relative > boundary) {
       blocks.insert(right, blocks.start(right) + relative - boundary, bytes, start, end);
     } else {
       if (HEADER + boundary + size > blocks.capacity(left)) left = this.widen(left, false, size);
       blocks.insert(left, blocks.start(left) + relative, bytes, start, end);
     }
-    // the parts are smaller than the block was, whose neighbours may be small
+    // Each half may now be small enough to merge with its neighbor.
     this.joinPrevious(left);
     this.joinNext(right);
   }
 
-  /** Makes the neighbours of a node, or the root, point to it. */
+  /** Points the adjacent nodes, or the root, at `node`. */
   relink(node: number): void {
     const blocks = this.#blocks;
     const previous = blocks.word(node, 0);
@@ -151,7 +151,7 @@ export class ListChain {
     else blocks.setWord(next, 0, node);
   }
 
-  /** Takes a node that is not the only one out of the chain and frees it. */
+  /** Unlinks and frees a node, which must not be the only node. */
   unlink(node: number): void {
     const blocks = this.#blocks;
     const previous = blocks.word(node, 0);
@@ -163,14 +163,14 @@ export class ListChain {
     this.#arena.free(node);
   }
 
-  /** Removes a node with its elements; the only one stays, empty. */
+  /** Removes a node and its elements. The only node of a list is kept, empty. */
   drop(node: number): void {
     const blocks = this.#blocks;
     blocks.empty(node);
     if (blocks.word(node, 0) !== 0 || blocks.word(node, 1) !== 0) this.unlink(node);
   }
 
-  /** Merges a node with its neighbours as long as they are small; returns the node that has its elements. */
+  /** Merges a node with its neighbors while they are small. Returns the node that now holds its elements. */
   settle(node: number): number {
     for (let at = node; ; ) {
       const joined = this.joinNext(this.joinPrevious(at));
@@ -189,7 +189,7 @@ export class ListChain {
     return next === 0 ? node : this.#join(node, next, node);
   }
 
-  /** Merges two neighbours that are small; returns the merged node, or `otherwise`. */
+  /** Merges two adjacent nodes if they are small. Returns the merged node, or `otherwise`. */
   #join(left: number, right: number, otherwise: number): number {
     const blocks = this.#blocks;
     const size = blocks.used(right);

@@ -7,7 +7,7 @@ import { HEADER, ListBlocks, NODE_BYTES } from './blocks.ts';
 
 const LEAST_PAIR = NODE_BYTES / 2;
 
-/** A list and the array that it should be; every change is made to both. */
+/** A list and a model array. Every change is applied to both. */
 class Pair {
   readonly arena: Arena;
   readonly list: List;
@@ -75,7 +75,7 @@ class Pair {
   }
 }
 
-/** In how many pages of 64 KiB the elements begin. */
+/** Counts the 64 KiB pages in which the elements start. */
 function pages(list: List, root: number): number {
   const seen = new Map<Uint8Array, Set<number>>();
   list.open(root);
@@ -86,13 +86,13 @@ function pages(list: List, root: number): number {
   return [...seen.values()].reduce((sum, set) => sum + set.size, 0);
 }
 
-/** As toEqual, but says only where the first difference is. */
+/** Like toEqual, but reports only the index of the first difference. */
 function expectSame(actual: string[], expected: string[]): void {
   expect(actual.length).toBe(expected.length);
   expect(actual.findIndex((text, i) => text !== expected[i])).toBe(-1);
 }
 
-/** The bytes of `text` after three others: that what is given need not begin at 0. */
+/** Encodes `text` at offset 3, to test input that does not start at 0. */
 function toBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length + 3);
   for (let i = 0; i < text.length; i++) bytes[i + 3] = text.charCodeAt(i);
@@ -122,7 +122,7 @@ function must(condition: boolean, what: string): void {
   if (!condition) throw new Error(`wrong: ${what}`);
 }
 
-/** Fails when counts, links, sizes or the fill of blocks are not what list.ts says. */
+/** Fails if counts, links, sizes or block fill violate the invariants in list.ts. */
 function checkStructure(arena: Arena, blocks: ListBlocks, root: number): void {
   if (blocks.word(root, 1) === 0) {
     must(blocks.word(root, 0) === blocks.count(root), 'count of a packed list');
@@ -166,7 +166,7 @@ function freeAll(list: List, root: number, slice: number): void {
   for (let rest = root; rest !== 0; ) rest = list.freeSlice(rest, slice);
 }
 
-/** Takes all memory but what is left in open slabs; returns the blocks. */
+/** Allocates all memory except the free blocks of partly used slabs, and returns the blocks. */
 function fill(arena: Arena): number[] {
   const blocks: number[] = [];
   for (const bytes of [1 << 22, 1 << 16, 1 << 14]) {
@@ -181,7 +181,7 @@ function fill(arena: Arena): number[] {
 
 interface Shape {
   length(random: Prng): number;
-  /** How many elements the list tends to. */
+  /** The size that the list converges to. */
   target: number;
   steps: number;
 }
@@ -203,7 +203,7 @@ const SHAPES: Record<string, Shape> = {
   },
 };
 
-/** A text that is often the same as another of its length. */
+/** Returns a random text that often equals another text of the same length. */
 function draw(random: Prng, shape: Shape): string {
   return String.fromCharCode(97 + random.below(3)).repeat(shape.length(random));
 }
@@ -233,7 +233,7 @@ function step(pair: Pair, random: Prng, shape: Shape): void {
   }
 }
 
-/** Random changes of a list and of an array, with all comparisons on the way. */
+/** Applies random changes to a list and an array, and compares them repeatedly. */
 function follow(random: Prng, shape: Shape): void {
   const arena = new Arena();
   const pair = new Pair(arena);
@@ -261,11 +261,11 @@ function followFrom(seed: number, name: string): void {
   }
 }
 
-test.each(Object.keys(SHAPES))('a list is an array: %s', (name) => {
+test.each(Object.keys(SHAPES))('a list behaves like an array: %s', (name) => {
   followFrom(Math.floor(Math.random() * 2 ** 31), name);
 });
 
-test('the parts of a node that was split are merged with small neighbours', () => {
+test('the halves of a split node are merged with small neighbors', () => {
   followFrom(1_609_843_916, 'aroundTheLimits');
 });
 
@@ -286,7 +286,7 @@ test('a copy is equal and does not change with its source', () => {
   }
 });
 
-test('elements may be of any length, in the packed form and in the large one', () => {
+test('elements can have any length, in packed and large form', () => {
   const arena = new Arena();
   const pair = new Pair(arena);
   const lengths = [0, 1, 253, 254, 1024, 1025, 65_535, 65_536, 70_000, 5_000_000];
@@ -311,7 +311,7 @@ test('a list of one small element takes one small block', () => {
   expect(pair.list.memoryBytes(pair.root)).toBe(arena.usedBytes);
 });
 
-test('a queue does not grow, and what is left of a list that was longer takes little', () => {
+test('a queue of constant length does not grow, and a list that shrinks releases memory', () => {
   const arena = new Arena();
   const pair = new Pair(arena);
   for (let i = 0; i < 200; i++) pair.push(true, 'an element');
@@ -333,7 +333,7 @@ test('a queue does not grow, and what is left of a list that was longer takes li
   expect(large.arena.usedBytes).toBeLessThan(5 * NODE_BYTES);
 });
 
-test('nodes that are thinned out in the middle are merged', () => {
+test('nodes are merged after removals in the middle', () => {
   const arena = new Arena();
   const pair = new Pair(arena);
   for (let i = 0; i < 20_000; i++) pair.push(false, `element ${i}`);
@@ -348,7 +348,7 @@ test('nodes that are thinned out in the middle are merged', () => {
   expect(arena.usedBytes).toBe(0);
 });
 
-test('compaction keeps a list as it is and empties sparse memory', () => {
+test('compaction preserves the content of a list and empties sparse slabs', () => {
   for (const length of [200, 2000]) {
     const arena = new Arena();
     const others: Pair[] = [];
@@ -375,7 +375,7 @@ test('compaction keeps a list as it is and empties sparse memory', () => {
   }
 });
 
-test('a large list of 200,000 is read by index, cut and freed in slices', () => {
+test('a list of 200,000 elements can be indexed, trimmed and freed in slices', () => {
   const arena = new Arena();
   const pair = new Pair(arena);
   const model: string[] = [];
@@ -402,7 +402,7 @@ test('a large list of 200,000 is read by index, cut and freed in slices', () => 
   expect(arena.usedBytes).toBe(0);
 });
 
-test('a change that finds no memory leaves the list as it was', () => {
+test('a change that runs out of memory leaves the list unchanged', () => {
   const random = new Prng(21);
   for (const target of [0, 20, 3000]) {
     const arena = new Arena(1, 3);
@@ -435,7 +435,7 @@ test('a change that finds no memory leaves the list as it was', () => {
   }
 });
 
-test('a copy that finds no memory leaves nothing behind', () => {
+test('a copy that runs out of memory leaks nothing', () => {
   for (const longEvery of [3, 1000]) {
     const arena = new Arena(1, 3);
     const pair = new Pair(arena);

@@ -1,19 +1,19 @@
 /**
- * Lists: values of elements in an order of their own, pushed and popped at both ends at the same cost whatever
- * their size, outside of the JS heap.
+ * Implements the Redis list type in the arena. A push or pop at either end takes constant time.
  *
- * A small list is one block (blocks.ts) and that is its root; above NODE_BYTES, or with an element longer than
- * MOST_INLINE, it is a chain of such blocks ("nodes") with a root of its own. A large list stays large.
+ * A small (packed) list is one block (blocks.ts), which is also its root. Above NODE_BYTES, or with an element longer
+ * than MOST_INLINE, a list becomes a chain of blocks ("nodes") with a separate root. A large list never becomes packed
+ * again.
  *
  *     packed root   [count][PACKED][the rest of a block]
  *     large root    [count][LARGE][head][tail]
  *     node          [previous][next][the rest of a block]
  *
- * Invariants of a large list: head and tail are not 0; no node is empty but the only one of an empty list; two
- * neighbouring nodes that are neither head nor tail have more than LEAST_PAIR bytes of entries between them, unless
- * there was no memory to merge them.
+ * Invariants of a large list: head and tail are not 0. No node is empty, except the only node of an empty list. Two
+ * adjacent nodes that are neither head nor tail together hold more than LEAST_PAIR bytes of entries, unless there was
+ * no memory to merge them.
  *
- * When a change throws ArenaFullError, the list has not changed, but `root` may be elsewhere.
+ * If a change throws ArenaFullError, the content is unchanged, but `root` may have moved.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -21,20 +21,20 @@ import { entryBytesOf, HEADER, ListBlocks, MOST_INLINE } from './blocks.ts';
 import { FIRST_BYTES, LARGE, ListChain, PACKED, ROOT_BYTES } from './chain.ts';
 import { ListRemoval } from './removal.ts';
 
-/** What looking at a node costs, in elements, for the budgets of slices. */
+/** The cost of visiting a node, in elements, for slice budgets. */
 const NODE_COST = 8;
-/** MEMORY USAGE looks at so many nodes and takes the others to be like them. */
+/** MEMORY USAGE samples this many nodes and extrapolates. */
 const MOST_SAMPLED = 256;
 
 export class List {
-  /** The element that `seek`, `next` or `previous` went to; valid until the next change. */
+  /** The current element, set by `seek`, `next` and `previous`. It is valid until the next change. */
   readonly element = new ByteRange();
 
   readonly #arena: Arena;
   readonly #blocks: ListBlocks;
   readonly #chain: ListChain;
   readonly #removal: ListRemoval;
-  /** The list that reading is about. */
+  /** The root of the list that reads apply to. */
   #open = 0;
   #openIsPacked = true;
   // The position: a block, where its entries end, and the entry [#at, #after) in it.
@@ -52,7 +52,7 @@ export class List {
     this.#removal = new ListRemoval(arena, this.#blocks);
   }
 
-  /** Where the list that was changed last is now. */
+  /** The current root of the most recently changed list. */
   get root(): number {
     return this.#chain.root;
   }
@@ -66,7 +66,7 @@ export class List {
     return root;
   }
 
-  /** From now on reading is about this list. */
+  /** Selects the list for subsequent reads. */
   open(root: number): void {
     this.#open = root;
     this.#openIsPacked = this.isPacked(root);
@@ -82,7 +82,7 @@ export class List {
     return this.#blocks.word(root, 1) === PACKED;
   }
 
-  /** Goes to the element `index` (from 0) of the open list; false when there is none. */
+  /** Moves to the zero-based element `index` of the open list. Returns false if it does not exist. */
   seek(index: number): boolean {
     if (index < 0 || index >= this.size) return false;
     this.#find(this.#open, index);
@@ -91,7 +91,7 @@ export class List {
     return true;
   }
 
-  /** Goes to the element after the one last gone to. */
+  /** Moves to the next element. */
   next(): boolean {
     if (this.#after >= this.#end) {
       if (this.#openIsPacked || this.#block === 0) return false;
@@ -106,7 +106,7 @@ export class List {
     return true;
   }
 
-  /** Goes to the element before the one last gone to. */
+  /** Moves to the previous element. */
   previous(): boolean {
     if (this.#block === 0) return false;
     let before = this.#at;
@@ -154,7 +154,7 @@ export class List {
     }
   }
 
-  /** Puts bytes[start, end) before the element `index`; at the end when `index` is the size. */
+  /** Inserts bytes[start, end) before element `index`, or at the end if `index` equals the size. */
   insert(root: number, index: number, bytes: Uint8Array, start: number, end: number): void {
     const size = this.#blocks.word(root, 0);
     if (index <= 0 || index >= size) {
@@ -167,7 +167,7 @@ export class List {
     this.#chain.changeSize(1);
   }
 
-  /** Puts bytes[start, end) in the place of the element `index`, which must be there. */
+  /** Replaces element `index`, which must exist, with bytes[start, end). */
   replace(root: number, index: number, bytes: Uint8Array, start: number, end: number): void {
     this.#chain.root = root;
     this.#find(root, index);
@@ -180,12 +180,12 @@ export class List {
       blocks.overwrite(block, offset, bytes, start, end);
       return;
     }
-    // the new one first: nothing is lost when there is no memory for it
+    // Insert first, so that nothing is lost if the allocation fails.
     this.insert(root, index, bytes, start, end);
     this.removeRange(this.root, index + 1, 1);
   }
 
-  /** Removes `count` elements from `from` on, or as many of them as there are. */
+  /** Removes up to `count` elements, starting at index `from`. */
   removeRange(root: number, from: number, count: number): void {
     this.#chain.root = root;
     const blocks = this.#blocks;
@@ -202,7 +202,7 @@ export class List {
     }
     let block = this.#block;
     let offset = this.#at;
-    // the node before what goes, when there is one
+    // The node before the removed range, if there is one.
     let before = offset > blocks.start(block) ? block : blocks.word(block, 0);
     this.#chain.changeSize(-left);
     while (left > 0) {
@@ -221,8 +221,8 @@ export class List {
   }
 
   /**
-   * Removes at most `maxCount` elements equal to bytes[start, end), looking from the head or from the tail; returns
-   * how many.
+   * Removes up to `maxCount` elements equal to bytes[start, end), searching from the head or the tail. Returns the
+   * number removed.
    */
   removeEqual(
     root: number,
@@ -252,7 +252,7 @@ export class List {
         last = blocks.word(block, fromTail ? 1 : 0);
         this.#chain.drop(block);
       }
-      // only with what has been looked at already
+      // Merge only with nodes that were already searched.
       if (last !== 0) last = fromTail ? this.#chain.joinNext(last) : this.#chain.joinPrevious(last);
       block = next;
     }
@@ -260,7 +260,7 @@ export class List {
     return removed;
   }
 
-  /** An equal list that shares nothing with this one. */
+  /** Returns the root of a deep copy. */
   copy(root: number): number {
     const blocks = this.#blocks;
     if (this.isPacked(root)) return blocks.copy(root, HEADER + blocks.used(root));
@@ -287,8 +287,8 @@ export class List {
   }
 
   /**
-   * Frees about `maxElements` elements from the head (whole nodes). What is left is a list again; returns its root,
-   * 0 when nothing is left.
+   * Frees whole nodes from the head, within a budget of about `maxElements`. The remainder is a valid list. Returns its
+   * root, or 0 if everything is freed.
    */
   freeSlice(root: number, maxElements: number): number {
     const blocks = this.#blocks;
@@ -313,7 +313,7 @@ export class List {
     return 0;
   }
 
-  /** Bytes of all its blocks; estimated from the first nodes when there are many. */
+  /** Returns the arena bytes that the list uses. For a long list, this is estimated from the first nodes. */
   memoryBytes(root: number): number {
     const blocks = this.#blocks;
     const own = this.#arena.capacity(root);
@@ -330,15 +330,15 @@ export class List {
   }
 
   /**
-   * Moves blocks that lie in sparse places, as far as about `maxElements` elements cost; returns the cursor to go
-   * on with, 0 when the list is through; begins with 0.
+   * Moves blocks out of sparse slabs, within a budget of about `maxElements`. Start with cursor 0. Returns the next
+   * cursor, or 0 at the end.
    */
   compactSlice(root: number, cursor: number, maxElements: number): number {
     this.#chain.root = root;
     try {
       return this.#compact(root, cursor, maxElements);
     } catch (error) {
-      // no memory to move to: it stays where it is
+      // The arena is full, so the block is not moved.
       if (error instanceof ArenaFullError) return 0;
       throw error;
     }
@@ -371,7 +371,7 @@ export class List {
     return node === 0 ? 0 : index;
   }
 
-  /** The first or last block, with room for `size` more bytes there; frees `long` when there is no memory. */
+  /** Returns the head or tail block, with `size` free bytes at that end. Frees `long` if the arena is full. */
   #blockAtEnd(atHead: boolean, size: number, long: number): number {
     const blocks = this.#blocks;
     const { root } = this.#chain;
@@ -386,7 +386,7 @@ export class List {
     }
   }
 
-  /** Shows the entry at #at. */
+  /** Sets `element` to the entry at #at. */
   #show(): void {
     const chunk = this.#block >>> CHUNK_SHIFT;
     const bytes = this.#arena.bytes[chunk];
@@ -421,13 +421,13 @@ export class List {
     this.#after = this.#at + this.#blocks.entryBytesAt(this.#block, this.#at);
   }
 
-  /** Sets #block and #at to the element `index`, which must be there. */
+  /** Sets #block and #at to element `index`, which must exist. */
   #find(root: number, index: number): void {
     this.#findBlock(root, index);
     this.#at = this.#blocks.offsetOf(this.#block, index - this.#firstIndex);
   }
 
-  /** Sets #block to the block of the element `index`, by block counts from the nearer end. */
+  /** Sets #block to the block that holds element `index`, adding up block counts from the nearer end. */
   #findBlock(root: number, index: number): void {
     const blocks = this.#blocks;
     this.#firstIndex = 0;

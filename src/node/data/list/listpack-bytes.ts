@@ -1,7 +1,7 @@
 /**
- * How many bytes an element takes in Redis' listpacks. A list is named after what it would take in one (OBJECT
- * ENCODING), and nodes of streams are full when they would be there, so that trimming by whole nodes (`~`) takes
- * as many entries away.
+ * Computes how many bytes an element would use in a Redis listpack. That size determines what OBJECT ENCODING returns
+ * for a list. It also determines when a stream node is full, so that approximate trimming (`~`) removes as many entries
+ * as in Redis.
  */
 import { isInt64 } from '#node/data/int64.ts';
 
@@ -9,10 +9,10 @@ const MINUS = 0x2d;
 const ZERO = 0x30;
 const NINE = 0x39;
 
-/** A listpack without entries: its header and its end. */
+/** The size of an empty listpack: its header and terminator. */
 export const EMPTY_LISTPACK_BYTES = 7;
 
-/** Of an integer. */
+/** Returns the listpack size of an integer. */
 export function listpackIntegerBytes(value: number): number {
   if (value >= 0 && value < 2 ** 7) return 2;
   const magnitude = value < 0 ? -value - 1 : value;
@@ -22,11 +22,11 @@ export function listpackIntegerBytes(value: number): number {
   return magnitude < 2 ** 31 ? 6 : 10;
 }
 
-/** Of a string; what is an integer in its shortest form is kept as one. */
+/** Returns the listpack size of a string. A string that is a canonical integer is stored as an integer. */
 export function listpackEntryBytes(bytes: Uint8Array, start: number, end: number): number {
   const length = end - start;
   if (length <= 20 && bytes[start] <= NINE && isInt64(bytes, start, end)) {
-    // more than 32 bits
+    // The value needs more than 32 bits.
     if (length > 11) return 10;
     const isNegative = bytes[start] === MINUS;
     let value = 0;
@@ -39,7 +39,7 @@ export function listpackEntryBytes(bytes: Uint8Array, start: number, end: number
   return whole + backwardBytes(whole);
 }
 
-/** Of the length behind an element, by which it is read from its end. */
+/** Returns the size of the trailing length field, which allows reading an element backward. */
 function backwardBytes(length: number): number {
   if (length < 2 ** 7) return 1;
   if (length < 2 ** 14 - 1) return 2;

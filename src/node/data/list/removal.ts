@@ -1,6 +1,6 @@
 /**
- * Removing all elements of a block that are equal to something: one pass that moves runs of what stays together, so
- * that a block full of equal elements does not cost its square.
+ * Removes the elements of a list block that equal a given value, as LREM does. A single pass moves the runs of
+ * remaining elements together, so a block full of matches does not take quadratic time.
  */
 import { equalBytes } from '#base/bytes.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -18,8 +18,8 @@ export class ListRemoval {
   }
 
   /**
-   * Removes at most `maxCount` elements of the block that equal bytes[start, end), the first ones or the last ones;
-   * returns how many. The block may be empty then.
+   * Removes up to `maxCount` elements that equal bytes[start, end), from the head or the tail. Returns the number
+   * removed. The block may become empty.
    */
   run(
     block: number,
@@ -39,7 +39,7 @@ export class ListRemoval {
     const first = blocks.start(block);
     const stop = blocks.end(block);
     let removed = 0;
-    // the run that stays begins at `run` and goes to `to`
+    // The current run of kept entries starts at `run` and will be moved to `to`.
     let run = first;
     let to = first;
     for (let at = first; at < stop && removed < maxCount; ) {
@@ -70,7 +70,7 @@ export class ListRemoval {
     const first = blocks.start(block);
     const stop = blocks.end(block);
     let removed = 0;
-    // the run that stays ends at `run` and goes to where it ends at `to`
+    // The current run of kept entries ends at `run` and will be moved to end at `to`.
     let run = stop;
     let to = stop;
     for (let at = stop; at > first && removed < maxCount; ) {

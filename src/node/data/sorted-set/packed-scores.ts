@@ -1,34 +1,34 @@
 /**
- * The packed form of a sorted set: one block with the entries in order.
+ * The packed form of a small sorted set: one arena block with the entries in sorted order.
  *
  *     [count][used bytes | capacity / 8 << 16]  then entries  [score f64][length u8][member]
  *
- * Finding walks over all entries, which for so few is as fast as a table. Word 1 never has the bit TABLE, by which a
- * large sorted set is known.
+ * A lookup is a linear search, which is as fast as a table for so few entries. Word 1 never has the TABLE bit, which
+ * identifies a large sorted set.
  */
 import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
-/** A sorted set with more members, a longer one or more bytes is large. */
+/** A sorted set converts to the large form if it exceeds this member count, member length or total size. */
 export const MOST_PACKED = 64;
 const MOST_MEMBER_BYTES = 255;
 const MOST_BYTES = 4096;
 
 const HEADER = 8;
-/** The score and the length. */
+/** The offset of the member in an entry, after the score and the length. */
 const MEMBER = 9;
 const FIRST_BYTES = 32;
-/** A smaller block is not exchanged for a still smaller one. */
+/** Blocks of this size or smaller are not shrunk. */
 const LEAST_SHRUNK = 128;
 const USED_MASK = 0xffff;
 
 export class PackedScores {
-  /** The entry that `find`, `locate` or `seek` went to, in bytes from the start of the block, and its rank. */
+  /** The byte offset in the block, and the rank, of the entry that `find`, `locate` or `seek` selected. */
   offset = 0;
   rank = 0;
 
   readonly #arena: Arena;
-  /** Where the entries of the block that `seek` saw last begin; see `forget`. */
+  /** Cached entry offsets of the block that `seek` used last; see `forget`. */
   readonly #offsets = new Int32Array(MOST_PACKED);
   #isIndexed = false;
 
@@ -44,13 +44,13 @@ export class PackedScores {
     return this.#arena.words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1];
   }
 
-  /** Whether one more member of `length` bytes may stand in a packed sorted set. */
+  /** Whether another member of `length` bytes fits in the packed form. */
   hasRoom(root: number, length: number): boolean {
     if (length > MOST_MEMBER_BYTES || this.size(root) >= MOST_PACKED) return false;
     return HEADER + this.#used(root) + MEMBER + length <= MOST_BYTES;
   }
 
-  /** Goes to the entry of the member bytes[start, end); false when there is none. */
+  /** Moves to the entry of the member bytes[start, end). Returns false if it does not exist. */
   find(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     const own = this.#arena.bytes[root >>> CHUNK_SHIFT];
     const ownView = this.#arena.views[root >>> CHUNK_SHIFT];
@@ -71,13 +71,13 @@ export class PackedScores {
         this.offset = at - MEMBER - base;
         return true;
       }
-      // not by `size`: this is known before that is read, so the processor runs ahead
+      // Use `length`, not `size`: it does not depend on the read, so the CPU can run ahead.
       at += length + MEMBER;
     }
     return false;
   }
 
-  /** Goes to the first entry that is not before (score, bytes[start, end)), maybe the end. */
+  /** Moves to the first entry at or after (score, bytes[start, end)), or to the end. */
   locate(root: number, score: number, bytes: Uint8Array, start: number, end: number): void {
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
     const base = (root & UNIT_MASK) << 3;
@@ -94,7 +94,7 @@ export class PackedScores {
     this.rank = rank;
   }
 
-  /** How many entries have a lower score, or with `inclusive` not a higher one. */
+  /** Counts the entries with a lower score, or also an equal score if `inclusive`. */
   countBelow(root: number, score: number, inclusive: boolean): number {
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
     const count = this.size(root);
@@ -108,7 +108,9 @@ export class PackedScores {
     return rank;
   }
 
-  /** How many entries have a lower member, or with `inclusive` not a higher one, when all scores are equal. */
+  /**
+   * Counts the entries with a lower member, or also an equal member if `inclusive`. Assumes that all scores are equal.
+   */
   countBelowMember(
     root: number,
     bytes: Uint8Array,
@@ -127,7 +129,7 @@ export class PackedScores {
     return rank;
   }
 
-  /** Goes to the entry of this rank, which must be there. */
+  /** Moves to the entry with this rank, which must exist. */
   seek(root: number, rank: number): void {
     const offsets = this.#offsets;
     if (!this.#isIndexed) {
@@ -143,7 +145,7 @@ export class PackedScores {
     this.offset = offsets[rank];
   }
 
-  /** The next `seek` may be in another block. */
+  /** Invalidates the cached offsets, because the next `seek` may use another block. */
   forget(): void {
     this.#isIndexed = false;
   }
@@ -162,7 +164,7 @@ export class PackedScores {
     return ((root & UNIT_MASK) << 3) + offset + MEMBER;
   }
 
-  /** Adds a member that is not there, for which there `hasRoom`; returns the root. */
+  /** Adds a new member and returns the root. `hasRoom` must be true. */
   insert(oldRoot: number, score: number, bytes: Uint8Array, start: number, end: number): number {
     let root = oldRoot;
     const length = end - start;
@@ -195,7 +197,7 @@ export class PackedScores {
     this.#isIndexed = false;
   }
 
-  /** Gives what takes little of its block a smaller one; returns the root. */
+  /** Moves the entries to a smaller block if they use little of the current one. Returns the root. */
   shrink(root: number): number {
     const need = HEADER + this.#used(root);
     const capacity = this.#capacity(root);
@@ -203,7 +205,7 @@ export class PackedScores {
     return this.#moveTo(root, need + (need >> 3));
   }
 
-  /** Moves the block to another one. */
+  /** Moves the block to a new address. */
   relocate(root: number): number {
     return this.#moveTo(root, this.#capacity(root));
   }
@@ -246,7 +248,7 @@ export class PackedScores {
     return next;
   }
 
-  /** Copies the entries to a new block, all of it but the capacity. */
+  /** Copies the entries and counts to a new block, which keeps its own capacity. */
   #copyInto(next: number, root: number, bytes: number): void {
     const { views } = this.#arena;
     const from = ((root & UNIT_MASK) << 3) + HEADER;
@@ -255,7 +257,7 @@ export class PackedScores {
     this.#change(next, this.size(root), bytes - HEADER);
   }
 
-  /** Below, at or above 0 as the member at `offset` is less than, equal to or greater than bytes[start, end). */
+  /** Compares the member at `offset` with bytes[start, end). Returns a negative number, 0 or a positive number. */
   #compare(root: number, offset: number, bytes: Uint8Array, start: number, end: number): number {
     const own = this.#arena.bytes[root >>> CHUNK_SHIFT];
     const from = ((root & UNIT_MASK) << 3) + offset + MEMBER;

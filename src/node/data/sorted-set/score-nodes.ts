@@ -1,12 +1,13 @@
 /**
- * The nodes of a score tree (score-tree.ts): arena blocks of 1 KiB.
+ * The node layout and node operations of the B+-tree that orders a large sorted set (score-tree.ts). Each node is a 1
+ * KiB arena block.
  *
- *     leaf    [count][next][previous][-]   84 scores at byte 16, 84 addresses of entries at byte 688
- *     inner   [count | INNER][-][-][-]     50 separators: scores at byte 16, addresses of entries at byte 416;
- *                                          50 children at byte 616; the entries below each at byte 816
+ *     leaf    [count][next][previous][-]   84 scores at byte 16, 84 entry addresses at byte 688
+ *     inner   [count | INNER][-][-][-]     50 separators: scores at byte 16, entry addresses at byte 416;
+ *                                          50 children at byte 616; their subtree entry counts at byte 816
  *
- * A separator is the first entry below its child; that of child 0 is not kept (it is wherever a separator for the
- * node itself stands, further up).
+ * A separator is the first entry in its child's subtree. The separator of child 0 is not stored here: it is the node's
+ * own separator, in an ancestor.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
@@ -18,9 +19,9 @@ const MOST_RESERVED = 16;
 
 const INNER = 0x10000;
 const COUNT_MASK = 0xffff;
-/** In floats from the start of a node. */
+/** Offset from the start of a node, in floats. */
 export const SCORES = 2;
-/** In words from the start of a node. */
+/** Offsets from the start of a node, in words. */
 export const LEAF_ENTRIES = 172;
 export const SEPARATOR_ENTRIES = 104;
 export const CHILDREN = 154;
@@ -30,7 +31,7 @@ const PREVIOUS = 2;
 
 export class ScoreNodes {
   readonly #arena: Arena;
-  /** Blocks for nodes to come. */
+  /** Preallocated blocks for future nodes. */
   readonly #reserve = new Int32Array(MOST_RESERVED);
   #reserved = 0;
 
@@ -38,7 +39,7 @@ export class ScoreNodes {
     this.#arena = arena;
   }
 
-  /** Sees to it that so many nodes can be made without failure; has changed nothing when it throws. */
+  /** Preallocates blocks so that creating `count` nodes cannot fail. If it throws, no tree has changed. */
   reserve(count: number): void {
     while (this.#reserved < count) {
       this.#reserve[this.#reserved] = this.#arena.alloc(NODE_BYTES);
@@ -62,7 +63,7 @@ export class ScoreNodes {
     return (this.#word(node, 0) & INNER) !== 0;
   }
 
-  /** Entries of a leaf, children of an inner node. */
+  /** Returns the number of entries in a leaf, or of children in an inner node. */
   count(node: number): number {
     return this.#word(node, 0) & COUNT_MASK;
   }
@@ -75,12 +76,12 @@ export class ScoreNodes {
     return this.#word(leaf, PREVIOUS);
   }
 
-  /** A score of a leaf; the score of a separator of an inner node. */
+  /** Returns the score at index `at` of a leaf, or of the separator at that index of an inner node. */
   score(node: number, at: number): number {
     return this.#arena.floats[node >>> CHUNK_SHIFT][(node & UNIT_MASK) + SCORES + at];
   }
 
-  /** An entry of a leaf; the entry of a separator of an inner node. */
+  /** Returns the entry at index `at` of a leaf, or of the separator at that index of an inner node. */
   entry(node: number, at: number): number {
     return this.#word(node, (this.isInner(node) ? SEPARATOR_ENTRIES : LEAF_ENTRIES) + at);
   }
@@ -93,7 +94,7 @@ export class ScoreNodes {
     return this.#word(node, CHILDREN + at);
   }
 
-  /** Entries below a child. */
+  /** Returns the number of entries in a child's subtree. */
   below(node: number, at: number): number {
     return this.#word(node, COUNTS + at);
   }
@@ -119,13 +120,13 @@ export class ScoreNodes {
     this.#setWord(node, SEPARATOR_ENTRIES + at, entry);
   }
 
-  /** All entries below a node. */
+  /** Returns the number of entries in a node's subtree. */
   total(node: number): number {
     const count = this.count(node);
     return this.isInner(node) ? this.totalBefore(node, count) : count;
   }
 
-  /** Entries below the first `count` children of an inner node. */
+  /** Returns the number of entries in the subtrees of the first `count` children. */
   totalBefore(node: number, count: number): number {
     const words = this.#arena.words[node >>> CHUNK_SHIFT];
     const from = ((node & UNIT_MASK) << 1) + COUNTS;
@@ -135,12 +136,12 @@ export class ScoreNodes {
     return sum;
   }
 
-  /** There are `change` more entries below a child. */
+  /** Adds `change` to the entry count of a child's subtree. */
   addBelow(node: number, at: number, change: number): void {
     this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << 1) + COUNTS + at] += change;
   }
 
-  /** Puts an entry at a place of a leaf that is not full. */
+  /** Inserts an entry at index `at` of a leaf that is not full. */
   putEntry(leaf: number, at: number, score: number, entry: number): void {
     const chunk = leaf >>> CHUNK_SHIFT;
     const words = this.#arena.words[chunk];
@@ -173,7 +174,7 @@ export class ScoreNodes {
     words[base << 1] = count;
   }
 
-  /** Puts a child with its separator at a place of an inner node that is not full. */
+  /** Inserts a child and its separator at index `at` of an inner node that is not full. */
   putChild(
     node: number,
     at: number,
@@ -194,7 +195,7 @@ export class ScoreNodes {
     this.#addToCount(node, -1);
   }
 
-  /** Makes room for `count` at the start of `right`, and moves as many there from the end of `left`. */
+  /** Moves the last `count` items of `left` to the start of `right`. */
   moveRight(left: number, right: number, count: number): void {
     this.move(right, 0, right, count, this.count(right));
     this.move(left, this.count(left) - count, right, 0, count);
@@ -202,7 +203,7 @@ export class ScoreNodes {
     this.#addToCount(right, count);
   }
 
-  /** Moves the first `count` of `right` to the end of `left`. */
+  /** Moves the first `count` items of `right` to the end of `left`. */
   moveLeft(left: number, right: number, count: number): void {
     this.move(right, 0, left, this.count(left), count);
     this.move(right, count, right, 0, this.count(right) - count);
@@ -210,7 +211,7 @@ export class ScoreNodes {
     this.#addToCount(right, -count);
   }
 
-  /** Copies `count` entries or children from one place to another, within a node or between two of a kind. */
+  /** Copies `count` entries or children within a node, or between two nodes of the same kind. */
   move(from: number, fromAt: number, to: number, toAt: number, count: number): void {
     if (count <= 0) return;
     const inner = this.isInner(from);
@@ -248,7 +249,7 @@ export class ScoreNodes {
     if (previous !== 0) this.#setWord(previous, NEXT, next);
   }
 
-  /** Moves a node to another block, frees the old one and returns the new one; the parent is the caller's. */
+  /** Moves a node to a new block, frees the old block and returns the new one. The caller must update the parent. */
   relocate(node: number): number {
     const arena = this.#arena;
     const to = arena.alloc(NODE_BYTES);

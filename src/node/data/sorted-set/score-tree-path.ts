@@ -1,21 +1,21 @@
 /**
- * Changes of a score tree (score-tree.ts has the layout and the invariants) at the end of a path: the nodes from the
- * top to a leaf, and the place in each. Adding splits full nodes on the way up, removing merges underfull ones with a
- * neighbour, or takes from it.
+ * Inserts into and removes from the B+-tree of a sorted set along a path: the nodes from the top to a leaf, with an
+ * index in each. An insertion splits full nodes on the way up. A removal merges an underfull node with a sibling or
+ * borrows from it. See score-tree.ts for the layout and invariants.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { MOST_IN_INNER, MOST_IN_LEAF, type ScoreNodes } from './score-nodes.ts';
 
 export const LEAST_IN_LEAF = 28;
 export const LEAST_IN_INNER = 16;
-/** Two neighbours with no more than this together become one; with more, each gets half. */
+/** Two siblings with at most this many items in total are merged. Otherwise each gets half. */
 const MERGED_IN_LEAF = 63;
 const MERGED_IN_INNER = 38;
 const MOST_HEIGHT = 16;
 const TOP = 4;
 const HEIGHT = 5;
 
-/** At which edge of the tree a split was, if the new entry was the very first or the very last. */
+/** The edge of the tree at which a split happens, if the new entry is the first or last of the whole tree. */
 const LEFT_EDGE = -1;
 const NO_EDGE = 0;
 const RIGHT_EDGE = 1;
@@ -37,7 +37,7 @@ export class ScoreTreePath {
     return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + TOP];
   }
 
-  /** How many inner nodes stand above a leaf. */
+  /** Returns the number of inner levels above the leaves. */
   height(root: number): number {
     return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + HEIGHT];
   }
@@ -49,7 +49,7 @@ export class ScoreTreePath {
     words[at + HEIGHT] = height;
   }
 
-  /** How many entries come before the place that the path leads to. */
+  /** Returns the number of entries before the path's position. */
   rank(root: number): number {
     const height = this.height(root);
     let rank = this.places[height];
@@ -59,7 +59,7 @@ export class ScoreTreePath {
     return rank;
   }
 
-  /** Puts an entry at the place that the path leads to. */
+  /** Inserts an entry at the path's position. */
   put(root: number, score: number, entry: number): void {
     const nodes = this.#nodes;
     const height = this.height(root);
@@ -89,7 +89,7 @@ export class ScoreTreePath {
     this.#addChild(root, height, right, edge);
   }
 
-  /** Removes the entry that the path leads to. */
+  /** Removes the entry at the path's position. */
   cut(root: number): void {
     const nodes = this.#nodes;
     const height = this.height(root);
@@ -104,7 +104,7 @@ export class ScoreTreePath {
     if (count < LEAST_IN_LEAF && height > 0) this.#fill(root, height);
   }
 
-  /** The node at this level of the path begins with another entry than it did. */
+  /** Updates the separator after the first entry of the path's node at `level` has changed. */
   repairSeparator(level: number, score: number, entry: number): void {
     for (let above = level - 1; above >= 0; above--) {
       if (this.places[above] === 0) continue;
@@ -113,21 +113,21 @@ export class ScoreTreePath {
     }
   }
 
-  /** There are `change` more entries below the node at this level of the path. */
+  /** Adds `change` to the subtree counts in the ancestors of the path's node at `level`. */
   #addBelow(level: number, change: number): void {
     for (let above = level - 1; above >= 0; above--) {
       this.#nodes.addBelow(this.nodes[above], this.places[above], change);
     }
   }
 
-  /** Blocks for all the nodes that splitting the leaf will take, so that it cannot fail half-way. */
+  /** Preallocates all nodes that splitting the leaf needs, so that the split cannot fail halfway. */
   #reserve(height: number): void {
     let level = height - 1;
     while (level >= 0 && this.#nodes.count(this.nodes[level]) === MOST_IN_INNER) level--;
     this.#nodes.reserve(height - level + (level < 0 ? 1 : 0));
   }
 
-  /** The node at `bottom` of the path was split, `added` is its new right neighbour. */
+  /** Adds `added`, the new right sibling of the split node at level `bottom`, to its parent. */
   #addChild(root: number, bottom: number, added: number, edge: number): void {
     const nodes = this.#nodes;
     let right = added;
@@ -164,7 +164,7 @@ export class ScoreTreePath {
     nodes.putChild(node, at, score, nodes.entry(child, 0), child, nodes.total(child));
   }
 
-  /** The node at `bottom` of the path has too little: it gets from a neighbour, or becomes one with it. */
+  /** Rebalances the underfull node at level `bottom` by borrowing from a sibling or merging with it. */
   #fill(root: number, bottom: number): void {
     const nodes = this.#nodes;
     for (let level = bottom; level > 0; level--) {

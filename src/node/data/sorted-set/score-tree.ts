@@ -1,14 +1,14 @@
 /**
- * The order of a large sorted set: a B+-tree of 1 KiB nodes (score-nodes.ts) with entries in the order (score, bytes
- * of the member), and the number of entries below each child, for ranks. An entry is the one that the member table
- * has: [score f64][length u32][0 u32][member]. The tree is named by the root block of its sorted set: word 4 is the
- * node at the top, word 5 how many inner nodes stand above a leaf.
+ * Implements the B+-tree that orders a large sorted set by (score, member bytes). Nodes are 1 KiB (score-nodes.ts) and
+ * store the entry count of each child's subtree, for ranks. Entries are shared with the member table: [score
+ * f64][length u32][0 u32][member]. A tree is identified by the root block of its sorted set: word 4 is the top node,
+ * and word 5 is the number of inner levels.
  *
- * Invariants: every separator is the first entry below its child, so removing that entry, or changing its score,
- * repairs the separator: exactly one names the first entry of a leaf, at the lowest level where the way down does
- * not go to child 0. Inner nodes have two children at least. Nodes that are neither at the left nor at the right edge
- * have LEAST_IN_LEAF or LEAST_IN_INNER; those at an edge may have fewer, because growth at an edge leaves full
- * nodes behind.
+ * Invariants: every separator is the first entry in its child's subtree, so removing that entry or changing its score
+ * must update the separator. Exactly one separator refers to the first entry of a leaf, at the lowest level where the
+ * path does not take child 0. Inner nodes have at least two children. Nodes that are not at the left or right edge have
+ * at least LEAST_IN_LEAF or LEAST_IN_INNER items. Edge nodes may have fewer, because a split at an edge keeps the old
+ * node full.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import {
@@ -25,18 +25,18 @@ import { ScoreTreePath } from './score-tree-path.ts';
 /** Where an entry's member begins. */
 const MEMBER = 16;
 const SHORT_ENTRY_WORDS = 9;
-/** For estimates: so many leaves are looked at, and an inner node is taken to have so many children. */
+/** Memory estimates sample this many leaves and assume this many children per inner node. */
 const MOST_SAMPLED = 128;
 const USUAL_CHILDREN = 34;
 
 export class ScoreTree {
-  /** Where `seek`, `next` and `previous` stand; valid until the next change. */
+  /** The position set by `seek`, `next` and `previous`. It is valid until the next change. */
   leaf = 0;
   index = 0;
 
   readonly #arena: Arena;
   readonly #nodes: ScoreNodes;
-  /** The way from the top to a leaf, and the place in each node on it. */
+  /** The path from the top to a leaf, with the index in each node. */
   readonly #way: ScoreTreePath;
   readonly #path: Int32Array;
   readonly #place: Int32Array;
@@ -49,12 +49,12 @@ export class ScoreTree {
     this.#place = this.#way.places;
   }
 
-  /** An empty tree in this root block. */
+  /** Creates an empty tree in this root block. */
   initialize(root: number): void {
     this.#way.setTop(root, this.#nodes.makeLeaf(), 0);
   }
 
-  /** Adds an entry whose score and member are given again. */
+  /** Adds an entry. The caller also passes the entry's score and member. */
   insert(
     root: number,
     score: number,
@@ -83,13 +83,13 @@ export class ScoreTree {
     this.#way.put(root, score, entry);
   }
 
-  /** Removes the entry of this score and member, which must be there. */
+  /** Removes the entry with this score and member, which must exist. */
   remove(root: number, score: number, bytes: Uint8Array, start: number, end: number): void {
     this.#descend(root, score, bytes, start, end);
     this.#way.cut(root);
   }
 
-  /** Gives the entry of this member another score. */
+  /** Changes the score of a member's entry. */
   changeScore(
     root: number,
     oldScore: number,
@@ -117,19 +117,19 @@ export class ScoreTree {
     try {
       this.insert(root, score, entry, bytes, start, end);
     } catch (error) {
-      // no memory to split a leaf; where it was, there is room
+      // There was no memory to split a leaf. The entry's old position still has space.
       this.insert(root, oldScore, entry, bytes, start, end);
       throw error;
     }
   }
 
-  /** How many entries come before the one of this score and member. */
+  /** Returns the number of entries before the one with this score and member. */
   rankOf(root: number, score: number, bytes: Uint8Array, start: number, end: number): number {
     this.#descend(root, score, bytes, start, end);
     return this.#way.rank(root);
   }
 
-  /** How many entries have a lower score, or with `inclusive` not a higher one. */
+  /** Counts the entries with a lower score, or also an equal score if `inclusive`. */
   countBelow(root: number, score: number, inclusive: boolean): number {
     const height = this.#way.height(root);
     let node = this.#way.top(root);
@@ -152,7 +152,9 @@ export class ScoreTree {
     return this.#way.rank(root);
   }
 
-  /** How many entries have a lower member, or with `inclusive` not a higher one, when all scores are equal. */
+  /**
+   * Counts the entries with a lower member, or also an equal member if `inclusive`. Assumes that all scores are equal.
+   */
   countBelowMember(
     root: number,
     bytes: Uint8Array,
@@ -184,7 +186,10 @@ export class ScoreTree {
     return this.#way.rank(root);
   }
 
-  /** The last entry that is not after (score, bytes[start, end)), the first when all are; there must be one. */
+  /**
+   * Returns the last entry at or before (score, bytes[start, end)), or else the first entry. The tree must not be
+   * empty.
+   */
   findNotAfter(root: number, score: number, bytes: Uint8Array, start: number, end: number): number {
     this.#descend(root, score, bytes, start, end);
     const height = this.#way.height(root);
@@ -195,11 +200,11 @@ export class ScoreTree {
       const entry = nodes.leafEntry(leaf, at);
       if (this.#compareMember(entry, bytes, start, end) === 0) return entry;
     }
-    // separators lead to a leaf that begins before it, if any does
+    // The separators lead to a leaf that starts before the search key, if such a leaf exists.
     return nodes.leafEntry(leaf, at === 0 ? 0 : at - 1);
   }
 
-  /** Goes to the entry of this rank, which must be there. */
+  /** Moves to the entry with this rank, which must exist. */
   seek(root: number, rank: number): void {
     const height = this.#way.height(root);
     let node = this.#way.top(root);
@@ -223,8 +228,8 @@ export class ScoreTree {
   }
 
   /**
-   * Reads the beginnings of `count` entries from the one gone to on, forwards or back, as {@link Arena.touch} does and
-   * for the same reason: they lie all over the arena.
+   * Prefetches `count` entries from the current position, forward or backward, because they are scattered across the
+   * arena. See {@link Arena.touch}.
    */
   touchAhead(count: number, reverse: boolean): number {
     const { words } = this.#arena;
@@ -241,7 +246,7 @@ export class ScoreTree {
         const entry = ofLeaf[at];
         const chunk = words[entry >>> CHUNK_SHIFT];
         const first = (entry & UNIT_MASK) << 1;
-        // a short member may end in the next line of the cache
+        // Even a short member may end in the next cache line.
         seen ^= chunk[first] ^ chunk[Math.min(first + SHORT_ENTRY_WORDS, chunk.length - 1)];
       }
       left -= taken;
@@ -250,7 +255,7 @@ export class ScoreTree {
     return seen;
   }
 
-  /** Goes to the next entry; false, and nowhere, when there is none. */
+  /** Moves to the next entry. Returns false, without moving, if there is none. */
   next(): boolean {
     if (this.leaf === 0) return false;
     if (this.index + 1 < this.#nodes.count(this.leaf)) {
@@ -264,7 +269,7 @@ export class ScoreTree {
     return true;
   }
 
-  /** Goes to the entry before. */
+  /** Moves to the previous entry. */
   previous(): boolean {
     if (this.leaf === 0) return false;
     if (this.index > 0) {
@@ -278,25 +283,22 @@ export class ScoreTree {
     return true;
   }
 
-  /** The score of the entry gone to. */
+  /** The score of the current entry. */
   get score(): number {
     return this.#nodes.score(this.leaf, this.index);
   }
 
-  /** The entry gone to. */
+  /** The address of the current entry. */
   get entry(): number {
     return this.#nodes.leafEntry(this.leaf, this.index);
   }
 
-  /** How many entries the leaf gone to has. */
+  /** The number of entries in the current leaf. */
   get leafCount(): number {
     return this.#nodes.count(this.leaf);
   }
 
-  /**
-   * Moves the nodes on the way to the leaf that `seek` has just gone to out of sparse places; `leaf` is where it is
-   * then.
-   */
+  /** Moves the nodes on the path of the last `seek` out of sparse slabs, and updates `leaf`. */
   compactPath(root: number): void {
     const height = this.#way.height(root);
     for (let level = 0; level <= height; level++) {
@@ -310,7 +312,7 @@ export class ScoreTree {
     this.leaf = this.#path[height];
   }
 
-  /** The entry of this score and member, which must be there, is at another address now. */
+  /** Updates the address of the entry with this score and member, which must exist. */
   replaceEntry(
     root: number,
     score: number,
@@ -343,8 +345,8 @@ export class ScoreTree {
   }
 
   /**
-   * Frees nodes from the right end, at most about `mostLeaves` leaves; returns how many it has freed. The entries are
-   * the caller's. What is left is only good for being freed; nothing is left when word 4 of the root is 0.
+   * Frees up to about `mostLeaves` leaves from the right end and returns the number freed. The caller frees the
+   * entries. The remaining tree can only be freed further. It is completely freed when word 4 of the root is 0.
    */
   freeSlice(root: number, mostLeaves: number): number {
     const nodes = this.#nodes;
@@ -371,8 +373,8 @@ export class ScoreTree {
   }
 
   /**
-   * Sets the path to the first entry that is not before (score, bytes[start, end)): the place in the leaf may be its
-   * count. Written out in one piece: it runs for every change and every rank.
+   * Sets the path to the first entry at or after (score, bytes[start, end)). The index in the leaf may equal its count.
+   * The searches are inlined because this runs for every change and rank query.
    */
   #descend(root: number, score: number, bytes: Uint8Array, start: number, end: number): void {
     const height = this.#way.height(root);
@@ -436,7 +438,7 @@ export class ScoreTree {
     return this.#compareMember(this.#nodes.leafEntry(leaf, at), bytes, start, end) < 0;
   }
 
-  /** Below, at or above 0 as the entry's member is less than, equal to or greater than bytes[start, end). */
+  /** Compares the entry's member with bytes[start, end). Returns a negative number, 0 or a positive number. */
   #compareMember(entry: number, bytes: Uint8Array, start: number, end: number): number {
     const own = this.#arena.bytes[entry >>> CHUNK_SHIFT];
     const from = ((entry & UNIT_MASK) << 3) + MEMBER;

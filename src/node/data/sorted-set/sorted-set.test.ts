@@ -13,7 +13,7 @@ interface Pair {
   score: number;
 }
 
-/** A sorted set and the map that it should be; every change is made to both. */
+/** A sorted set and a model Map. Every change is applied to both. */
 class Twin {
   readonly arena: Arena;
   readonly set: SortedSet;
@@ -52,7 +52,7 @@ class Twin {
     return pairs.sort((a, b) => a.score - b.score || compare(a.member, b.member));
   }
 
-  /** Compares all of it with the model, in both directions, and checks the structure. */
+  /** Compares the content with the model in both directions, and checks the structure. */
   check(): void {
     const sorted = this.sorted();
     expectSame(forward(this.set, this.root), sorted);
@@ -60,7 +60,7 @@ class Twin {
     if (!this.set.isPacked(this.root)) checkTree(this.arena, this.root);
   }
 
-  /** Compares ranks, scores and counts at some places. */
+  /** Compares ranks, scores and counts at random positions. */
   probe(random: Prng): void {
     const { set } = this;
     const sorted = this.sorted();
@@ -119,7 +119,7 @@ function backward(set: SortedSet, root: number): Pair[] {
   return out;
 }
 
-/** In how many pages of 64 KiB the members begin. */
+/** Counts the 64 KiB pages in which the members start. */
 function pages(set: SortedSet, root: number): number {
   const seen = new Map<Uint8Array, Set<number>>();
   set.open(root);
@@ -130,7 +130,7 @@ function pages(set: SortedSet, root: number): number {
   return [...seen.values()].reduce((sum, set) => sum + set.size, 0);
 }
 
-/** As toEqual, but says only where the first difference is. */
+/** Like toEqual, but reports only the index of the first difference. */
 function expectSame(actual: Pair[], expected: Pair[]): void {
   expect(actual.length).toBe(expected.length);
   const different = (pair: Pair, i: number): boolean =>
@@ -142,14 +142,14 @@ function freeAll(set: SortedSet, root: number, slice: number): void {
   for (let rest = root; rest !== 0; ) rest = set.freeSlice(rest, slice);
 }
 
-/** What a part of a tree holds: its first entry, how many entries, and the leaves in order. */
+/** The first entry and the entry count of a subtree. */
 interface Part {
   first: number;
   firstScore: number;
   count: number;
 }
 
-/** Fails when counts, separators, links, order or the fill of nodes are not what score-tree.ts says. */
+/** Fails if counts, separators, links, order or node fill violate the invariants in score-tree.ts. */
 function checkTree(arena: Arena, root: number): void {
   const words = arena.words[root >>> 21];
   const at = (root & 0x1fffff) << 1;
@@ -232,43 +232,46 @@ const CASES = Object.keys(SHAPES).flatMap((shape) =>
   Object.keys(SCORES).map((scores): [string, string] => [shape, scores]),
 );
 
-test.each(CASES)('a sorted set is a sorted map: %s, scores %s', (shapeName, scoresName) => {
-  const shape = SHAPES[shapeName];
-  const draw = SCORES[scoresName];
-  const seed = Math.floor(Math.random() * 2 ** 31);
-  const random = new Prng(seed);
-  const arena = new Arena();
-  const twin = new Twin(arena);
-  const names = Array.from({ length: shape.members }, (_, i) =>
-    `${random.below(1000)}-${i}`.padEnd(shape.length(random), 'xyz'),
-  );
-  let phase = 0.5;
-  try {
-    for (let i = 0; i < shape.steps; i++) {
-      if (i % (shape.steps / 5) === 0) phase = [0.9, 0.3, 0.8, 0.5, 0.05][(i * 5) / shape.steps];
-      const name = names[random.below(names.length)];
-      if (random.chance(phase)) twin.add(name, draw(random, i));
-      else twin.remove(name);
-      if (i % (shape.steps / 20) === 0) {
-        twin.check();
-        twin.probe(random);
+test.each(CASES)(
+  'a sorted set behaves like a sorted map: %s, scores %s',
+  (shapeName, scoresName) => {
+    const shape = SHAPES[shapeName];
+    const draw = SCORES[scoresName];
+    const seed = Math.floor(Math.random() * 2 ** 31);
+    const random = new Prng(seed);
+    const arena = new Arena();
+    const twin = new Twin(arena);
+    const names = Array.from({ length: shape.members }, (_, i) =>
+      `${random.below(1000)}-${i}`.padEnd(shape.length(random), 'xyz'),
+    );
+    let phase = 0.5;
+    try {
+      for (let i = 0; i < shape.steps; i++) {
+        if (i % (shape.steps / 5) === 0) phase = [0.9, 0.3, 0.8, 0.5, 0.05][(i * 5) / shape.steps];
+        const name = names[random.below(names.length)];
+        if (random.chance(phase)) twin.add(name, draw(random, i));
+        else twin.remove(name);
+        if (i % (shape.steps / 20) === 0) {
+          twin.check();
+          twin.probe(random);
+        }
       }
+      const copy = twin.set.copy(twin.root);
+      const before = twin.sorted();
+      for (const name of twin.model.keys()) twin.remove(name);
+      twin.check();
+      for (let i = 0; i < 10; i++) twin.add(names[i], draw(random, i));
+      twin.check();
+      freeAll(twin.set, twin.root, 10);
+      expectSame(forward(twin.set, copy), before);
+      if (!twin.set.isPacked(copy)) checkTree(arena, copy);
+      freeAll(twin.set, copy, 1000);
+      expect(arena.usedBytes).toBe(0);
+    } catch (error) {
+      throw new Error(`${shapeName}, ${scoresName}: seed ${seed}`, { cause: error });
     }
-    const copy = twin.set.copy(twin.root);
-    const before = twin.sorted();
-    for (const name of twin.model.keys()) twin.remove(name);
-    twin.check();
-    for (let i = 0; i < 10; i++) twin.add(names[i], draw(random, i));
-    twin.check();
-    freeAll(twin.set, twin.root, 10);
-    expectSame(forward(twin.set, copy), before);
-    if (!twin.set.isPacked(copy)) checkTree(arena, copy);
-    freeAll(twin.set, copy, 1000);
-    expect(arena.usedBytes).toBe(0);
-  } catch (error) {
-    throw new Error(`${shapeName}, ${scoresName}: seed ${seed}`, { cause: error });
-  }
-});
+  },
+);
 
 test('countBelowMember counts by bytes when scores are equal', () => {
   for (const count of [50, 20_000]) {
@@ -289,7 +292,7 @@ test('countBelowMember counts by bytes when scores are equal', () => {
   }
 });
 
-test('-0 is the score 0', () => {
+test('a score of -0 is stored as 0', () => {
   const twin = new Twin(new Arena());
   twin.add('a', -0);
   twin.add('a', 0);
@@ -311,7 +314,7 @@ test('members may be of any length', () => {
   expect(arena.usedBytes).toBe(0);
 });
 
-test('growth at either end leaves full nodes behind', () => {
+test('adding members at either end produces full leaves', () => {
   for (const sign of [1, -1]) {
     const arena = new Arena();
     const twin = new Twin(arena);
@@ -324,7 +327,7 @@ test('growth at either end leaves full nodes behind', () => {
     const at = (twin.root & 0x1fffff) << 1;
     checkNode(nodes, words[at + 4], words[at + 5], true, true, leaves);
     expect(leaves.length).toBeLessThan(100_000 / 83);
-    // taken from the other end and from the same one, it stays in order
+    // The tree stays valid after removals at both ends.
     for (let i = 0; i < 30_000; i++) twin.remove(`m${i}`);
     twin.check();
     for (let i = 99_999; i > 60_000; i--) twin.remove(`m${i}`);
@@ -334,7 +337,7 @@ test('growth at either end leaves full nodes behind', () => {
   }
 });
 
-test('every member is drawn and walked over', () => {
+test('random and scan return every member', () => {
   for (const count of [20, 1500]) {
     const twin = new Twin(new Arena());
     const random = new Prng(9);
@@ -370,7 +373,7 @@ test('a small sorted set takes one small block', () => {
   twin.check();
 });
 
-test('compaction keeps a sorted set as it is and empties sparse memory', () => {
+test('compaction preserves the content of a sorted set and empties sparse slabs', () => {
   const arena = new Arena();
   const twins = Array.from({ length: 8 }, () => new Twin(arena));
   for (let i = 0; i < 160_000; i++) twins[i % 8].add(`member ${i}`, (i * 7919) % 100_003);
@@ -392,7 +395,7 @@ test('compaction keeps a sorted set as it is and empties sparse memory', () => {
   expect(arena.usedBytes).toBe(0);
 });
 
-/** Takes all memory but what is left in open slabs; returns the blocks. */
+/** Allocates all memory except the free blocks of partly used slabs, and returns the blocks. */
 function fill(arena: Arena): number[] {
   const blocks: number[] = [];
   for (const bytes of [1 << 22, 1 << 16, 1 << 14]) {
@@ -405,7 +408,7 @@ function fill(arena: Arena): number[] {
   return blocks;
 }
 
-test('a change that finds no memory leaves the sorted set as it was', () => {
+test('a change that runs out of memory leaves the sorted set unchanged', () => {
   const random = new Prng(22);
   for (const target of [0, 60, 5000]) {
     const arena = new Arena(1, 3);
@@ -432,12 +435,12 @@ test('a change that finds no memory leaves the sorted set as it was', () => {
     expect(refused).toBeGreaterThan(100);
     freeAll(twin.set, twin.root, 1000);
     for (const block of hog) arena.free(block);
-    // nodes that were set aside for a change that failed are used by the next one
+    // Nodes that were preallocated for a failed change are kept for the next change.
     expect(arena.usedBytes).toBeLessThan(16 * 1024);
   }
 });
 
-test('a copy that finds no memory leaves nothing behind', () => {
+test('a copy that runs out of memory leaks nothing', () => {
   const random = new Prng(23);
   const arena = new Arena(1, 3);
   const twin = new Twin(arena);
@@ -452,7 +455,7 @@ test('a copy that finds no memory leaves nothing behind', () => {
     } catch (error) {
       must(error instanceof ArenaFullError, `another error: ${String(error)}`);
       refused++;
-      // nodes that were set aside are used by the next one
+      // Preallocated nodes are kept for the next change.
       must(arena.usedBytes - before < 8 * 1024, 'something is left');
       arena.free(hog.pop() ?? 0);
     }

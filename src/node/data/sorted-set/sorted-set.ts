@@ -1,15 +1,15 @@
 /**
- * Sorted sets: members with a score each, in the order (score, bytes of the member), outside of the JS heap.
+ * Implements the Redis sorted set type in the arena. Members are ordered by (score, member bytes).
  *
- * A small one is one block (packed-scores.ts). A large one is a table from members to entries (table.ts), which are
- * shared with a tree that has them in order (score-tree.ts):
+ * A small sorted set is one block (packed-scores.ts). A large one has a hash table for lookup by member (table.ts) and
+ * a B+-tree for the order (score-tree.ts), which share their entries:
  *
  *     large root   [root of the table: count, TABLE | …, …, …][top of the tree][height of the tree]
  *     entry        [score f64][member's length u32][0][member]
  *
- * A large sorted set stays large. -0 is taken for 0; NaN is not given.
+ * A large sorted set never becomes packed again. A score of -0 is stored as 0. Callers must not pass NaN.
  *
- * When a change throws ArenaFullError, the sorted set has not changed, but `root` may be elsewhere.
+ * If a change throws ArenaFullError, the content is unchanged, but `root` may have moved.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
@@ -19,35 +19,37 @@ import { ScoreTree } from './score-tree.ts';
 import { Table, TABLE } from '#node/data/table.ts';
 
 const LARGE_ROOT_BYTES = 24;
-/** Compaction goes through the table first, by hash; cursors from here on are ranks. */
+/**
+ * Compaction first processes the table, with hashes as cursors. Cursors from this value up encode ranks in the tree.
+ */
 const FIRST_RANK_CURSOR = 2 ** 32;
-/** What a leaf of the tree costs, in members, for the budgets of slices. */
+/** The cost of a tree leaf, in members, for slice budgets. */
 const LEAF_COST = 8;
 
 export class SortedSet {
-  /** Where the sorted set that was changed last is now. */
+  /** The current root of the most recently changed sorted set. */
   root = 0;
-  /** The score that the member had before the last `add` or `remove`; NaN when it was not there. */
+  /** The member's score before the last `add` or `remove`, or NaN if it did not exist. */
   scoreBefore = Number.NaN;
-  /** The member that a reading method went to, and its score; valid until the next change. */
+  /** The current member and its score, set by the read methods. They are valid until the next change. */
   readonly member = new ByteRange();
   score = Number.NaN;
-  /** Holds what {@link expect} has read, so that no compiler may leave the reading out. */
+  /** Stores the result of {@link expect}, so that the compiler cannot remove its reads. */
   seen = 0;
 
   readonly #arena: Arena;
   readonly #packed: PackedScores;
   readonly #table: Table;
   readonly #tree: ScoreTree;
-  /** The sorted set that reading is about. */
+  /** The root of the sorted set that reads apply to. */
   #open = 0;
   #openIsPacked = true;
-  /** A position that `next` and `previous` can go on from. */
+  /** Whether `seek` has set a position for `next` and `previous`. */
   #isSeeking = false;
-  /** The rank that a packed one is read at. */
+  /** The current rank in a packed sorted set. */
   #rank = 0;
   #visitor: () => void = () => {};
-  /** Made once: a walk makes no closure. */
+  /** Created once, so that a scan allocates no closure. */
   readonly #visit = (entry: number): void => {
     this.#show(entry);
     this.#visitor();
@@ -72,7 +74,7 @@ export class SortedSet {
     return this.root;
   }
 
-  /** From now on reading is about this sorted set. */
+  /** Selects the sorted set for subsequent reads. */
   open(root: number): void {
     this.#open = root;
     this.#openIsPacked = this.isPacked(root);
@@ -90,7 +92,7 @@ export class SortedSet {
     return (words[((root & UNIT_MASK) << 1) + 1] & TABLE) === 0;
   }
 
-  /** Goes to the member bytes[start, end) of the open sorted set; false when it is not there. */
+  /** Moves to the member bytes[start, end) of the open sorted set. Returns false if it does not exist. */
   find(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#openIsPacked) {
       if (!this.#packed.find(this.#open, bytes, start, end)) return false;
@@ -103,7 +105,7 @@ export class SortedSet {
     return true;
   }
 
-  /** The score of a member, NaN when it is not there; goes nowhere. */
+  /** Returns a member's score, or NaN if it does not exist. Does not move the position. */
   scoreIn(root: number, bytes: Uint8Array, start: number, end: number): number {
     if (this.isPacked(root)) {
       if (!this.#packed.find(root, bytes, start, end)) return Number.NaN;
@@ -113,7 +115,7 @@ export class SortedSet {
     return entry === 0 ? Number.NaN : this.#scoreOf(entry);
   }
 
-  /** How many members come before this one; -1 when it is not there. Goes nowhere. */
+  /** Returns a member's rank, or -1 if it does not exist. Does not move the position. */
   rankOf(bytes: Uint8Array, start: number, end: number): number {
     if (this.#openIsPacked) {
       return this.#packed.find(this.#open, bytes, start, end) ? this.#packed.rank : -1;
@@ -123,21 +125,21 @@ export class SortedSet {
     return this.#tree.rankOf(this.#open, this.#scoreOf(entry), bytes, start, end);
   }
 
-  /** How many members have a lower score, or with `inclusive` not a higher one. */
+  /** Counts the members with a lower score, or also an equal score if `inclusive`. */
   countBelow(score: number, inclusive: boolean): number {
     return this.#openIsPacked
       ? this.#packed.countBelow(this.#open, score, inclusive)
       : this.#tree.countBelow(this.#open, score, inclusive);
   }
 
-  /** How many members are lower, or with `inclusive` not higher, by their bytes, when all scores are equal. */
+  /** Counts the members that are bytewise lower, or also equal if `inclusive`. Assumes that all scores are equal. */
   countBelowMember(bytes: Uint8Array, start: number, end: number, inclusive: boolean): number {
     return this.#openIsPacked
       ? this.#packed.countBelowMember(this.#open, bytes, start, end, inclusive)
       : this.#tree.countBelowMember(this.#open, bytes, start, end, inclusive);
   }
 
-  /** Goes to the member of this rank (from 0, lowest first); false when there is none. */
+  /** Moves to the member with this zero-based, ascending rank. Returns false if it does not exist. */
   seek(rank: number): boolean {
     if (rank < 0 || rank >= this.size) return false;
     this.#isSeeking = true;
@@ -150,12 +152,12 @@ export class SortedSet {
     return true;
   }
 
-  /** So many members will be read from the one gone to on: brings them into the processor's cache, side by side. */
+  /** Prefetches `count` members, starting at the current one, into the CPU cache. */
   expect(count: number, reverse: boolean): void {
     if (this.#isSeeking && !this.#openIsPacked) this.seen = this.#tree.touchAhead(count, reverse);
   }
 
-  /** Goes to the member after the one that `seek`, `next` or `previous` went to. */
+  /** Moves to the member after the one that `seek`, `next` or `previous` selected. */
   next(): boolean {
     if (!this.#isSeeking) return false;
     if (this.#openIsPacked) {
@@ -168,7 +170,7 @@ export class SortedSet {
     return true;
   }
 
-  /** Goes to the member before. */
+  /** Moves to the previous member. */
   previous(): boolean {
     if (!this.#isSeeking) return false;
     if (this.#openIsPacked) {
@@ -181,15 +183,15 @@ export class SortedSet {
     return true;
   }
 
-  /** Goes to some member, each as likely as any other; false when there is none. */
+  /** Moves to a uniformly random member. Returns false if the sorted set is empty. */
   random(prng: Prng): boolean {
     const { size } = this;
     return size > 0 && this.seek(prng.below(size));
   }
 
   /**
-   * A step of a walk: goes to about `count` members in no order and calls `visit` at each; returns the cursor to go
-   * on with, 0 when the walk is over. What stays is visited exactly once. `visit` changes nothing.
+   * Runs one scan step: calls `visit` at about `count` members, in no particular order. Returns the next cursor, or 0
+   * at the end. A member that exists throughout the scan is visited exactly once. `visit` must not change anything.
    */
   scan(cursor: number, count: number, visit: () => void): number {
     if (this.#openIsPacked) {
@@ -204,19 +206,23 @@ export class SortedSet {
     return this.#table.scan(this.#open, cursor, count, this.#visit);
   }
 
-  // Passing: each member that one that is not packed has at one moment is visited once, while it changes (table.ts).
+  // A pass visits each member that existed at its start once, while the set changes (table.ts). Packed sets have no
+  // passes.
 
-  /** The members that this sorted set has now are to be passed. */
+  /** Starts a pass over the current members of the sorted set. */
   beginPass(root: number): void {
     this.#table.beginPass(root);
   }
 
-  /** Passes the member that `seek` or `next` went to; false when that is not to be done. */
+  /** Marks the member that `seek` or `next` selected as visited. Returns false if it is already marked. */
   passHere(): boolean {
     return this.#table.pass(this.#open, this.#tree.entry);
   }
 
-  /** Passes the member bytes[start, end) of the open one and goes to it; false when that is not to be done. */
+  /**
+   * Marks the member bytes[start, end) of the open set as visited and moves to it. Returns false if it is absent or
+   * already marked.
+   */
   passMember(bytes: Uint8Array, start: number, end: number): boolean {
     const entry = this.#entry(this.#open, bytes, start, end);
     if (entry === 0 || !this.#table.pass(this.#open, entry)) return false;
@@ -224,7 +230,7 @@ export class SortedSet {
     return true;
   }
 
-  /** Gives the member bytes[start, end) this score. */
+  /** Adds the member bytes[start, end) or updates its score. */
   add(
     root: number,
     givenScore: number,
@@ -252,7 +258,7 @@ export class SortedSet {
     return 'added';
   }
 
-  /** Removes the member bytes[start, end); false when it is not there. */
+  /** Removes the member bytes[start, end). Returns false if it does not exist. */
   remove(root: number, bytes: Uint8Array, start: number, end: number): boolean {
     this.root = root;
     this.scoreBefore = Number.NaN;
@@ -274,7 +280,7 @@ export class SortedSet {
     return true;
   }
 
-  /** An equal sorted set that shares nothing with this one. */
+  /** Returns the root of a deep copy. */
   copy(root: number): number {
     if (this.isPacked(root)) return this.#packed.copy(root);
     const copy = this.#createLarge();
@@ -296,8 +302,8 @@ export class SortedSet {
   }
 
   /**
-   * Frees as much as about `maxElements` members cost; returns the root of what is left, 0 when nothing is. What is
-   * left of a large one is only good for more of this.
+   * Frees memory within a budget of about `maxElements` members. Returns the root of the remainder, or 0 if everything
+   * is freed. The remainder can only be freed further.
    */
   freeSlice(root: number, maxElements: number): number {
     if (!this.isPacked(root)) {
@@ -311,7 +317,7 @@ export class SortedSet {
     return 0;
   }
 
-  /** Bytes of all its blocks; of many, estimated from some. */
+  /** Returns the arena bytes that the sorted set uses. For a large set, this is estimated from a sample. */
   memoryBytes(root: number): number {
     const own = this.#arena.capacity(root);
     if (this.isPacked(root)) return own;
@@ -320,8 +326,8 @@ export class SortedSet {
   }
 
   /**
-   * Moves blocks that lie in sparse places, as far as about `maxElements` members cost; returns the cursor to go on
-   * with, 0 when it is through; begins with 0.
+   * Moves blocks out of sparse slabs, within a budget of about `maxElements`. Start with cursor 0. Returns the next
+   * cursor, or 0 at the end.
    */
   compactSlice(root: number, cursor: number, maxElements: number): number {
     this.root = root;
@@ -332,13 +338,13 @@ export class SortedSet {
       }
       return this.#compactLarge(cursor, maxElements);
     } catch (error) {
-      // no memory to move to: it stays where it is
+      // The arena is full, so the block is not moved.
       if (error instanceof ArenaFullError) return 0;
       throw error;
     }
   }
 
-  /** Of a large one. */
+  /** Returns a member's entry in a large sorted set, or 0. */
   #entry(root: number, bytes: Uint8Array, start: number, end: number): number {
     return this.#table.find(root, bytes, start, end, this.#table.hashOf(bytes, start, end));
   }
@@ -430,7 +436,7 @@ export class SortedSet {
     }
   }
 
-  /** Makes a large sorted set of a packed one. */
+  /** Converts a packed sorted set to the large form. */
   #unpack(old: number): void {
     const packed = this.#packed;
     const root = this.#createLarge();
