@@ -1,16 +1,17 @@
 /**
- * How the slots of a {@link Table} are laid out in the arena: a directory, indexed by the first bits of the hash,
- * of segments. A full segment splits alone, so nothing ever stops for a rehash of the whole.
+ * Lays out the slots of a hash table ({@link Table}) in the arena, using extendible hashing: a directory, indexed by
+ * the high bits of the hash, points to segments. A full segment splits independently, so no operation waits for a full
+ * rehash.
  *
  *     root       [count][TABLE | PHASE | directory depth][directory, or the only segment, or 0][segments of that depth]
- *     directory  a segment's address for each value of the first `depth` bits of a hash
- *     segment    2^4 to 2^10 slots [hash][entry]; slot 0 is the header [count][binary log of the slots | depth << 8]
+ *     directory  a segment address for each value of the high `depth` bits of a hash
+ *     segment    2^4 to 2^10 slots [hash][entry]; slot 0 is the header [count][log2 of the slots | depth << 8]
  *
- * Invariants: an entry stands in the segment that the first bits of its hash select, at or after its home slot
- * (the last bits of its hash) with no empty one between; an empty slot has entry 0, and the header counts as
- * taken; a segment of depth d fills 2^(directory depth - d) neighbouring places; a root without entries holds no
- * memory. The directory has at most one place for every 32 entries: where hashes do not let a segment split
- * (many equal ones), it grows beyond 2^10 slots instead.
+ * Invariants: an entry is in the segment that the high bits of its hash select, at or after its home slot (the low bits
+ * of its hash), with no empty slot in between. An empty slot has entry 0, and the header counts as occupied. A segment
+ * of depth d fills 2^(directory depth - d) adjacent directory positions. An empty table holds no memory. The directory
+ * has at most one position for every 32 entries: if many equal hashes prevent a split, the segment grows beyond 2^10
+ * slots instead.
  */
 import { invariant } from '#base/invariant.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
@@ -19,7 +20,7 @@ import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
 export const ROOT_BYTES = 16;
 /** Set in word 1 of every root of a table. */
 export const TABLE = 1 << 30;
-/** In word 1 of a root: what the marks of entries are compared with (table.ts). */
+/** The bit in word 1 of a root with which the mark bits of entries are compared (table.ts). */
 export const PHASE = 1 << 29;
 
 /** Words of a root. */
@@ -29,21 +30,21 @@ const PLACES = 2;
 const DEEPEST = 3;
 
 const DEPTH_MASK = 0xff;
-/** In the second word of a segment. */
+/** Bit fields in the second word of a segment. */
 export const SLOTS_MASK = 31;
 export const SEGMENT_DEPTH_SHIFT = 8;
 
 const FEWEST_SLOTS_LOG = 4;
-/** Segments of so many slots split rather than grow. */
+/** A segment with 2^SPLIT_SLOTS_LOG slots splits instead of growing. */
 const SPLIT_SLOTS_LOG = 10;
 const MOST_DEPTH = 20;
 
-/** How many entries a segment takes before it gets larger or splits. */
+/** Returns how many entries a segment holds before it grows or splits. */
 function mostEntries(slots: number): number {
   return slots - (slots >> 2) + (slots >> 4);
 }
 
-/** Puts an entry into the segment at word `at`; there is room. */
+/** Inserts an entry into the segment at word `at`, which must have a free slot. */
 function put(words: Int32Array, at: number, hash: number, entry: number): void {
   const mask = (1 << (words[at + 1] & SLOTS_MASK)) - 1;
   let slot = hash & mask;
@@ -53,7 +54,7 @@ function put(words: Int32Array, at: number, hash: number, entry: number): void {
   words[at]++;
 }
 
-/** Empties a slot of the segment at word `at`; those after it move back so that no probe meets a gap. */
+/** Empties a slot of the segment at word `at`, and shifts later entries back so that no probe sequence has a gap. */
 export function removeSlot(words: Int32Array, at: number, slot: number): void {
   const mask = (1 << (words[at + 1] & SLOTS_MASK)) - 1;
   let gap = slot;
@@ -94,7 +95,7 @@ export class TableSegments {
     ];
   }
 
-  /** Adds an entry that is not there. Throws ArenaFullError, and has changed nothing then that can be seen. */
+  /** Adds a new entry. If it throws ArenaFullError, the table's content is unchanged. */
   insert(root: number, hash: number, entry: number): void {
     let segment = this.find(root, hash);
     if (segment === 0) {
@@ -122,11 +123,11 @@ export class TableSegments {
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
       const held = words[at + (slot << 1) + 1];
       if (held === entry && slot !== 0) return slot;
-      invariant(held !== 0, 'an entry that is changed is in the table');
+      invariant(held !== 0, 'an entry must be in the table to be replaced or removed');
     }
   }
 
-  /** After an entry was removed: merges and shrinks what is mostly empty, gives back what is empty. */
+  /** After a removal, merges or shrinks mostly empty segments, and frees the memory of an empty table. */
   settle(root: number, hash: number): void {
     if (this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1] === 0) {
       this.freeAll(root);
@@ -165,19 +166,19 @@ export class TableSegments {
     this.#setWord(root, DEEPEST, 0);
   }
 
-  /** How many places the directory has; 1 when there is none. */
+  /** Returns the number of directory positions, or 1 if there is no directory. */
   placeCount(root: number): number {
     return 1 << (this.#word(root, FORM) & DEPTH_MASK);
   }
 
-  /** The segment in a place of the directory. */
+  /** Returns the segment at a directory position. */
   at(root: number, place: number): number {
     const places = this.#word(root, PLACES);
     if ((this.#word(root, FORM) & DEPTH_MASK) === 0) return places;
     return this.#words[places >>> CHUNK_SHIFT][((places & UNIT_MASK) << 1) + place];
   }
 
-  /** How many places a segment fills. */
+  /** Returns the number of directory positions that point to a segment. */
   span(root: number, segment: number): number {
     return 1 << ((this.#word(root, FORM) & DEPTH_MASK) - this.depth(segment));
   }
@@ -203,7 +204,7 @@ export class TableSegments {
     return sum;
   }
 
-  /** Moves the directory, if that helps to empty the arena's memory. */
+  /** Moves the directory if it is in a sparse slab. */
   compactDirectory(root: number): void {
     const places = this.#word(root, PLACES);
     if (this.placeCount(root) === 1 || !this.#arena.isSparse(places)) return;
@@ -214,7 +215,7 @@ export class TableSegments {
     this.#arena.free(places);
   }
 
-  /** Moves the segment for `hash`, if that helps to empty the arena's memory. */
+  /** Moves the segment for `hash` if it is in a sparse slab. */
   compactSegment(root: number, hash: number): void {
     const segment = this.find(root, hash);
     if (!this.#arena.isSparse(segment)) return;
@@ -292,7 +293,7 @@ export class TableSegments {
     }
   }
 
-  /** Lets the places of the segment of `depth` that `hash` selects show to `segment`. */
+  /** Points the directory positions for the high `depth` bits of `hash` at `segment`. */
   #point(root: number, hash: number, depth: number, segment: number): void {
     const directoryDepth = this.#word(root, FORM) & DEPTH_MASK;
     if (directoryDepth === 0) {
@@ -306,7 +307,7 @@ export class TableSegments {
     for (let i = first; i < first + span; i++) words[i] = segment;
   }
 
-  /** Moves the entries whose next bit is set to a segment of their own. */
+  /** Moves the entries whose next hash bit is set to a new segment. */
   #split(root: number, segment: number, hash: number): void {
     const depth = this.depth(segment);
     const bit = 1 << (31 - depth);
@@ -357,7 +358,9 @@ export class TableSegments {
     if (depth > 0) this.#arena.free(old);
   }
 
-  /** Joins the segment for `hash` and its sibling, when one of them has room for both; true when it did. */
+  /**
+   * Merges the segment for `hash` with its sibling if one has enough capacity for both. Returns true if it merged them.
+   */
   #merge(root: number, hash: number): boolean {
     const segment = this.find(root, hash);
     const depth = this.depth(segment);
@@ -396,7 +399,10 @@ export class TableSegments {
     }
   }
 
-  /** Fills a directory of `depth` from one a level deeper; how many segments are of that depth. */
+  /**
+   * Fills a directory of `depth` from the current one, which is one level deeper. Returns the number of segments of
+   * `depth`.
+   */
   #copyEveryOther(root: number, directory: number, depth: number): number {
     let deepest = 0;
     for (let place = 0; place < 1 << depth; place++) {

@@ -5,7 +5,7 @@ import { Prng } from '#base/prng.ts';
 import { Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
 import { ROOT_BYTES, Table } from './table.ts';
 
-/** A table and what it must hold: keys to their entries' values. */
+/** A table and a model Map from its keys to its values. */
 class Checked {
   readonly arena: Arena;
   readonly table: Table;
@@ -73,7 +73,7 @@ class Checked {
     this.arena.free(entry);
   }
 
-  /** Everything is there, once, and can be found. */
+  /** Checks that every entry exists exactly once and can be found. */
   check(): void {
     const { table, root, model } = this;
     invariant(table.size(root) === model.size, 'the size is right');
@@ -88,7 +88,7 @@ class Checked {
   }
 }
 
-test('a table is a map while it grows beyond 10^5 entries and shrinks to nothing', () => {
+test('a table behaves like a Map while it grows beyond 10^5 entries and shrinks to empty', () => {
   for (const [seed, prefixBytes] of [
     [1, 0],
     [2, 8],
@@ -117,7 +117,7 @@ test('a table is a map while it grows beyond 10^5 entries and shrinks to nothing
   }
 });
 
-test('a table of few entries is small, also after it was large', () => {
+test('a table with few entries uses little memory, even if it was once large', () => {
   const checked = new Checked(new Arena(), 0);
   for (let i = 0; i < 5; i++) checked.set(`k${i}`, '');
   expect(checked.table.memoryBytes(checked.root)).toBe(16 * 8 + 5 * 16);
@@ -126,7 +126,7 @@ test('a table of few entries is small, also after it was large', () => {
   expect(checked.table.memoryBytes(checked.root)).toBeLessThanOrEqual(64 * 8 + 5 * 16);
 });
 
-test('keys and values of every length up to megabytes', () => {
+test('keys and values can be from empty to megabytes long', () => {
   const checked = new Checked(new Arena(), 8);
   const lengths = [0, 1, 7, 8, 255, 256, 70_000, 5_000_000];
   for (const length of lengths) {
@@ -138,7 +138,7 @@ test('keys and values of every length up to megabytes', () => {
   expect(checked.table.size(checked.root)).toBe(0);
 });
 
-test('a walk gives what stays exactly once, in order, while the table grows and shrinks', () => {
+test('a scan returns each stable entry exactly once, in hash order, while the table grows and shrinks', () => {
   for (const seed of [1, 2, 3, 4]) {
     const random = new Prng(seed);
     const checked = new Checked(new Arena(), 0, [seed, 5]);
@@ -170,8 +170,8 @@ test('a walk gives what stays exactly once, in order, while the table grows and 
   }
 });
 
-test('keys that collide under an unkeyed hash do not make probes long', () => {
-  // equal under every hash that adds up bytes, and as near to each other as keys can be
+test('keys that collide under an unkeyed hash do not cause long probe sequences', () => {
+  // The keys are very similar, and they collide under any hash that sums bytes.
   const checked = new Checked(new Arena(), 0, [0x1234567, 0x89abcde]);
   const random = new Prng(3);
   for (let i = 0; i < 60_000; i++) {
@@ -182,7 +182,7 @@ test('keys that collide under an unkeyed hash do not make probes long', () => {
   expect(checked.table.longestProbe(checked.root)).toBeLessThan(250);
 });
 
-test('thousands of equal hashes stay correct, and the directory small', () => {
+test('thousands of entries with equal hashes remain accessible, and the directory stays small', () => {
   for (const hash of [0, -1, 12345]) {
     const checked = new Checked(new Arena(), 0);
     const { table, root, arena } = checked;
@@ -217,7 +217,7 @@ test('thousands of equal hashes stay correct, and the directory small', () => {
   }
 });
 
-test('every entry is drawn about as often as any other', () => {
+test('random returns all entries about equally often', () => {
   for (const size of [1, 12, 3000]) {
     const random = new Prng(size);
     const checked = new Checked(new Arena(), 0);
@@ -236,7 +236,7 @@ test('every entry is drawn about as often as any other', () => {
   expect(empty.table.random(empty.root, new Prng(1))).toBe(0);
 });
 
-test('a table is freed in slices and stays a table meanwhile', () => {
+test('a table stays valid while it is freed in slices', () => {
   const checked = new Checked(new Arena(), 0);
   const { table, root, arena } = checked;
   const start = arena.usedBytes;
@@ -252,7 +252,7 @@ test('a table is freed in slices and stays a table meanwhile', () => {
   expect(arena.usedBytes).toBe(start);
 });
 
-test('a copy is equal and shares nothing', () => {
+test('a copy is equal to and independent of its source', () => {
   const checked = new Checked(new Arena(), 8);
   for (let i = 0; i < 5000; i++) checked.set(`k${i}`, `${i}`);
   const copy = new Checked(checked.arena, 8);
@@ -263,7 +263,7 @@ test('a copy is equal and shares nothing', () => {
   copy.check();
 });
 
-test('compaction moves entries and segments together and tells of each move', () => {
+test('compaction releases memory and reports each moved entry', () => {
   const random = new Prng(8);
   const checked = new Checked(new Arena(), 0);
   const { table, root, arena } = checked;
@@ -285,7 +285,7 @@ test('compaction moves entries and segments together and tells of each move', ()
   checked.check();
 });
 
-test('when memory runs out an insert fails, and what was there stays', () => {
+test('an insert that runs out of memory fails and keeps the existing entries', () => {
   const checked = new Checked(new Arena(2047, 2048), 0);
   const filled: number[] = [];
   const fill = (length: number): void => {

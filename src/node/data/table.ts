@@ -1,18 +1,19 @@
 /**
- * A table from byte strings to entries in the arena, by extendible hashing with a keyed hash: nobody who does not
- * know the seed can choose keys that collide. An entry is a block
+ * Implements a hash table from byte strings to entries in the arena, using extendible hashing. The hash is keyed, so a
+ * client that does not know the seed cannot choose keys that collide. An entry is one block:
  *
- *     [prefixBytes of the owner's][key length u32][value length u32][key][value]
+ *     [prefixBytes for the owner][key length u32][value length u32][key][value]
  *
- * A table is named by its root: 16 bytes in the arena, maybe inside a larger block, which never move by
- * themselves. Walks go in the order of hashes, taken as unsigned; a cursor is a hash, everything below it has been
- * passed, and so a walk gives what stays in the table exactly once however the table grows and shrinks meanwhile.
- * One Table serves all tables that share a layout. See table-segments.ts for the slots.
+ * A table is identified by its root: 16 bytes in the arena, possibly inside a larger block, which this class never
+ * moves. One Table instance serves all tables with the same layout. See table-segments.ts for the slots.
  *
- * A pass visits each entry that a table has at one moment once, while it changes: `beginPass`, then `pass` of each
- * that a walk comes to, and of each that is about to change or go. Every entry has a mark, the last bit of its value
- * length, and the root says (PHASE) which value of it means "passed". Invariant: when no pass is under way, all
- * entries of a table are passed; so are those that come into it during one.
+ * Scans follow unsigned hash order. A cursor is a hash below which everything has been visited. A scan therefore
+ * returns each entry that exists throughout it exactly once, even if the table grows or shrinks.
+ *
+ * A pass is a point-in-time scan: it visits each entry that existed at its start once, while the table changes. Call
+ * `beginPass`, then `pass` for each entry that a scan reaches or that is about to be changed or removed. Every entry
+ * has a mark, the top bit of its value length, and the root's PHASE bit defines which value means "visited". Invariant:
+ * outside a pass, all entries are marked as visited, and so is every entry added during a pass.
  */
 import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import type { Prng } from '#base/prng.ts';
@@ -22,9 +23,9 @@ import { FORM, PHASE, removeSlot, SLOTS_MASK, TableSegments } from './table-segm
 
 export { ROOT_BYTES, TABLE } from './table-segments.ts';
 
-/** The two lengths. */
+/** The size of the key length and value length fields. */
 const LENGTHS_BYTES = 8;
-/** A walk step looks at no more than this many ranges of hashes without entries. */
+/** A scan step checks at most this many empty hash ranges. */
 const MOST_EMPTY_RANGES = 64;
 /** Slots are numbered below this, so that hash * 2^21 + slot is an exact integer. */
 const SLOT_RANGE = 2 ** 21;
@@ -32,7 +33,7 @@ const HASH_RANGE = 2 ** 32;
 const SIGN = 1 << 31;
 /** The mark of an entry, in the word of its value length. */
 const MARK = 1 << 31;
-/** Of larger tables, memoryBytes takes the mean of so many entries. */
+/** `memoryBytes` samples this many entries and extrapolates. */
 const SAMPLED_ENTRIES = 512;
 
 /** Sorts the first `count` numbers. */
@@ -58,7 +59,7 @@ export class Table {
   readonly #segments: TableSegments;
   readonly #key0: number;
   readonly #key1: number;
-  /** hash * 2^21 + slot of the entries of a walk step. */
+  /** Sort buffer for a scan step, with hash * 2^21 + slot for each entry. */
   #order = new Float64Array(1024);
   #walkRoot = 0;
   #walkPlace = 0;
@@ -106,19 +107,21 @@ export class Table {
     return this.#words[entry >>> CHUNK_SHIFT][at] & ~MARK;
   }
 
-  /** After the value of an entry became longer or shorter; the block must have room. */
+  /** Updates the value length of an entry. The block must be large enough. */
   setValueLength(entry: number, length: number): void {
     const words = this.#words[entry >>> CHUNK_SHIFT];
     const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
     words[at] = (words[at] & MARK) | length;
   }
 
-  /** Bytes of an entry, as it was asked for. */
+  /** Returns the size of an entry before rounding to a size class. */
   entryBytes(entry: number): number {
     return this.keyOffset + this.keyLength(entry) + this.valueLength(entry);
   }
 
-  /** A new entry with the key bytes[start, end), not in any table; its prefix and value are not defined yet. */
+  /**
+   * Allocates an entry with the key bytes[start, end), not yet in any table. Its prefix and value are uninitialized.
+   */
   createEntry(bytes: Uint8Array, start: number, end: number, valueLength: number): number {
     const length = end - start;
     const entry = this.#arena.alloc(this.keyOffset + length + valueLength);
@@ -162,20 +165,20 @@ export class Table {
   }
 
   /**
-   * `places` holds the roots of `count` tables: puts in their stead what {@link find} will take for the entry of each
-   * hash, by that alone; 0 for none. It goes one step for all, then the next, so that their cache misses overlap. Gives
-   * what {@link Arena.touch} does.
+   * Prefetches `count` lookups. Replaces each table root in `places` with the first entry that has the corresponding
+   * hash, or 0, without comparing keys. Each step runs for all lookups before the next, so that their cache misses
+   * overlap. The caller must store the result, as for {@link Arena.touch}.
    */
   findAhead(places: Int32Array, hashes: Int32Array, count: number): number {
     for (let i = 0; i < count; i++) places[i] = this.#segments.find(places[i], hashes[i]);
     let seen = this.#arena.touch(places, count);
-    // a search branches on what it reads, and a wrong guess would end the overlap
+    // Read the home slots first: a search branches on its reads, and a misprediction would end the overlap.
     for (let i = 0; i < count; i++) seen ^= this.#atHome(places[i], hashes[i]);
     for (let i = 0; i < count; i++) places[i] = this.#firstOf(places[i], hashes[i]);
     return seen;
   }
 
-  /** What stands in the slot where a search for this hash begins. */
+  /** Returns the hash stored in the slot where a search for `hash` starts. */
   #atHome(segment: number, hash: number): number {
     if (segment === 0) return 0;
     const words = this.#words[segment >>> CHUNK_SHIFT];
@@ -195,13 +198,13 @@ export class Table {
     }
   }
 
-  /** Adds an entry whose key is not there. When it throws ArenaFullError, the entry is not in the table. */
+  /** Adds an entry whose key does not exist yet. If it throws ArenaFullError, the entry is not in the table. */
   insert(root: number, hash: number, entry: number): void {
     this.#segments.insert(root, hash, entry);
     if (this.#phase(root) !== 0) this.#toggleMark(entry);
   }
 
-  /** As {@link insert}, and frees the entry when it throws. */
+  /** Like {@link insert}, but frees the entry if it throws. */
   insertOrFree(root: number, hash: number, entry: number): void {
     try {
       this.insert(root, hash, entry);
@@ -211,7 +214,7 @@ export class Table {
     }
   }
 
-  /** Puts `next`, a new entry with an equal key, where `old` is. */
+  /** Replaces `old` with `next`, a new entry with the same key. */
   replace(root: number, hash: number, old: number, next: number): void {
     if (this.#phase(root) !== 0) this.#toggleMark(next);
     const segment = this.#segments.find(root, hash);
@@ -219,7 +222,7 @@ export class Table {
     this.#words[segment >>> CHUNK_SHIFT][((segment & UNIT_MASK) << 1) + (slot << 1) + 1] = next;
   }
 
-  /** Takes an entry that is there out of the table; it is the caller's to free. */
+  /** Removes an existing entry from the table. The caller must free it. */
   remove(root: number, hash: number, entry: number): void {
     const segment = this.#segments.find(root, hash);
     const words = this.#words[segment >>> CHUNK_SHIFT];
@@ -229,12 +232,12 @@ export class Table {
     if (words[at] << 3 < 1 << (words[at + 1] & SLOTS_MASK)) this.#segments.settle(root, hash);
   }
 
-  /** What is in the table now is to be passed; the last pass must be over. */
+  /** Starts a pass over the current entries. The previous pass must be complete. */
   beginPass(root: number): void {
     this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + FORM] ^= PHASE;
   }
 
-  /** Passes an entry of the table; false when it has been, or is newer than the pass. */
+  /** Marks an entry as visited. Returns false if it was already visited or was added after the pass started. */
   pass(root: number, entry: number): boolean {
     const words = this.#words[entry >>> CHUNK_SHIFT];
     const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
@@ -253,8 +256,8 @@ export class Table {
   }
 
   /**
-   * One step of a walk: calls `visit` for about `count` entries in the order of hashes, and returns the cursor to
-   * go on with, 0 when the walk is over; it starts with 0. `visit` may replace entries, not add, remove or walk.
+   * Runs one scan step: calls `visit` for about `count` entries in hash order. Start with cursor 0. Returns the next
+   * cursor, or 0 at the end. `visit` may replace entries, but must not add, remove or scan.
    */
   scan(root: number, cursor: number, count: number, visit: (entry: number) => void): number {
     let from = cursor;
@@ -274,7 +277,7 @@ export class Table {
     }
   }
 
-  /** Prepares {@link next}: every entry once, in no order. The table must not change meanwhile. */
+  /** Starts an unordered iteration with {@link next}. The table must not change during the iteration. */
   begin(root: number): void {
     this.#walkRoot = root;
     this.#walkPlace = 0;
@@ -305,14 +308,14 @@ export class Table {
     }
   }
 
-  /** Some entry, each as likely as any other as long as hashes are uniform; 0 when there is none. */
+  /** Returns a random entry, or 0 if the table is empty. The choice is uniform if the hashes are. */
   random(root: number, prng: Prng): number {
     if (this.size(root) === 0) return 0;
     const places = this.#segments.placeCount(root);
     for (let attempt = 0; attempt < 256; attempt++) {
       const place = prng.below(places);
       const segment = this.#segments.at(root, place);
-      // what fills several places counts for one, what is smaller than others fails more often
+      // A segment that fills several positions counts only once, and a smaller segment is rejected more often.
       if ((place & (this.#segments.span(root, segment) - 1)) !== 0) continue;
       const slots = this.#segments.slots(segment);
       const slot = prng.below(places === 1 ? slots : Math.max(slots, 1024));
@@ -324,7 +327,10 @@ export class Table {
     return this.#firstFrom(root, prng.uint32());
   }
 
-  /** The first entry from a hash on, for a table that is nearly empty: apart, as it allocates. */
+  /**
+   * Returns the first entry at or after a hash, for a nearly empty table. It is a separate method because it allocates
+   * a closure.
+   */
   #firstFrom(root: number, hash: number): number {
     let found = 0;
     const keep = (entry: number): void => {
@@ -337,7 +343,10 @@ export class Table {
     }
   }
 
-  /** Frees up to `most` entries, and with the last one all memory of the table; returns how many it freed. */
+  /**
+   * Frees up to `most` entries and returns the number freed. Freeing the last entry frees the segments and directory
+   * too.
+   */
   freeSlice(root: number, most: number): number {
     let freed = 0;
     for (let from = 0; freed < most && this.size(root) > 0; ) {
@@ -364,7 +373,7 @@ export class Table {
     return freed;
   }
 
-  /** Makes `to`, an initialized root, an equal table with entries of its own. */
+  /** Copies all entries to `to`, an initialized root. */
   copy(from: number, to: number): void {
     this.begin(from);
     for (let entry = this.next(); entry !== 0; entry = this.next()) {
@@ -372,7 +381,10 @@ export class Table {
     }
   }
 
-  /** Bytes of the table without its root; above some hundred entries, those are estimated by a sample. */
+  /**
+   * Returns the table's size in bytes, excluding its root. Above SAMPLED_ENTRIES, entry sizes are estimated from a
+   * sample.
+   */
   memoryBytes(root: number): number {
     let sum = 0;
     let sampled = 0;
@@ -386,8 +398,8 @@ export class Table {
   }
 
   /**
-   * Moves blocks that the arena wants elsewhere: looks at the entries from hash `cursor` on, at about `most`, and
-   * returns the cursor to go on with, 0 when it is through. `moved` is told before an entry's old block is freed.
+   * Moves blocks out of sparse slabs, checking about `most` entries from hash `cursor` on. Returns the next cursor, or
+   * 0 at the end. Calls `moved` before it frees an entry's old block.
    */
   compactSlice(
     root: number,
@@ -410,7 +422,7 @@ export class Table {
     return from;
   }
 
-  /** The most slots that looking for an entry takes: short, unless somebody chooses hashes. */
+  /** Returns the length of the longest probe sequence, which is short unless the hashes were chosen to collide. */
   longestProbe(root: number): number {
     let longest = 0;
     for (let place = 0; place < this.#segments.placeCount(root); ) {
@@ -436,7 +448,7 @@ export class Table {
     copyBytes(views[next >>> CHUNK_SHIFT], to, views[entry >>> CHUNK_SHIFT], from, length);
   }
 
-  /** Moves the sparse entries of a segment; false when there is no memory to move to. */
+  /** Moves a segment's entries out of sparse slabs. Returns false if the arena is full. */
   #compactEntries(segment: number, moved: ((old: number, next: number) => void) | null): boolean {
     const words = this.#words[segment >>> CHUNK_SHIFT];
     const at = (segment & UNIT_MASK) << 1;
@@ -466,7 +478,7 @@ export class Table {
     const slots = this.#segments.slots(segment);
     if (this.#order.length < slots) this.#order = new Float64Array(slots);
     const order = this.#order;
-    // with the sign turned, signed integers compare as the unsigned ones do, and much faster than as doubles
+    // With the sign bit flipped, signed integers compare like the unsigned ones, and much faster than doubles.
     const low = (from ^ SIGN) | 0;
     const high = ((until - 1) ^ SIGN) | 0;
     const end = at + (slots << 1);

@@ -1,4 +1,7 @@
-/** Short lists of 32-bit words, each in one block of the arena, [count][words]; 0 is the empty list. */
+/**
+ * Implements short, growable arrays of 32-bit words. Each is one arena block, [count][words], and address 0 is the
+ * empty list.
+ */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
 
 const LEAST_BYTES = 16;
@@ -22,7 +25,7 @@ export class WordList {
     this.#arena.words[list >>> CHUNK_SHIFT][((list & UNIT_MASK) << 1) + 1 + index] = word;
   }
 
-  /** Puts a word before the one at `index`, or at the end; the list, which may be elsewhere. */
+  /** Inserts a word at `index`. Returns the list's address, which may have changed. */
   insert(old: number, index: number, word: number): number {
     const list = this.#widen(old);
     const count = this.count(list);
@@ -34,7 +37,7 @@ export class WordList {
     return list;
   }
 
-  /** Takes the word at `index` away; the list, which is 0 when that was the last. */
+  /** Removes the word at `index`. Returns the list's address, or 0 if it is now empty. */
   remove(list: number, index: number): number {
     const count = this.count(list) - 1;
     if (count === 0) {
@@ -48,7 +51,7 @@ export class WordList {
     return list;
   }
 
-  /** A list of the same words. */
+  /** Returns a copy of the list. */
   copy(list: number): number {
     return list === 0 ? 0 : this.#copyTo(list, (this.count(list) + 1) * 4);
   }
@@ -57,7 +60,7 @@ export class WordList {
     if (list !== 0) this.#arena.free(list);
   }
 
-  /** Moves it out of a sparse place; the list. */
+  /** Moves the list if it is in a sparse slab. Returns its address. */
   compact(list: number): number {
     if (list === 0 || !this.#arena.isSparse(list)) return list;
     const next = this.copy(list);

@@ -1,13 +1,13 @@
 /**
- * The groups of streams with their consumers and pending entries (pending-entries.ts). The root of a stream has the
- * list of its groups, a group that of its consumers, each in the order of names.
+ * Stores the consumer groups of a stream, with their consumers and pending entries (pending-entries.ts). The stream's
+ * root refers to a list of groups, and each group to a list of consumers. Both lists are sorted by name.
  *
  *     group       [anchor of the pending entries, with their count][last delivered id, 16 bytes][entries read, f64]
- *                 [consumers][consumers by their numbers, 0 for none][none below is free][length of the name][name]
- *     consumer    [number][pending entries][seen at, f64][active at, f64][length of the name][-]
- *                 [lowest pending id, or lower][highest, or higher][name]
+ *                 [consumers][consumers by number, 0 if unused][lower bound of unused numbers][name length][name]
+ *     consumer    [number][pending count][seen at, f64][active at, f64][name length][-]
+ *                 [lower bound of pending ids][upper bound of pending ids][name]
  *
- * Pending entries name their consumer by its number, which is only known here.
+ * A pending entry refers to its consumer by number. These numbers are internal to the group.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
@@ -18,7 +18,7 @@ import { ANY_CONSUMER, PendingEntries } from './pending-entries.ts';
 import { StreamId } from './id.ts';
 import { WordList } from '#node/data/word-list.ts';
 
-/** The word of a stream's root that names its groups. */
+/** The word of a stream's root that holds the address of its group list. */
 export const GROUPS = 17;
 
 const PENDING = 3;
@@ -39,14 +39,14 @@ const LOWEST_ID = 8;
 const HIGHEST_ID = 12;
 const NAME = 64;
 
-/** MEMORY USAGE looks at so many nodes of a group. */
+/** MEMORY USAGE samples this many nodes of a group. */
 const MOST_SAMPLED = 64;
 
 export class ConsumerGroups {
-  /** Of the group gone to. */
+  /** The name and last delivered id of the current group. */
   readonly name = new ByteRange();
   readonly lastDeliveredId = new StreamId();
-  /** Of the consumer gone to. */
+  /** The name of the current consumer. */
   readonly consumerName = new ByteRange();
   readonly pending: PendingEntries;
 
@@ -54,7 +54,7 @@ export class ConsumerGroups {
   readonly #chain: IdChain;
   readonly #lists: WordList;
   #root = 0;
-  /** The group gone to, and its place in the list; the same of the consumer. 0 for none. */
+  /** The addresses (0 for none) and list indexes of the current group and consumer. */
   #group = 0;
   #groupIndex = 0;
   #consumer = 0;
@@ -71,7 +71,7 @@ export class ConsumerGroups {
     this.pending = new PendingEntries(arena, chain);
   }
 
-  /** Reading is about the groups of this stream; no group has been gone to. */
+  /** Selects the stream for subsequent reads, and clears the current group. */
   open(root: number): void {
     this.#root = root;
     this.#group = 0;
@@ -86,7 +86,7 @@ export class ConsumerGroups {
     return this.#lists.count(this.#word(root, GROUPS));
   }
 
-  /** Groups, consumers and pending entries together. */
+  /** The total number of groups, consumers and pending entries. */
   get size(): number {
     const groups = this.#groups;
     if (groups === 0) return 0;
@@ -99,7 +99,7 @@ export class ConsumerGroups {
     return size;
   }
 
-  // Going to a group, and reading it.
+  // Selecting and reading a group.
 
   find(bytes: Uint8Array, start: number, end: number): boolean {
     const groups = this.#groups;
@@ -109,7 +109,7 @@ export class ConsumerGroups {
     return index >= 0 && this.goTo(index);
   }
 
-  /** Goes to the group at this place in the order of names. */
+  /** Selects the group at `index` in name order. */
   goTo(index: number): boolean {
     this.#consumer = 0;
     if (index >= this.count) {
@@ -145,7 +145,7 @@ export class ConsumerGroups {
     return this.#lists.count(this.#word(this.#group, CONSUMERS));
   }
 
-  // Going to a consumer, and reading it.
+  // Selecting and reading a consumer.
 
   findConsumer(bytes: Uint8Array, start: number, end: number): boolean {
     const consumers = this.#word(this.#group, CONSUMERS);
@@ -154,7 +154,7 @@ export class ConsumerGroups {
     return index >= 0 && this.goToConsumer(index);
   }
 
-  /** Goes to the consumer at this place in the order of names. */
+  /** Selects the consumer at `index` in name order. */
   goToConsumer(index: number): boolean {
     const consumers = this.#word(this.#group, CONSUMERS);
     if (index >= this.#lists.count(consumers)) {
@@ -175,7 +175,7 @@ export class ConsumerGroups {
     return this.#consumer !== 0;
   }
 
-  /** What pending entries say of the consumer gone to; {@link ANY_CONSUMER} for none. */
+  /** The number by which pending entries refer to the current consumer, or {@link ANY_CONSUMER} if none is selected. */
   get consumerNumber(): number {
     return this.#consumer === 0 ? ANY_CONSUMER : this.#word(this.#consumer, NUMBER);
   }
@@ -200,15 +200,15 @@ export class ConsumerGroups {
     this.#setFloat(this.#consumer, ACTIVE_AT, atMs);
   }
 
-  /** Sets a range to the name of the consumer that has the pending entry gone to. */
+  /** Sets `range` to the name of the consumer that owns the current pending entry. */
   showOwner(range: ByteRange): void {
     const owner = this.#lists.at(this.#word(this.#group, NUMBERS), this.pending.consumer);
     this.#showName(range, owner, NAME_LENGTH, NAME);
   }
 
   /**
-   * Goes to the first pending entry whose id is not lower; false when there is none.
-   * @param ofConsumer only those of the consumer gone to
+   * Moves to the first pending entry at or after `id`. Returns false if there is none.
+   * @param ofConsumer consider only entries of the current consumer.
    */
   seekPending(id: StreamId, ofConsumer: boolean): boolean {
     const { pending } = this;
@@ -221,9 +221,9 @@ export class ConsumerGroups {
     return pending.seek(from, this.consumerNumber, this.#highest);
   }
 
-  // Changing the group or consumer gone to.
+  // Changing the current group or consumer.
 
-  /** Makes a group, whose name is new, and goes to it. */
+  /** Creates and selects a group. The name must be unused. */
   create(
     bytes: Uint8Array,
     start: number,
@@ -254,14 +254,14 @@ export class ConsumerGroups {
     this.open(this.#root);
   }
 
-  /** Makes a consumer, whose name is new, and goes to it. */
+  /** Creates and selects a consumer. The name must be unused. */
   createConsumer(bytes: Uint8Array, start: number, end: number, nowMs: number): void {
     const group = this.#group;
     const lists = this.#lists;
     const consumers = this.#word(group, CONSUMERS);
     const index = ~this.#search(consumers, NAME_LENGTH, NAME, bytes, start, end);
     const number = this.#freeNumber();
-    // room for its number first: it stays free if there is none for the rest
+    // Allocate the slot for the number first. If a later allocation fails, the slot stays unused.
     if (number === lists.count(this.#word(group, NUMBERS))) {
       this.#setWord(group, NUMBERS, lists.insert(this.#word(group, NUMBERS), number, 0));
     }
@@ -298,7 +298,7 @@ export class ConsumerGroups {
     this.#consumer = 0;
   }
 
-  /** An entry that was not pending is, at the consumer gone to. */
+  /** Adds a new pending entry for the current consumer. */
   addPending(id: StreamId, deliveredAtMs: number, deliveryCount: number): void {
     const number = this.consumerNumber;
     this.#widenSpan(id);
@@ -307,7 +307,7 @@ export class ConsumerGroups {
     this.#countPending(number, 1);
   }
 
-  /** The pending entry gone to is the consumer's that was gone to. */
+  /** Assigns the current pending entry to the current consumer. */
   takeOver(deliveredAtMs: number, deliveryCount: number): void {
     const number = this.consumerNumber;
     this.#widenSpan(this.pending.id);
@@ -316,16 +316,16 @@ export class ConsumerGroups {
     this.#countPending(number, 1);
   }
 
-  /** The pending entry gone to is pending no more. */
+  /** Removes the current pending entry. */
   removePending(): void {
     this.#countPending(this.pending.consumer, -1);
     this.#setWord(this.#group, PENDING, this.#word(this.#group, PENDING) - 1);
     this.pending.remove();
   }
 
-  // Whole lists of groups.
+  // Operations on all groups of a stream.
 
-  /** Gives `to`, a stream without groups, equal ones; frees these when it throws. */
+  /** Copies all groups to `to`, a stream without groups. Frees the copies if it throws. */
   copy(from: number, to: number): void {
     const lists = this.#lists;
     const groups = this.#word(from, GROUPS);
@@ -340,7 +340,7 @@ export class ConsumerGroups {
     }
   }
 
-  /** Frees groups, about `most` elements' worth; returns what is left of that. */
+  /** Frees groups within a budget of about `most` elements. Returns the remaining budget. */
   freeSlice(root: number, most: number): number {
     let left = most;
     while (left > 0) {
@@ -364,15 +364,15 @@ export class ConsumerGroups {
       const count = lists.count(consumers);
       sum += this.#arena.capacity(group) + this.#chain.memoryBytes(group, MOST_SAMPLED);
       sum += lists.memoryBytes(consumers) + lists.memoryBytes(this.#word(group, NUMBERS));
-      // names are of about the same length
+      // Assume that all consumer names have about the same length.
       if (count > 0) sum += count * this.#arena.capacity(lists.at(consumers, 0));
     }
     return sum;
   }
 
   /**
-   * Moves what lies in sparse places of the group at `index`, its pending nodes from `place` on; returns the place to
-   * go on with, 0 when it is through.
+   * Moves the group at `index`, and its pending nodes from position `place` on, out of sparse slabs. Returns the next
+   * position, or 0 at the end.
    */
   compactSlice(root: number, index: number, place: number, most: number): number {
     const lists = this.#lists;
@@ -396,7 +396,7 @@ export class ConsumerGroups {
     }
   }
 
-  /** Moves the block of a group or consumer if that is in a sparse place; where it is. */
+  /** Moves a group or consumer block if it is in a sparse slab. Returns its address. */
   #moved(block: number, nameLength: number, nameAt: number): number {
     if (!this.#arena.isSparse(block)) return block;
     const next = this.#copyBlock(block, nameAt + this.#word(block, nameLength));
@@ -429,7 +429,9 @@ export class ConsumerGroups {
     return copy;
   }
 
-  /** Frees a group, or as much of it as `most` elements; returns what is left of that, 0 when it is not gone. */
+  /**
+   * Frees a group within a budget of `most` elements. Returns the remaining budget, or 0 if part of the group remains.
+   */
   #free(group: number, most: number): number {
     const lists = this.#lists;
     const left = this.#chain.freeSlice(group, most);
@@ -443,7 +445,7 @@ export class ConsumerGroups {
     return Math.max(1, left - count);
   }
 
-  /** The consumer gone to gets this entry. */
+  /** Extends the current consumer's range of pending ids to include `id`. */
   #widenSpan(id: StreamId): void {
     const consumer = this.#consumer;
     const view = this.#view(consumer);
@@ -468,7 +470,7 @@ export class ConsumerGroups {
     return number;
   }
 
-  /** A block with this name, all else undefined. */
+  /** Allocates a group or consumer block and initializes only its name. */
   #makeNamed(
     nameLength: number,
     nameAt: number,
@@ -497,7 +499,7 @@ export class ConsumerGroups {
     return copy;
   }
 
-  /** Where the block of this name is in the list; else -1 - where it would be. */
+  /** Returns the list index of the block with this name, or -1 minus its insertion index. */
   #search(
     list: number,
     nameLength: number,
@@ -551,7 +553,7 @@ export class ConsumerGroups {
     return this.#arena.views[block >>> CHUNK_SHIFT];
   }
 
-  /** Where a word is in the chunk, in bytes. */
+  /** Returns the byte offset of a block's word in the chunk. */
   #at(block: number, word: number): number {
     return ((block & UNIT_MASK) << 3) + word * 4;
   }

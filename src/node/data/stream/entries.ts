@@ -1,18 +1,20 @@
 /**
- * The entries of a stream, in the nodes of an id chain (id-chain.ts). Entries of a node mostly have the same fields, so
- * a node keeps the names of its first entry's, and others that have the same only their values.
+ * Stores the entries of a stream in the nodes of an id chain (id-chain.ts). Most entries in a node have the same
+ * fields, so the node stores the field names of its first entry, and entries with the same names store only their
+ * values.
  *
- *     node      [header][names][gap][entries]; own words: entries that were ever put there, where the last one starts,
- *               and where each QUARTER-th that was put there does, as four u16, as far as that is known, else 0; bytes
- *               that it would have in Redis (listpack-bytes.ts); where the one starts that a search passed last, or 0
- *     names     [count], then of each [length][bytes]
- *     entry     [bytes after this][flags][id][content]
- *     id        [ms above the key's][sequence number, above the key's if the ms are the same]; WIDE: 16 bytes
- *     content   SAME: of each value [length][bytes]. Else what it was given as: [count], then of each field and
- *               each value in turn [length][bytes]
+ *     node      [header][names][gap][entries]
+ *     own words the number of entries ever added; the offset of the last entry; the offsets of every QUARTER-th
+ *               added entry (four u16, 0 if unknown); the size that the node would have in Redis
+ *               (listpack-bytes.ts); the offset of the entry that a search skipped last, or 0
+ *     names     [count], then for each name [length][bytes]
+ *     entry     [remaining bytes][flags][id][content]
+ *     id        [ms minus the key's ms][sequence number, minus the key's if the ms are equal]; WIDE: 16 bytes
+ *     content   SAME: for each value [length][bytes]. Otherwise the input format: [count], then [length][bytes]
+ *               for each field and value, alternating
  *
- * All but flags and bytes are LEB128 integers. An entry that is removed at the front leaves a gap, which goes with its
- * node.
+ * Everything except flags and bytes is a LEB128 integer. Removing an entry at the front leaves a gap, which is freed
+ * with the node.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
@@ -27,7 +29,7 @@ const LAST_AT = OWN + 1;
 const MARKS = OWN + 2;
 const LISTED = OWN + 4;
 const PASSED_AT = OWN + 5;
-/** An entry with a mark comes after so many others. */
+/** The interval, in entries, between the offsets that a node records to speed up searches. */
 const QUARTER = 20;
 const MOST_MARKS = 4;
 const LONGEST_MARK = 0xffff;
@@ -35,21 +37,21 @@ const LONGEST_MARK = 0xffff;
 const SAME = 1;
 const WIDE = 2;
 const ID_BYTES = 16;
-/** Numbers from here on do not stand in an entry as integers. */
+/** An id with a part at or above this value is stored as 16 bytes (WIDE), not as LEB128 integers. */
 const UNSAFE = 2 ** 53;
-/** Of an entry before its content, at most. */
+/** The maximum size of an entry before its content. */
 const MOST_HEAD_BYTES = 8 + 1 + ID_BYTES;
-/** No limit of users makes a node larger, but one entry may. */
+/** Upper bounds for the configurable node limits. A single entry may exceed the byte limit. */
 const MOST_NODE_BYTES = 64 * 1024;
 const MOST_NODE_ENTRIES = 10_000;
 
 export class StreamEntries {
-  /** The entry gone to; valid, as all of its position, until the next change. */
+  /** The current entry. Like the rest of the position, it is valid until the next change. */
   readonly id = new StreamId();
   fieldCount = 0;
   readonly field = new ByteRange();
   readonly value = new ByteRange();
-  /** When a node is full; 0 for never. */
+  /** The entry count and byte size at which a node is full; 0 disables the limit. */
   nodeEntries = 100;
   nodeBytes = 4096;
 
@@ -61,17 +63,17 @@ export class StreamEntries {
   #node = 0;
   #at = 0;
   #after = 0;
-  // What #readHead has read of an entry; its id is at #idAt if it is wide, else these are the milliseconds and the
-  // sequence number: an array, because a number in a field is allocated anew when it is no small integer.
+  // The results of #readHead. A wide id is at #idAt. Otherwise #numbers holds the milliseconds and sequence number; it
+  // is an array because V8 allocates a heap number for a field that is not a small integer.
   #flags = 0;
   readonly #numbers = new Float64Array(2);
   #idAt = 0;
   #view: DataView = new DataView(new ArrayBuffer(0));
-  /** In the node's chunk: where the next value, or field, and the next shared name are. */
+  /** Chunk offsets of the next value or field, and of the next shared name. */
   #contentAt = 0;
   #nameAt = 0;
   #fieldsLeft = 0;
-  /** Where the entries before the one gone to start, for going back. */
+  /** Cached entry offsets of one node, for backward iteration. */
   #starts = new Int32Array(128);
   #startsNode = 0;
   #startsCount = 0;
@@ -82,14 +84,14 @@ export class StreamEntries {
     this.#chain = chain;
   }
 
-  /** Reading is about the entries of this chain. */
+  /** Selects the chain for subsequent reads. */
   open(anchor: number): void {
     this.#anchor = anchor;
     this.#node = 0;
     this.#startsNode = 0;
   }
 
-  /** Goes to the first entry whose id is not lower; false when there is none. */
+  /** Moves to the first entry at or after `id`. Returns false if there is none. */
   seek(id: StreamId): boolean {
     const chain = this.#chain;
     let node = chain.find(this.#anchor, id);
@@ -103,12 +105,12 @@ export class StreamEntries {
     return this.#goTo(node, at);
   }
 
-  /** Goes to the entry with this id; false when there is none. */
+  /** Moves to the entry with this id. Returns false if there is none. */
   find(id: StreamId): boolean {
     return this.seek(id) && this.id.compare(id) === 0;
   }
 
-  /** Goes to the last entry whose id is not higher; false when there is none. */
+  /** Moves to the last entry at or before `id`. Returns false if there is none. */
   seekBack(id: StreamId): boolean {
     const chain = this.#chain;
     const node = chain.find(this.#anchor, id);
@@ -135,7 +137,7 @@ export class StreamEntries {
     return this.#node !== 0 && this.#goBefore(this.#node, this.#at);
   }
 
-  /** Goes to the next field of the entry gone to, the first at first; false when it has no more. */
+  /** Moves to the next field of the current entry, starting with the first. Returns false after the last field. */
   nextField(): boolean {
     if (this.#fieldsLeft === 0) return false;
     this.#fieldsLeft--;
@@ -145,10 +147,7 @@ export class StreamEntries {
     return true;
   }
 
-  /**
-   * Adds an entry, whose content is bytes[start, end); false when there is one with this id. Entries that are not the
-   * last are put where they belong.
-   */
+  /** Inserts an entry with the content bytes[start, end), in id order. Returns false if the id already exists. */
   put(anchor: number, id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
     const chain = this.#chain;
     this.open(anchor);
@@ -176,7 +175,7 @@ export class StreamEntries {
     return this.#putAt(node, at, id, bytes, start, end);
   }
 
-  /** Removes the entry gone to. */
+  /** Removes the current entry. */
   remove(): void {
     const chain = this.#chain;
     const anchor = this.#anchor;
@@ -213,7 +212,7 @@ export class StreamEntries {
     this.open(anchor);
   }
 
-  /** Removes the first `count` entries; there are as many. */
+  /** Removes the first `count` entries, which must exist. */
   removeFirst(anchor: number, count: number): void {
     const chain = this.#chain;
     this.open(anchor);
@@ -235,8 +234,8 @@ export class StreamEntries {
   }
 
   /**
-   * How many of the first entries trimming removes, as Redis counts them: see `Streams.trim`. `minId` counts when it is
-   * not null, else `maxLength`.
+   * Returns how many leading entries a trim removes, matching Redis; see `Streams.trim`. Trims by `minId` if it is not
+   * null, and otherwise by `maxLength`.
    */
   countToTrim(
     anchor: number,
@@ -267,12 +266,12 @@ export class StreamEntries {
     return count;
   }
 
-  /** Bytes that the entries take when each stands for itself, roughly, if they are in one node. */
+  /** Estimates the size of the entries if each stored its own names and full id. Assumes a single node. */
   fullBytes(anchor: number): number {
     const chain = this.#chain;
     const node = chain.first(anchor);
     if (node === 0) return 0;
-    // names and gap, which only lasts until the node goes
+    // This counts the names and the gap, which lasts only until the node is freed.
     const shared = chain.word(node, START) - NODE_HEADER + ID_BYTES;
     const own = chain.word(node, END) - chain.word(node, START);
     return own + shared * chain.word(node, COUNT);
@@ -314,7 +313,7 @@ export class StreamEntries {
     return true;
   }
 
-  /** Goes to the entry before the one at `at`, which may be the end. */
+  /** Moves to the entry before offset `before`, which may be the end of the node. */
   #goBefore(from: number, before: number): boolean {
     const chain = this.#chain;
     let node = from;
@@ -349,7 +348,7 @@ export class StreamEntries {
     this.#startsCount = count;
   }
 
-  /** Where the first entry of the node is whose id is not lower, or the node's end; #readHead has read it. */
+  /** Returns the offset of the node's first entry at or after `id`, with its head already read, or the node's end. */
   #lowerBound(node: number, id: StreamId): number {
     const end = this.#chain.word(node, END);
     let at = this.#markBefore(node, id);
@@ -362,10 +361,10 @@ export class StreamEntries {
     return at;
   }
 
-  /** Where an entry starts from which on it is enough to look for an id. */
+  /** Returns the offset of an entry from which the search for `id` can start. */
   #markBefore(node: number, id: StreamId): number {
     let start = this.#chain.word(node, START);
-    // most readers go on where one of them has stopped
+    // Most reads continue where an earlier read stopped.
     const passed = this.#chain.word(node, PASSED_AT);
     if (passed > start) {
       this.#readHead(node, passed);
@@ -375,7 +374,7 @@ export class StreamEntries {
     const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
     for (let i = 0; i < MOST_MARKS; i++) {
       const at = view.getUint16(marks + i * 2, true);
-      // 0, in the gap, or passed
+      // The mark is unset, in the gap, or not past `start`.
       if (at <= start) continue;
       this.#readHead(node, at);
       if (this.#compareHere(id) > 0) break;
@@ -384,7 +383,7 @@ export class StreamEntries {
     return start;
   }
 
-  /** The entry that is put at the end has so many before it. */
+  /** Records the offset of an appended entry if `before`, the number of earlier entries, is a multiple of QUARTER. */
   #mark(node: number, at: number, before: number): void {
     if (before % QUARTER !== 0 || at > LONGEST_MARK) return;
     const index = before / QUARTER - 1;
@@ -393,14 +392,14 @@ export class StreamEntries {
     this.#arena.views[node >>> CHUNK_SHIFT].setUint16(marks + index * 2, at, true);
   }
 
-  /** Entries are not where they were. */
+  /** Clears the recorded offsets after entries have moved. */
   #unmark(node: number): void {
     this.#chain.setWord(node, MARKS, 0);
     this.#chain.setWord(node, MARKS + 1, 0);
     this.#chain.setWord(node, PASSED_AT, 0);
   }
 
-  /** Reads size, flags and id of an entry; returns where the next one starts. */
+  /** Reads the size, flags and id of an entry. Returns the offset of the next entry. */
   #readHead(node: number, at: number): number {
     const reader = this.#reader;
     const chunk = node >>> CHUNK_SHIFT;
@@ -428,7 +427,7 @@ export class StreamEntries {
     return next;
   }
 
-  /** Below, at or above 0 as the entry that #readHead has read is lower than, equal to or higher than the id. */
+  /** Compares the entry that #readHead read last with `id`. Returns a negative number, 0 or a positive number. */
   #compareHere(id: StreamId): number {
     if ((this.#flags & WIDE) !== 0) return -id.compareTo(this.#view, this.#idAt);
     const numbers = this.#numbers;
@@ -436,7 +435,7 @@ export class StreamEntries {
     return signOf(difference === 0 ? numbers[1] - id.sequence : difference);
   }
 
-  /** Sets a range to the byte string at `from` of the open node's chunk; returns where it ends. */
+  /** Sets `range` to the byte string at offset `from` in the current node's chunk. Returns its end offset. */
   #range(range: ByteRange, from: number): number {
     const chunk = this.#node >>> CHUNK_SHIFT;
     const reader = this.#reader;
@@ -449,14 +448,14 @@ export class StreamEntries {
     return start + length;
   }
 
-  /** Puts an entry into a node of its own, after `left`. */
+  /** Inserts an entry into a new node after `left`. */
   #putAnew(left: number, id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
     const chain = this.#chain;
     const content = this.#content;
     const { namesBytes } = content;
     const first = NODE_HEADER + namesBytes;
     const entryBytes = MOST_HEAD_BYTES + end - start - namesBytes + 1;
-    // as large as the one before, which was full
+    // Use the size of the previous node, which was full.
     const like = left === 0 ? 0 : Math.min(chain.word(left, END), MOST_NODE_BYTES);
     const node = chain.make(this.#anchor, left, id, Math.max(like, first + entryBytes));
     content.writeNames(this.#arena.views[node >>> CHUNK_SHIFT], this.#namesAt(node));
@@ -468,7 +467,7 @@ export class StreamEntries {
     return this.#putAt(node, first, id, bytes, start, end);
   }
 
-  /** Puts an entry before what stands at `at`, or at the end, of a node. */
+  /** Inserts an entry into a node at offset `at`, which may be the end. */
   #putAt(
     into: number,
     at: number,
@@ -528,14 +527,14 @@ export class StreamEntries {
     return true;
   }
 
-  /** Moves a node to a larger block, with some to spare. */
+  /** Moves a node to a larger block with spare capacity. */
   #widen(node: number, need: number): number {
     const full = this.nodeBytes > 0 ? Math.min(this.nodeBytes, MOST_NODE_BYTES) : MOST_NODE_BYTES;
     const spare = Math.min(need >> 1, Math.max(0, full + NODE_HEADER - need));
     return this.#chain.move(this.#anchor, node, need + spare);
   }
 
-  /** Does the entry that is given belong into another node? */
+  /** Whether the node is too full for the entry being added. */
   #isFull(node: number): boolean {
     const { nodeEntries, nodeBytes } = this;
     const chain = this.#chain;
@@ -545,7 +544,7 @@ export class StreamEntries {
     return chain.word(node, LISTED) + this.#content.plainBytes >= mostBytes;
   }
 
-  /** Nothing more is added at the end of this node: gives back what it has to spare. */
+  /** Releases the spare capacity of a node that will get no more appends. */
   #close(node: number): void {
     const used = this.#chain.word(node, END);
     if (this.#arena.fits(node, used)) return;
@@ -556,7 +555,7 @@ export class StreamEntries {
     }
   }
 
-  /** Where the names are in the node's chunk. */
+  /** Returns the chunk offset of the node's field names. */
   #namesAt(node: number): number {
     return ((node & UNIT_MASK) << 3) + NODE_HEADER;
   }
@@ -568,7 +567,7 @@ export class StreamEntries {
   }
 }
 
-/** A small integer, which is returned without an allocation. */
+/** Returns the sign as a small integer, which needs no heap allocation. */
 function signOf(difference: number): number {
   return difference > 0 ? 1 : difference < 0 ? -1 : 0;
 }

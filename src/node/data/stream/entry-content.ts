@@ -1,6 +1,6 @@
 /**
- * The content of a stream's entry as it is given, [count], then of each field and each value in turn [length][bytes],
- * taken apart into the names, which a node may have already, and the values (entries.ts).
+ * Splits the content of a new stream entry into its field names, which a node may already store, and its values
+ * (entries.ts). The input is [count], then [length][bytes] for each field and value, alternating.
  */
 import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import { LebReader } from '#base/leb.ts';
@@ -11,7 +11,7 @@ import {
 } from '#node/data/list/listpack-bytes.ts';
 
 export class EntryContent {
-  /** Bytes of the values alone, when {@link hasNames} was true. */
+  /** The size of the values alone, after {@link hasNames} returned true. */
   valueBytes = 0;
   /** After {@link measure}: bytes of all fields and values. */
   plainBytes = 0;
@@ -22,14 +22,14 @@ export class EntryContent {
   #view: DataView = new DataView(new ArrayBuffer(0));
   #start = 0;
 
-  /** It is about the content at `start`. */
+  /** Selects the content that starts at `start`. */
   set(bytes: Uint8Array, start: number): void {
     this.#reader.bytes = bytes;
     this.#view = viewOf(bytes);
     this.#start = start;
   }
 
-  /** Finds out what it would take in Redis. */
+  /** Computes the size that the content would have in a Redis listpack. */
   measure(): void {
     const reader = this.#reader;
     reader.at = this.#start;
@@ -53,17 +53,17 @@ export class EntryContent {
     return listpackEntryBytes(reader.bytes, start, reader.at);
   }
 
-  /** Bytes that a node has in Redis, before there is an entry, when this is the first. */
+  /** The size of the header that a Redis node would have if this were its first entry. */
   get listedHead(): number {
     const names = listpackIntegerBytes(this.#fieldCount) + this.#listedNames;
-    // before them two counts, and a mark behind
+    // Two counts precede the names, and a terminator follows them.
     return EMPTY_LISTPACK_BYTES + 2 + 2 + names + 2;
   }
 
-  /** Bytes that its entry adds to those of a node whose key is so much lower. */
+  /** Returns the bytes that this entry adds to a Redis node. `ms` and `sequence` are relative to the node's key. */
   listedBytes(hasNames: boolean, ms: number, sequence: number): number {
     const count = this.#fieldCount;
-    // the first number says which names it has, the last how many elements it is
+    // The first number flags whether the names are shared. The last is the entry's count of listpack elements.
     const own = 2 + listpackIntegerBytes(ms) + listpackIntegerBytes(sequence) + this.#listedValues;
     if (hasNames) return own + listpackIntegerBytes(count + 3);
     return (
@@ -86,7 +86,7 @@ export class EntryContent {
     return sum;
   }
 
-  /** Are these names, at `at` of a view, its own? */
+  /** Whether the names at offset `at` of the view equal this content's field names. */
   hasNames(names: DataView, at: number): boolean {
     const reader = this.#reader;
     const view = this.#view;
@@ -99,7 +99,7 @@ export class EntryContent {
       const from = reader.at;
       reader.skip();
       const length = reader.at - from;
-      // the length is compared, too, and comes first
+      // The comparison includes the length prefix.
       if (!sameBytes(names, nameAt, view, from, length)) return false;
       nameAt += length;
       const value = reader.at;

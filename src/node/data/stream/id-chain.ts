@@ -1,30 +1,31 @@
 /**
- * What a stream keeps in the order of ids, in blocks ("nodes") that follow each other: its entries, and the pending
- * ones of each group. Each node has a key, which is an id; a few nodes are gone through to find one, above that a score
- * tree has them, whose scores are the milliseconds.
+ * Implements a linked list of blocks ("nodes") sorted by stream id. A stream uses one such chain for its entries and
+ * one for each group's pending entries. Each node has an id as its key. A short chain is searched linearly. A longer
+ * one is indexed by a B+-tree (score-tree.ts) with the id's milliseconds as the score.
  *
- *     anchor    [first][last][nodes][of its owner][top][height], the last two as score-tree.ts has them; top 0: no tree
- *     node      [next][previous][16][end][key, 16 bytes][count][start][6 words of its owner], then items
+ *     anchor    [first][last][node count][owner's word][top][height], the last two as in score-tree.ts; top 0: no tree
+ *     node      [next][previous][16][end][key, 16 bytes][count][start][6 words for the owner], then items
  *
- * `start` and `end` are the bytes of the node that items take; between the header and `start` its owner may keep more.
+ * `start` and `end` delimit the bytes that the items occupy. The owner may store more data between the header and
+ * `start`.
  *
- * Invariants: keys ascend, no key is higher than an id in its node, and the next key is higher than all of these.
- * What throws ArenaFullError has changed nothing.
+ * Invariants: keys ascend. Every id in a node is at least the node's key and lower than the next node's key. A method
+ * that throws ArenaFullError has changed nothing.
  */
 import { copyBytes } from '#base/copy.ts';
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { ScoreTree } from '#node/data/sorted-set/score-tree.ts';
 import { halfAt, type StreamId } from './id.ts';
 
-/** Bytes of an anchor, before what else is in its block. */
+/** The size of an anchor, which is at the start of its block. */
 export const ANCHOR_BYTES = 24;
-/** Bytes before what the owner of a node keeps in it. */
+/** The size of a node's header. The owner's data follows it. */
 export const NODE_HEADER = 64;
-/** Of a key, from the start of its node. */
+/** The byte offset of the key in a node. */
 export const KEY_AT = 16;
 const KEY_BYTES = 16;
 
-// An anchor stands before the first node and after the last.
+// The anchor acts as a sentinel before the first node and after the last.
 const NEXT = 0;
 const PREVIOUS = 1;
 const NODES = 2;
@@ -37,11 +38,11 @@ export const START = 9;
 /** The first of the owner's words. */
 export const OWN = 10;
 
-/** More nodes have a tree. */
+/** A chain with more nodes gets a tree. */
 const MOST_WITHOUT_TREE = 8;
-/** What looking at a node costs, in elements, for the budgets of slices. */
+/** The cost of visiting a node, in elements, for slice budgets. */
 const NODE_COST = 8;
-/** So many nodes are entries of one leaf, or of two. */
+/** This many consecutive nodes span one or two leaves of the tree. */
 const NODES_A_PATH = 64;
 
 export class IdChain {
@@ -53,7 +54,7 @@ export class IdChain {
     this.#tree = new ScoreTree(arena);
   }
 
-  /** An anchor without nodes in this block. */
+  /** Initializes an empty anchor in this block. */
   initialize(anchor: number): void {
     for (let i = 0; i < ANCHOR_BYTES >> 2; i++) this.setWord(anchor, i, 0);
   }
@@ -66,7 +67,7 @@ export class IdChain {
     this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index] = value;
   }
 
-  /** 0 for none. So it is with all that go to a node. */
+  /** Returns the first node. All methods that return a node return 0 if there is none. */
   first(anchor: number): number {
     return this.word(anchor, NEXT);
   }
@@ -88,7 +89,7 @@ export class IdChain {
     return this.word(node, PREVIOUS);
   }
 
-  /** The node where this id is, or belongs: the last whose key is not higher, else the first. */
+  /** Returns the node for `id`: the last node whose key is not higher, or else the first node. */
   find(anchor: number, id: StreamId): number {
     let node = this.last(anchor);
     if (node === 0 || this.#compareKey(id, node) >= 0) return node;
@@ -102,14 +103,14 @@ export class IdChain {
     return node === 0 ? this.first(anchor) : node;
   }
 
-  /** Is the id lower than the key of the node? */
+  /** Whether `id` is lower than the node's key. */
   isBelow(id: StreamId, node: number): boolean {
     return this.#compareKey(id, node) < 0;
   }
 
   /**
-   * A new node of `bytes` bytes, its header included, after `left`, or before all others when that is 0; its `start`
-   * and `end` are not defined.
+   * Creates a node of `bytes` bytes, including the header, after `left`, or at the front if `left` is 0. Its `start`
+   * and `end` are uninitialized.
    */
   make(anchor: number, left: number, key: StreamId, bytes: number): number {
     const arena = this.#arena;
@@ -136,14 +137,14 @@ export class IdChain {
     return node;
   }
 
-  /** Gives a node a lower key, not below those of the nodes before it. */
+  /** Lowers a node's key. The new key must not be below the ids in earlier nodes. */
   lowerKey(anchor: number, node: number, key: StreamId): void {
     const hasTree = this.word(anchor, TOP) !== 0;
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
     const at = ((node & UNIT_MASK) << 3) + KEY_AT;
     if (hasTree) this.#tree.remove(anchor, halfAt(view, at), this.#bytes(node), at, at + KEY_BYTES);
     key.writeTo(view, at);
-    // there is room where it was
+    // The removal above left space for this insertion.
     if (hasTree) this.#tree.insert(anchor, key.ms, node, key.bytes, 0, KEY_BYTES);
   }
 
@@ -164,7 +165,7 @@ export class IdChain {
     if (left < 2) this.#fell(anchor);
   }
 
-  /** Moves what is in a node, up to its `end`, to a block of `bytes` bytes; returns that. */
+  /** Moves a node's content, up to its `end`, to a new block of `bytes` bytes. Returns the new block. */
   move(anchor: number, node: number, bytes: number): number {
     const arena = this.#arena;
     const next = arena.alloc(bytes);
@@ -179,12 +180,12 @@ export class IdChain {
     return next;
   }
 
-  /** Bytes that the node can have. */
+  /** Returns the node's capacity in bytes. */
   capacity(node: number): number {
     return this.#arena.capacity(node);
   }
 
-  /** Makes `to`, an initialized anchor, an equal chain with nodes of its own; frees these when it throws. */
+  /** Copies all nodes to `to`, an initialized anchor. Frees the copies if it throws. */
   copy(from: number, to: number): void {
     try {
       for (let node = this.first(from); node !== 0; node = this.next(node)) {
@@ -203,8 +204,8 @@ export class IdChain {
   }
 
   /**
-   * Frees nodes from the first on, about `most` elements' worth; returns what is left of that. Afterwards the chain is
-   * only good for being freed, and measured; nothing is left when it has no nodes.
+   * Frees nodes from the front within a budget of about `most` elements, and returns the remaining budget. Afterward,
+   * the chain can only be measured or freed further. It is completely freed when it has no nodes.
    */
   freeSlice(anchor: number, most: number): number {
     let left = most;
@@ -235,10 +236,7 @@ export class IdChain {
     return Math.round((sum / nodes) * count) + tree;
   }
 
-  /**
-   * Moves nodes that lie in sparse places, from the one of this place on; returns the place to go on with, 0 when it is
-   * through.
-   */
+  /** Moves nodes out of sparse slabs, starting at index `place`. Returns the next index, or 0 at the end. */
   compactSlice(anchor: number, place: number, mostElements: number): number {
     const stop = place + Math.max(1, Math.ceil(mostElements / NODE_COST));
     let at = place;
@@ -252,7 +250,7 @@ export class IdChain {
     return node === 0 ? 0 : at;
   }
 
-  /** The node of this place from 0; what of the tree leads there is moved out of sparse places. */
+  /** Returns the node at zero-based index `place`, and moves the tree nodes on its path out of sparse slabs. */
   #nodeAt(anchor: number, place: number): number {
     if (place >= this.nodeCount(anchor)) return 0;
     if (this.word(anchor, TOP) !== 0) {
@@ -265,7 +263,7 @@ export class IdChain {
     return node;
   }
 
-  /** Makes a tree of all nodes, unless there is no memory for it: then they are gone through. */
+  /** Builds the tree over all nodes. If the arena is full, searches stay linear. */
   #plant(anchor: number): void {
     const tree = this.#tree;
     try {
@@ -285,7 +283,7 @@ export class IdChain {
     if (this.word(anchor, TOP) !== 0) this.#tree.freeSlice(anchor, Infinity);
   }
 
-  /** The neighbours of a node, or the anchor, name it. */
+  /** Points the adjacent nodes, or the anchor, at `node`. */
   #relink(anchor: number, node: number): void {
     const next = this.next(node);
     const previous = this.previous(node);

@@ -1,15 +1,15 @@
 /**
- * The id of a stream's entry: two unsigned 64-bit integers, milliseconds and a sequence number, as 16 bytes from the
- * highest to the lowest, so that ids are in the order of their bytes. One is made once and set again and again.
+ * The id of a stream entry: two unsigned 64-bit integers, milliseconds and a sequence number. They are stored as 16
+ * big-endian bytes, so ids sort bytewise. Instances are mutable and meant to be reused.
  */
 const WORD = 2 ** 32;
 const LARGEST_WORD = WORD - 1;
-/** What is below it is a small integer. */
+/** Values below this are small integers in V8. */
 const BILLION = 1e9;
 const PLUS = 0x2b;
 const MINUS = 0x2d;
 const MOST_DIGITS = 20;
-/** An id in text: two integers and what stands between. */
+/** The maximum length of an id as text: two integers and a hyphen. */
 export const LONGEST_ID_TEXT = 2 * MOST_DIGITS + 1;
 
 export class StreamId {
@@ -26,17 +26,17 @@ export class StreamId {
     return halfAt(this.view, 8);
   }
 
-  /** Both are at most 2^53 - 1. */
+  /** Both arguments must be at most 2^53 - 1. */
   set(ms: number, sequence: number): void {
     const { view } = this;
     view.setUint32(0, Math.floor(ms / WORD));
-    // a word takes the lowest 32 bits
+    // setUint32 keeps the lowest 32 bits.
     view.setUint32(4, ms);
     view.setUint32(8, Math.floor(sequence / WORD));
     view.setUint32(12, sequence);
   }
 
-  /** As {@link set}, of the two numbers in an array. */
+  /** Like {@link set}, with the two numbers in an array. */
   setFrom(numbers: Float64Array): void {
     this.set(numbers[0], numbers[1]);
   }
@@ -49,7 +49,7 @@ export class StreamId {
     this.bytes.fill(0xff);
   }
 
-  /** The lowest (0), or the highest, sequence number with the same milliseconds. */
+  /** Sets the sequence number to its lowest (0) or highest value, and keeps the milliseconds. */
   setSequence(which: 'lowest' | 'highest'): void {
     const word = which === 'lowest' ? 0 : LARGEST_WORD;
     this.view.setUint32(8, word);
@@ -60,7 +60,7 @@ export class StreamId {
     this.readFrom(other.view, 0);
   }
 
-  /** The 16 bytes at `at` of a view. */
+  /** Reads the id from the 16 bytes at offset `at` of a view. */
   readFrom(from: DataView, at: number): void {
     const { view } = this;
     view.setBigUint64(0, from.getBigUint64(at, true), true);
@@ -73,12 +73,12 @@ export class StreamId {
     to.setBigUint64(at + 8, view.getBigUint64(8, true), true);
   }
 
-  /** Below, at or above 0 as this one is lower than, equal to or higher than the other. */
+  /** Returns -1, 0 or 1 if this id is lower than, equal to or higher than `other`. */
   compare(other: StreamId): number {
     return this.compareTo(other.view, 0);
   }
 
-  /** The same for the id at `at` of a view. */
+  /** Like {@link compare}, for the id at offset `at` of a view. */
   compareTo(other: DataView, at: number): number {
     const { view } = this;
     for (let i = 0; i < 16; i += 4) {
@@ -94,7 +94,7 @@ export class StreamId {
     return (view.getInt32(0) | view.getInt32(4) | view.getInt32(8) | view.getInt32(12)) === 0;
   }
 
-  /** Becomes the next higher id; false, and it stays, when it is the highest. */
+  /** Increments the id. Returns false and changes nothing if it is already the highest. */
   increment(): boolean {
     const { view } = this;
     for (let at = 12; at >= 0; at -= 4) {
@@ -107,7 +107,7 @@ export class StreamId {
     return false;
   }
 
-  /** Becomes the next lower id; false, and it stays, when it is the lowest. */
+  /** Decrements the id. Returns false and changes nothing if it is already the lowest. */
   decrement(): boolean {
     const { view } = this;
     for (let at = 12; at >= 0; at -= 4) {
@@ -121,8 +121,8 @@ export class StreamId {
   }
 
   /**
-   * Reads bytes[start, end): `ms-sequence`, or `ms` alone, whose sequence number is then the lowest or the highest.
-   * False, and it is undefined, when that is no id.
+   * Parses bytes[start, end) as `ms-sequence` or `ms`; `missing` selects the default sequence number. If the text is
+   * invalid, returns false and leaves the id undefined.
    */
   read(
     bytes: Uint8Array,
@@ -144,7 +144,7 @@ export class StreamId {
     return this.#readHalf(0, bytes, start, end);
   }
 
-  /** Writes it in text to `to` from `at` on; returns where it ends. */
+  /** Writes the id as text at offset `at` of `to`. Returns the end offset. */
   write(to: Uint8Array, at: number): number {
     const minus = this.#writeHalf(0, to, at);
     to[minus] = MINUS;
@@ -155,7 +155,7 @@ export class StreamId {
     return `${this.view.getBigUint64(0)}-${this.view.getBigUint64(8)}`;
   }
 
-  /** An unsigned 64-bit integer, which may begin with spaces, a plus or zeros, into the words at `at`. */
+  /** Parses an unsigned 64-bit integer into the words at `at`. Leading spaces, a plus sign and zeros are allowed. */
   #readHalf(at: number, bytes: Uint8Array, start: number, end: number): boolean {
     let first = start;
     while (first < end && isSpace(bytes[first])) first++;
@@ -199,17 +199,17 @@ export class StreamId {
   }
 }
 
-/** The half of an id that stands at `at`; rounded when it is above 2^53. */
+/** Returns the 64-bit half of an id at offset `at`, rounded if it is above 2^53. */
 export function halfAt(view: DataView, at: number): number {
   return view.getUint32(at) * WORD + view.getUint32(at + 4);
 }
 
-/** The ends of all ids; nobody changes them. */
+/** The lowest and highest possible ids. Do not modify them. */
 export const LOWEST = new StreamId();
 export const HIGHEST = new StreamId();
 HIGHEST.setHighest();
 
-/** Writes so many digits of a small integer: those are divided much faster than others. */
+/** Writes `count` digits of a small integer. Small integers divide much faster than other numbers. */
 function putDigits(to: Uint8Array, start: number, count: number, value: number): void {
   let rest = value;
   for (let at = start + count - 1; at >= start; at--) {
@@ -219,7 +219,7 @@ function putDigits(to: Uint8Array, start: number, count: number, value: number):
   }
 }
 
-/** As strtoull sees it. */
+/** Whether strtoull treats the byte as whitespace. */
 function isSpace(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }

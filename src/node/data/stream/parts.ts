@@ -1,14 +1,15 @@
 /**
- * The parts of a stream as byte strings, which do not depend on its history, for digests, snapshots and DUMP:
+ * Serializes a stream as a sequence of byte strings ("parts") for digests, snapshots and DUMP, and parses them. The
+ * parts do not depend on the stream's history. The first byte of a part is its kind:
  *
  *     0  ids        last id, highest deleted id, entries added (f64)
  *     1  group      name, last delivered id, entries read (f64)
  *     2  consumer   group, name
  *     3  pending    group, consumer, id, delivered at (f64, ms), deliveries
- *     4  entry      id, content: fields, then of each the field and the value
+ *     4  entry      id, content: field count, then each field and its value
  *
- * Ids have 16 bytes, from the highest to the lowest; names, fields and values are preceded by their length, and that
- * and counts are LEB128 integers. A group comes before its consumers, these before what is pending there.
+ * Ids are 16 big-endian bytes. Names, fields and values have a length prefix. Lengths and counts are LEB128 integers. A
+ * group precedes its consumers, which precede their pending entries.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, TruncatedError } from '#base/bytes.ts';
@@ -21,10 +22,10 @@ import { LOWEST, StreamId } from './id.ts';
 export const PART = { ids: 0, group: 1, consumer: 2, pending: 3, entry: 4 } as const;
 const ID_BYTES = 16;
 
-/** Takes a part; it is valid until the next. */
+/** Receives a part, which is valid until the next call. */
 type PartVisitor = (part: ByteRange) => void;
 
-/** Makes parts out of what is in them. One is kept for each use, so that making them leaves no objects. */
+/** Encodes parts. Each caller reuses one instance, so encoding allocates no objects. */
 export class PartMaker {
   readonly #part = new ByteRange();
   readonly #writer = new ByteWriter(1024);
@@ -68,7 +69,7 @@ export class PartMaker {
     return this.end();
   }
 
-  /** An entry, whose fields and values follow in turn, and then {@link end}. */
+  /** Starts an entry part. Follow it with alternating fields and values, and then {@link end}. */
   beginEntry(id: StreamId, fields: number): void {
     this.#begin(PART.entry);
     this.#id(id);
@@ -95,12 +96,12 @@ export class PartMaker {
   }
 }
 
-/** Gives the parts of streams. */
+/** Emits the parts of a stream. */
 export class StreamPartWriter {
   readonly #maker = new PartMaker();
   readonly #owner = new ByteRange();
 
-  /** All parts of the open stream. */
+  /** Emits all parts of the open stream. */
   give(stream: Stream, visit: PartVisitor): void {
     const { groups, entries } = stream;
     this.#giveGroups(stream, visit);
@@ -111,24 +112,24 @@ export class StreamPartWriter {
       }
     }
     for (let more = entries.seek(LOWEST); more; more = entries.next()) visit(this.entry(stream));
-    // last, because adding entries sets the ids
+    // The ids come last, because adding entries overwrites them.
     visit(this.#ids(stream));
   }
 
-  /** All but entries and pending entries. */
+  /** Emits all parts except entries and pending entries. */
   giveHead(stream: Stream, visit: PartVisitor): void {
     visit(this.#ids(stream));
     this.#giveGroups(stream, visit);
   }
 
-  /** The pending entry gone to. */
+  /** Encodes the current pending entry. */
   pending({ groups }: Stream): ByteRange {
     const { id, deliveredAtMs, deliveryCount } = groups.pending;
     groups.showOwner(this.#owner);
     return this.#maker.pending(groups.name, this.#owner, id, deliveredAtMs, deliveryCount);
   }
 
-  /** The entry gone to. */
+  /** Encodes the current entry. */
   entry({ entries }: Stream): ByteRange {
     const maker = this.#maker;
     maker.beginEntry(entries.id, entries.fieldCount);
@@ -154,7 +155,7 @@ export class StreamPartWriter {
   }
 }
 
-/** Writes the content of the entry gone to, whose fields have not been gone to. */
+/** Writes the content of the current entry. `nextField` must not have been called for it yet. */
 export function writeContent(entries: StreamEntries, writer: ByteWriter): void {
   const { field, value } = entries;
   writer.leb128(entries.fieldCount);
@@ -164,7 +165,10 @@ export function writeContent(entries: StreamEntries, writer: ByteWriter): void {
   }
 }
 
-/** Adds a part to the open stream; false, and it is to be given up, when that is no part or is there already. */
+/**
+ * Adds a part to the open stream. Returns false if the part is invalid or a duplicate; the caller must then discard the
+ * stream.
+ */
 export function readPart(stream: Stream, { bytes, start, end }: ByteRange): boolean {
   try {
     return new PartReader(stream, bytes, start, end).read();

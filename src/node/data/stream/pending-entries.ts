@@ -1,10 +1,11 @@
 /**
- * The pending entries of a group, in the nodes of an id chain (id-chain.ts), in the order of their ids:
+ * Stores the pending entries (delivered but not acknowledged) of a consumer group, sorted by id, in the nodes of an id
+ * chain (id-chain.ts):
  *
- *     entry    [id, 16 bytes][delivered at, f64][deliveries u32][number of the consumer u32]
+ *     entry    [id, 16 bytes][delivered at, f64][deliveries u32][consumer number u32]
  *
- * Most come at the end and go at the front, so a node has its free space at both ends. One consumer's are found by
- * going over those of the group, between the lowest and the highest that it has (consumer-groups.ts).
+ * Most entries are added at the end and removed at the front, so a node has free space at both ends. One consumer's
+ * entries are found by scanning the group's entries between that consumer's lowest and highest id (consumer-groups.ts).
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { COUNT, END, type IdChain, NODE_HEADER, START } from './id-chain.ts';
@@ -16,15 +17,15 @@ const DELIVERIES = 24;
 const CONSUMER = 28;
 const FIRST_ENTRIES = 4;
 const MOST_ENTRIES = 126;
-/** Two neighbours with no more between them become one. */
+/** Two adjacent nodes are merged if they have at most this many entries in total. */
 const MERGED_ENTRIES = 84;
 const FEW_ENTRIES = 32;
 
-/** Of all consumers. */
+/** The consumer number that matches all consumers. */
 export const ANY_CONSUMER = -1;
 
 export class PendingEntries {
-  /** The entry gone to; valid, as all of its position, until the next change. */
+  /** The current entry. Like the rest of the position, it is valid until the next change. */
   readonly id = new StreamId();
   deliveryCount = 0;
   consumer = 0;
@@ -46,15 +47,15 @@ export class PendingEntries {
     return this.#arena.views[this.#node >>> CHUNK_SHIFT].getFloat64(at, true);
   }
 
-  /** Reading is about the entries of this chain. */
+  /** Selects the chain for subsequent reads. */
   open(anchor: number): void {
     this.#anchor = anchor;
     this.#node = 0;
   }
 
   /**
-   * Goes to the first entry, of this consumer, whose id is not lower; false when there is none.
-   * @param last none is looked for behind the node where this id belongs, here and in {@link next}
+   * Moves to the consumer's first entry at or after `id`. Returns false if there is none.
+   * @param last this method and {@link next} stop searching after the node for this id.
    */
   seek(id: StreamId, consumer: number, last = HIGHEST): boolean {
     const node = this.#chain.find(this.#anchor, id);
@@ -65,14 +66,14 @@ export class PendingEntries {
     return this.#show(consumer);
   }
 
-  /** Goes to the first entry of this consumer after the one gone to. */
+  /** Moves to the consumer's next entry. */
   next(consumer: number): boolean {
     if (this.#node === 0) return false;
     this.#at += ENTRY_BYTES;
     return this.#show(consumer);
   }
 
-  /** Goes to the last entry, which is there. */
+  /** Moves to the last entry, which must exist. */
   seekLast(): void {
     const node = this.#chain.last(this.#anchor);
     this.#node = node;
@@ -80,12 +81,12 @@ export class PendingEntries {
     this.#show(ANY_CONSUMER);
   }
 
-  /** Goes to the entry with this id; false when there is none. */
+  /** Moves to the entry with this id. Returns false if there is none. */
   find(id: StreamId): boolean {
     return this.seek(id, ANY_CONSUMER) && this.id.compare(id) === 0;
   }
 
-  /** Adds an entry, whose id is not there. */
+  /** Adds an entry whose id does not exist yet. */
   insert(
     anchor: number,
     id: StreamId,
@@ -119,7 +120,7 @@ export class PendingEntries {
     this.set(deliveredAtMs, deliveryCount, consumer);
   }
 
-  /** Changes the entry gone to. */
+  /** Updates the current entry. */
   set(deliveredAtMs: number, deliveryCount: number, consumer: number): void {
     const view = this.#arena.views[this.#node >>> CHUNK_SHIFT];
     const at = ((this.#node & UNIT_MASK) << 3) + this.#at;
@@ -128,7 +129,7 @@ export class PendingEntries {
     view.setUint32(at + CONSUMER, consumer, true);
   }
 
-  /** Removes the entry gone to. */
+  /** Removes the current entry. */
   remove(): void {
     const chain = this.#chain;
     const node = this.#node;
@@ -152,7 +153,7 @@ export class PendingEntries {
     if (count < FEW_ENTRIES) this.#merge(node);
   }
 
-  /** A node without entries, with room for so many. */
+  /** Creates an empty node with capacity for `entries` entries. */
   #make(left: number, key: StreamId, entries: number): number {
     const chain = this.#chain;
     const bytes = NODE_HEADER + entries * ENTRY_BYTES;
@@ -176,7 +177,7 @@ export class PendingEntries {
     return right;
   }
 
-  /** A node has become small: it and a neighbour become one, if they fit. */
+  /** Merges a small node with a neighbor if they fit into one node. */
   #merge(node: number): void {
     const chain = this.#chain;
     const next = chain.next(node);
@@ -196,14 +197,14 @@ export class PendingEntries {
   #join(left: number, right: number): void {
     const chain = this.#chain;
     const bytes = this.#both(left, right) * ENTRY_BYTES + NODE_HEADER;
-    // what is small is not worth memory that may not be there
+    // Merging is optional, so skip it if it needs an allocation, which could fail.
     if (bytes > chain.capacity(left)) return;
     this.#toFront(left);
     this.#append(right, chain.word(right, START), chain.word(right, END), left);
     chain.remove(this.#anchor, right);
   }
 
-  /** Copies the entries [from, to) of a node to the end of another, which has the room. */
+  /** Copies the entries [from, to) of `source` to the end of `target`, which must have enough free space. */
   #append(source: number, from: number, to: number, target: number): void {
     const chain = this.#chain;
     const end = chain.word(target, END);
@@ -218,7 +219,7 @@ export class PendingEntries {
     chain.setWord(target, COUNT, chain.word(target, COUNT) + (to - from) / ENTRY_BYTES);
   }
 
-  /** Sees to it that one more entry has room at an end of the node; the node. */
+  /** Ensures that the node has free space for one more entry. Returns its address. */
   #widen(node: number): number {
     const chain = this.#chain;
     const count = chain.word(node, COUNT);
@@ -228,7 +229,7 @@ export class PendingEntries {
     return chain.move(this.#anchor, node, NODE_HEADER + entries * ENTRY_BYTES);
   }
 
-  /** Makes room for an entry before the one at `at`, with as little moved as may be; returns where it is. */
+  /** Opens a gap for an entry before offset `at`, moving as few bytes as possible. Returns the offset of the gap. */
   #gap(node: number, at: number): number {
     const chain = this.#chain;
     const start = chain.word(node, START);
@@ -262,14 +263,14 @@ export class PendingEntries {
     chain.setWord(node, END, end - start + NODE_HEADER);
   }
 
-  /** Where the first entry of the node is whose id is not lower, or the node's end. */
+  /** Returns the offset of the node's first entry at or after `id`, or the node's end. */
   #lowerBound(node: number, id: StreamId): number {
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
     const start = this.#chain.word(node, START);
     const base = ((node & UNIT_MASK) << 3) + start;
     let low = 0;
     let high = this.#chain.word(node, COUNT);
-    // mostly the first is asked for, or one that is added at the end
+    // Most searches are for the first entry or for an append.
     if (high === 0 || id.compareTo(view, base) <= 0) return start;
     if (id.compareTo(view, base + (high - 1) * ENTRY_BYTES) > 0) return start + high * ENTRY_BYTES;
     while (low < high) {
@@ -280,7 +281,7 @@ export class PendingEntries {
     return start + low * ENTRY_BYTES;
   }
 
-  /** Shows the first entry of this consumer from the position on. */
+  /** Selects the consumer's first entry at or after the current position. */
   #show(consumer: number): boolean {
     const chain = this.#chain;
     let node = this.#node;

@@ -1,7 +1,7 @@
 /**
- * How many nodes the radix tree has in which Redis keeps the nodes of a stream, by their keys; XINFO tells it. A tree
- * has a node for each key, one for each place where keys part, and one for each stretch of bytes in between, unless
- * that is the single byte by which the node before it tells its children apart.
+ * Computes how many radix tree nodes Redis would use to index a stream's nodes by key, which XINFO reports. The tree
+ * has one node for each key, one for each branch point, and one for each run of bytes in between, unless that run is
+ * only the single byte that selects a child of the preceding node.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { type IdChain, KEY_AT } from './id-chain.ts';
@@ -12,7 +12,7 @@ export function radixNodeCount(arena: Arena, chain: IdChain, anchor: number): nu
   let node = chain.first(anchor);
   if (node === 0) return 1;
   let count = 0;
-  // how far the keys before the last one agree with their neighbours: places on its path where keys part
+  // The depths of the branch points on the path to the current key, from the common prefixes of adjacent keys.
   const places: number[] = [];
   for (let next = chain.next(node); next !== 0; next = chain.next(node)) {
     const shared = sharedBytes(arena, node, next);
@@ -25,9 +25,7 @@ export function radixNodeCount(arena: Arena, chain: IdChain, anchor: number): nu
   return count + leaveUntil(places, -1);
 }
 
-/**
- * Takes places that are further on than `shared` off the path; how many nodes they and the stretches before them are.
- */
+/** Pops the branch points deeper than `shared`. Returns the number of tree nodes for them and the runs before them. */
 function leaveUntil(places: number[], shared: number): number {
   let count = 0;
   for (let place = places.at(-1); place !== undefined && place > shared; place = places.at(-1)) {
@@ -37,12 +35,12 @@ function leaveUntil(places: number[], shared: number): number {
   return count;
 }
 
-/** 1 if there are bytes of their own between two places; -1 is before the first byte. */
+/** Returns 1 if the run between two depths needs its own node. Depth -1 is before the first byte. */
 function stretch(from: number, to: number): number {
   return to - from > 1 ? 1 : 0;
 }
 
-/** How many bytes the keys of two nodes begin with alike. */
+/** Returns the length of the common prefix of two nodes' keys. */
 function sharedBytes(arena: Arena, left: number, right: number): number {
   const a = arena.bytes[left >>> CHUNK_SHIFT];
   const b = arena.bytes[right >>> CHUNK_SHIFT];

@@ -34,7 +34,7 @@ function textOf(entries: readonly ModelEntry[]): string {
   return entries.map(({ id, fields }) => `${id} ${fields}`).join();
 }
 
-/** A stream's entries and what they must equal. */
+/** A stream and a model of its entries. */
 class Checked {
   readonly stream: Stream;
   root: number;
@@ -74,7 +74,7 @@ class Checked {
     this.model.splice(0, count);
   }
 
-  /** The entry gone to. */
+  /** The current entry. */
   get here(): ModelEntry {
     const { entries } = this.stream;
     const fields: string[] = [];
@@ -127,7 +127,7 @@ function numberOf({ view }: StreamId): bigint {
   return (view.getBigUint64(0) << 64n) | view.getBigUint64(8);
 }
 
-/** Ids that are near each other, in milliseconds or in sequence numbers, some of them huge. */
+/** Returns a random id that is close to the others in milliseconds or sequence number. Some ids are huge. */
 function someId(random: Prng, range: number): bigint {
   const ms = BigInt(random.below(range));
   const sequence = BigInt(random.below(3));
@@ -149,7 +149,7 @@ for (const [seed, range, nodeEntries, nodeBytes] of [
   [4, 2000, 100, 100],
   [5, 2000, 0, 0],
 ]) {
-  test(`entries are in the order of their ids, whatever comes and goes (seed ${seed})`, () => {
+  test(`entries stay sorted by id under random insertions and removals (seed ${seed})`, () => {
     const random = new Prng(seed);
     const arena = new Arena();
     const checked = new Checked(arena);
@@ -176,12 +176,12 @@ for (const [seed, range, nodeEntries, nodeBytes] of [
     checked.root = copy;
     checked.check();
     checked.free();
-    // a score tree may keep a few nodes for later
+    // The tree may keep a few preallocated nodes.
     expect(arena.usedBytes, `seed ${seed}`).toBeLessThanOrEqual(16 * 1024);
   });
 }
 
-test('a stream of 10^5 entries takes a dozen bytes for each', () => {
+test('a stream of 10^5 small entries uses less than 14 bytes per entry', () => {
   const arena = new Arena();
   const stream = new Stream(arena);
   const root = stream.create();
@@ -197,7 +197,7 @@ test('a stream of 10^5 entries takes a dozen bytes for each', () => {
   expect(stream.nodeCount).toBe(1000);
 });
 
-test('trimming counts as Redis does: whole nodes, or exactly', () => {
+test('approximate and exact trimming remove as many entries as in Redis', () => {
   const stream = new Stream(new Arena());
   stream.open(stream.create());
   stream.entries.nodeEntries = 10;
@@ -228,7 +228,7 @@ interface ModelPending {
   readonly count: number;
 }
 
-test('pending entries are in order, and counted, whoever has them', () => {
+test('pending entries stay sorted and correctly counted for the group and each consumer', () => {
   for (const [seed, range] of [
     [1, 30],
     [2, 1000],
@@ -315,7 +315,7 @@ test('pending entries are in order, and counted, whoever has them', () => {
   }
 });
 
-test('an arena without room leaves a stream as it was', () => {
+test('a change in a full arena leaves the stream unchanged', () => {
   const arena = new Arena(1, 3);
   const checked = new Checked(arena);
   const random = new Prng(6);
@@ -336,7 +336,7 @@ test('an arena without room leaves a stream as it was', () => {
   checked.check();
 });
 
-test('ids are read and written as Redis does', () => {
+test('ids are parsed and formatted as in Redis', () => {
   const to = new Uint8Array(64);
   const round = (text: string, missing?: 'lowest' | 'highest'): string | null => {
     const id = new StreamId();
@@ -366,7 +366,7 @@ test('ids are read and written as Redis does', () => {
   expect([id.decrement(), id.isLowest]).toEqual([false, true]);
 });
 
-/** A group to which all entries were delivered, and of which some are pending. */
+/** Adds a group in which some of the entries are pending. */
 function addGroup({ stream, root, model }: Checked, random: Prng): void {
   stream.open(root);
   const { groups } = stream;
@@ -375,7 +375,7 @@ function addGroup({ stream, root, model }: Checked, random: Prng): void {
   for (const { id } of model) if (random.chance(0.7)) groups.addPending(idAt(id), 5, 1);
 }
 
-/** Ids and consumers of what is pending in all groups. */
+/** Describes the ids and consumers of the pending entries of all groups. */
 function pendingOf({ stream, root }: Checked): string {
   stream.open(root);
   const { groups } = stream;
@@ -393,7 +393,7 @@ function pendingOf({ stream, root }: Checked): string {
   return out.join();
 }
 
-test('compaction changes no stream and gives memory back', () => {
+test('compaction preserves the content of streams and releases memory', () => {
   const random = new Prng(9);
   const arena = new Arena();
   const all: Checked[] = [];
@@ -437,7 +437,7 @@ test('compaction changes no stream and gives memory back', () => {
   expect(left.map(pendingOf)).toEqual(pending);
 });
 
-test('when memory runs out, a change fails and nothing has changed, in whatever step', () => {
+test('a change leaves the stream unchanged if any of its allocations fails', () => {
   for (const size of [1, 56, 57, 900, 2000]) {
     const arena = new Arena(2046, 2048);
     const checked = new Checked(arena);
@@ -450,7 +450,7 @@ test('when memory runs out, a change fails and nothing has changed, in whatever 
       for (; block !== 0; block = arena.allocOrNone(length)) filled.push(block);
     }
     const pending = pendingOf(checked);
-    // some blocks are given back at a time, so that each allocation in turn is the one that fails
+    // Free a few blocks at a time, so that each allocation fails in turn.
     let done = 0;
     for (let failures = 0; done < 3; failures++) {
       try {

@@ -1,13 +1,13 @@
 /**
- * Streams: entries in the order of their ids, and groups that read them, outside of the JS heap. A stream is named by
- * its root, which a change leaves where it is:
+ * Implements the Redis stream type in the arena: entries sorted by id (entries.ts) and consumer groups
+ * (consumer-groups.ts). A stream is identified by its root address, which a change does not move:
  *
  *     root    [anchor of the entries][last id, 16 bytes][highest deleted id, 16 bytes][entries added, f64]
  *             [length][groups]
  *
- * Entries are in entries.ts, groups in consumer-groups.ts. A stream without entries is one.
+ * A stream without entries is valid.
  *
- * When a change throws ArenaFullError, the stream has not changed.
+ * If a change throws ArenaFullError, the stream is unchanged.
  */
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { ConsumerGroups, GROUPS } from './consumer-groups.ts';
@@ -22,20 +22,20 @@ const ENTRIES_ADDED = 14;
 const LENGTH = 16;
 const ROOT_BYTES = 72;
 
-/** A stream is small when its entries are in one node and take no more, each for itself. */
+/** A stream is small if its entries are in one node and total at most this size without shared names. */
 const MOST_SMALL_BYTES = 6 * 1024;
-/** MEMORY USAGE looks at so many nodes and takes the others to be like them. */
+/** MEMORY USAGE samples this many nodes and extrapolates. */
 const MOST_SAMPLED = 256;
-/** In the cursor of a compaction: which part it is in, 0 for the entries, and the place there. */
+/** A compaction cursor is part * PART + position. Part 0 is the entries, and each further part is a group. */
 const PART = 2 ** 32;
 
 export class Stream {
-  /** Of the open stream. */
+  /** The last id and the highest deleted id of the open stream. */
   readonly lastId = new StreamId();
   readonly maxDeletedId = new StreamId();
   readonly entries: StreamEntries;
   readonly groups: ConsumerGroups;
-  /** Where the stream that was changed last is. */
+  /** The current root of the most recently opened or changed stream. */
   root = 0;
 
   readonly #arena: Arena;
@@ -56,7 +56,7 @@ export class Stream {
     return root;
   }
 
-  /** Reading is about this stream. */
+  /** Selects the stream for subsequent reads and changes. */
   open(root: number): void {
     this.root = root;
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
@@ -67,12 +67,12 @@ export class Stream {
     this.groups.open(root);
   }
 
-  /** What is in the open one: itself, its entries, its groups, their consumers and pending entries. */
+  /** The element count of the open stream: 1 for itself, plus its entries, groups, consumers and pending entries. */
   get size(): number {
     return 1 + this.length + this.groups.size;
   }
 
-  /** Entries of the open one. */
+  /** The number of entries in the open stream. */
   get length(): number {
     return this.#chain.word(this.root, LENGTH);
   }
@@ -87,14 +87,14 @@ export class Stream {
     return this.#chain.nodeCount(this.root);
   }
 
-  /** Nodes of the tree in which Redis would keep these; see radix-nodes.ts. */
+  /** The number of radix tree nodes that Redis would use; see radix-nodes.ts. */
   get radixNodeCount(): number {
     return radixNodeCount(this.#arena, this.#chain, this.root);
   }
 
-  // Changes of the open stream.
+  // Changes to the open stream.
 
-  /** Adds an entry whose content is bytes[start, end) (entries.ts); false when its id is there. */
+  /** Adds an entry with the content bytes[start, end) (entries.ts). Returns false if the id already exists. */
   put(id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
     const { root } = this;
     if (!this.entries.put(root, id, bytes, start, end)) return false;
@@ -102,7 +102,7 @@ export class Stream {
     return true;
   }
 
-  /** Removes the entry gone to. */
+  /** Removes the current entry. */
   removeEntry(): void {
     this.entries.remove();
     this.#chain.setWord(this.root, LENGTH, this.length - 1);
@@ -124,7 +124,7 @@ export class Stream {
     this.maxDeletedId.copyFrom(maxDeletedId);
   }
 
-  // What is done to any collection.
+  // Operations that all collection types have.
 
   isPacked(root: number): boolean {
     const chain = this.#chain;
@@ -135,7 +135,7 @@ export class Stream {
     );
   }
 
-  /** An equal stream that shares nothing with this one. */
+  /** Returns the root of a deep copy. */
   copy(root: number): number {
     const copy = this.create();
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
@@ -151,7 +151,7 @@ export class Stream {
     return copy;
   }
 
-  /** Frees about `maxElements`; what is left is a root to be freed further, 0 when nothing is. */
+  /** Frees about `maxElements` elements. Returns the root if more remains to be freed, and 0 otherwise. */
   freeSlice(root: number, maxElements: number): number {
     const left = this.#chain.freeSlice(root, maxElements);
     if (this.#chain.nodeCount(root) > 0) return root;
@@ -167,15 +167,15 @@ export class Stream {
   }
 
   /**
-   * Moves blocks that lie in sparse places, as far as about `maxElements` elements cost; returns the cursor to go on
-   * with, 0 when the stream is through; begins with 0.
+   * Moves blocks out of sparse slabs, within a budget of about `maxElements`. Start with cursor 0. Returns the next
+   * cursor, or 0 at the end.
    */
   compactSlice(root: number, cursor: number, maxElements: number): number {
     this.root = root;
     try {
       return this.#compact(cursor, maxElements);
     } catch (error) {
-      // no memory to move to: it stays where it is
+      // The arena is full, so the block is not moved.
       if (error instanceof ArenaFullError) return 0;
       throw error;
     }
