@@ -1,4 +1,4 @@
-/** Snapshot files with a type that this module knows only through its declaration. */
+/** Tests snapshot files that contain a value type which this module knows only through the type's declaration. */
 import { exportRdb } from '#backup/convert/testing/rdb-file.ts';
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';

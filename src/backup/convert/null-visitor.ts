@@ -1,4 +1,4 @@
-/** Takes records and does nothing with them. */
+/** A record visitor that accepts every record and discards it. */
 import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
 
 const SOME = 1;

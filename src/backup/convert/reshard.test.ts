@@ -15,7 +15,7 @@ const THIRDS = [[0, 5460] as const, [5461, 10_922] as const, [10_923, 16_383] as
 const DAY_MS = 86_400_000;
 const HALVES = [[0, 8191] as const, [8192, 16_383] as const];
 
-/** Files of new shards with these slots, out of others. */
+/** Reshards snapshot files into one file for each slot range. */
 function reshape(
   sources: readonly Uint8Array[],
   slots: readonly (readonly [number, number])[],
@@ -47,7 +47,7 @@ function reshape(
   };
 }
 
-/** Splits it in three, these in two, and makes one of them again. */
+/** Reshards a keyspace into three files, then two, then one, and loads the result. */
 function thereAndBack(keyspace: Keyspace): ReturnType<typeof load> {
   const thirds = reshape([fileOf(keyspace)], THIRDS);
   const halves = reshape(thirds.files, HALVES);
@@ -61,7 +61,7 @@ function thereAndBack(keyspace: Keyspace): ReturnType<typeof load> {
 }
 
 for (const seed of [1, 2, 3]) {
-  test(`what is split and put together again is what it was (seed ${seed})`, () => {
+  test(`splitting and merging shards preserves the data (seed ${seed})`, () => {
     const driver = new Driver('primary');
     const [keys, elements] = [
       [6, 8],
@@ -75,10 +75,10 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-test('large values whose numbers get longer are copied whole', () => {
+test('large values are copied intact when their record numbers need more bytes', () => {
   const driver = new Driver('primary');
   for (let key = 0; key < 300; key++) {
-    // parts fill their blocks as far as they may
+    // These sizes fill the blocks up to their limit.
     for (let i = 0; i < 12; i++)
       driver.push(`list:${key}`, false, 'x'.repeat(10_900 + ((key + i) % 40)));
   }
@@ -87,7 +87,7 @@ test('large values whose numbers get longer are copied whole', () => {
 });
 
 for (const seed of [1, 2, 3]) {
-  test(`what expires can do so later, key by key and field by field (seed ${seed})`, () => {
+  test(`the expiry times of keys and hash fields can be shifted (seed ${seed})`, () => {
     const driver = new Driver('primary');
     const changes = new RandomChanges(driver, new Prng(seed), {
       keys: 60,
@@ -111,7 +111,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-test('times are found in large hashes, and beside long names and values', () => {
+test('expiry times are shifted in large hashes and next to long names and values', () => {
   const driver = new Driver('primary');
   const long = 'x'.repeat(20_000);
   for (const key of ['h', long]) {
@@ -140,7 +140,7 @@ test('times are found in large hashes, and beside long names and values', () => 
   expect(back.digests).toEqual([driver.keyspace.digest()]);
 });
 
-test('a new file says whose it is, and nothing of users and members before', () => {
+test('a new file names its new cluster and shard, and keeps no previous users or members', () => {
   const driver = new Driver('primary');
   driver.set('k', 'v');
   const older = fileOf(driver.keyspace, { ...HEAD, shardTimeMs: 5, formatLevel: 2 });
@@ -157,8 +157,8 @@ test('a new file says whose it is, and nothing of users and members before', () 
   });
 });
 
-test('a key in a part whose shard did not own its slot is left out of a restore and an export', async () => {
-  // `b` and `{b}…` are in the lower half of the slots, `a` in the upper
+test('a restore and an export skip a key whose slot was not owned by the shard of its part', async () => {
+  // `b` and `{b}…` are in the lower half of the slots; `a` is in the upper half.
   const [lower, upper] = [new Driver('primary'), new Driver('primary')];
   for (const [driver, value] of [
     [lower, 'lower'],

@@ -1,7 +1,7 @@
 /**
- * The parts of a backup → the first snapshot of each new shard ("seed"): the same records, by slots that may be spread
- * otherwise. One source is read after the other, all new shards are written at once, and nothing is held but a block
- * for each.
+ * Converts the parts of a backup into the initial snapshot of each new shard, distributing the records by the new slot
+ * assignment. Sources are read one at a time, all snapshots are written concurrently, and only one block is buffered
+ * for each snapshot.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
@@ -14,29 +14,35 @@ import { OpShifter } from '#node/snapshot/op-shifter.ts';
 import { RecordFiler } from '#node/snapshot/record-filer.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 
-/** A shard that begins with what it is given. */
+/** A shard for which an initial snapshot is written. */
 export interface NewShard {
   readonly clusterId: string;
   readonly name: string;
   /** Inclusive ranges. */
   readonly slots: readonly (readonly [number, number])[];
-  /** memberIds of its first voters. */
+  /** The member IDs of its first voters. */
   readonly voters: readonly string[];
-  /** Gets the bytes of its snapshot, which are valid during the call. */
+  /** Receives the next bytes of its snapshot. They are valid only during the call. */
   emit(bytes: Uint8Array): void;
 }
 
-/** What is said of a source besides its records. */
+/** The metadata of a source that is carried over to the new snapshots. */
 export type SourceHead = Pick<SnapshotHead, 'shardTimeMs' | 'formatLevel' | 'libraries'>;
 
 const NOTHING = new Uint8Array(0);
 
 export class Reshape {
   readonly #files: readonly FileWriter[];
-  /** By slot the number of its file, -1 for none. Further databases, which only a single shard has, go to the first. */
+  /**
+   * The file index for each slot, or -1 for none. Databases other than 0 exist only with a single shard and go to file
+   * 0.
+   */
   readonly #owners = new Int16Array(TABLE_COUNT).fill(-1);
 
-  /** @param sources heads of all parts: libraries of functions are those of any, the clock is the latest. */
+  /**
+   * @param sources the heads of all parts. Each new snapshot gets all their function libraries and the latest shard
+   *   time.
+   */
   constructor(shards: readonly NewShard[], sources: readonly SourceHead[]) {
     const libraries: LibraryMap = new Map(sources.flatMap((head) => [...head.libraries]));
     this.#files = shards.map((shard, number) => {
@@ -60,13 +66,13 @@ export class Reshape {
     this.#owners.fill(0, SLOT_COUNT);
   }
 
-  /** Reads one part; what it is given goes to the new shards. All that expires there does so later, by `laterMs`. */
+  /** Returns a reader that copies one backup part to the new shards and adds `laterMs` to every expiry time. */
   reader(laterMs = 0): SnapshotReader {
     const copier = new OpCopier(this.#fileOf);
     return new SnapshotReader(null, null, laterMs === 0 ? copier : new OpShifter(copier, laterMs));
   }
 
-  /** Takes the records of a source that is no snapshot file. */
+  /** Returns a visitor for the records of a source that is not a snapshot file. */
   taker(): RecordTaker {
     return new RecordFiler(this.#fileOf);
   }
@@ -76,7 +82,7 @@ export class Reshape {
     return owner < 0 ? null : this.#files[owner];
   };
 
-  /** All parts were read: ends the files. What is in each, in the order of the shards. */
+  /** Finishes the files after all parts are read. Returns the digest and record count of each file, in shard order. */
   finish(): { readonly digest: string; readonly records: number }[] {
     return this.#files.map((file) => {
       file.finish();

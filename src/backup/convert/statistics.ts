@@ -1,16 +1,18 @@
-/** Counts what is in snapshot files that are read: how much lies where. */
+/**
+ * Collects statistics while a snapshot file is read: the bytes in each slot and the number of keys outside database 0.
+ */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { PLACES_TABLE, tableOf } from '#node/keyspace/databases.ts';
 import { OP_OPEN, OP_PART } from '#node/snapshot/format.ts';
 import type { OpListener, OpReader } from '#node/snapshot/op-reader.ts';
 
-/** Of one file. */
+/** The statistics of one file. */
 export class Census implements OpListener {
-  /** Keys in other databases than 0. */
+  /** The number of keys in databases other than 0. */
   furtherKeys = 0;
-  /** Bytes that the keys of each slot take in the file. */
+  /** The number of bytes that the keys of each slot occupy in the file. */
   readonly slotBytes = new Float64Array(SLOT_COUNT);
-  /** Slots of large values, by their numbers. */
+  /** The slot of each unfinished large value, by record number. */
   readonly #slots = new Map<number, number>();
 
   seen(ops: OpReader): void {
@@ -27,7 +29,7 @@ export class Census implements OpListener {
     if (kind === OP_OPEN) this.#slots.set(number, table);
   }
 
-  /** Further databases count as slot 0: who has them has all slots. */
+  /** Databases other than 0 count as slot 0, because a shard that has them owns all slots. */
   #add(table: number, bytes: number): void {
     this.slotBytes[table < SLOT_COUNT ? table : 0] += bytes;
   }

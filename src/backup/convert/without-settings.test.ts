@@ -22,7 +22,7 @@ async function filtered(source: Uint8Array, pieceBytes: number): Promise<Buffer>
 }
 
 test.each([97, 65_536, 1 << 20])(
-  'the result is the file that a member without settings writes, in pieces of %i bytes',
+  'the result equals the file that a member without settings writes, with chunks of %i bytes',
   async (pieceBytes) => {
     const expected = fileOf(driver.keyspace, { ...head, settings: new Uint8Array(0) });
     expect((await filtered(file, pieceBytes)).equals(expected)).toBe(true);

@@ -1,12 +1,12 @@
-/** CRC-64 with the polynomial of Jones, bits reflected, no inversion: the checksum of Redis' RDB format. */
+/** Computes the checksum of the Redis RDB format: CRC-64 with the Jones polynomial, reflected, without inversion. */
 
-/** The polynomial, its bits reflected. */
+/** The reflected polynomial. */
 const HIGH = 0x95ac9329;
 const LOW = 0xac4bc9b5;
-/** Bytes taken in one step. */
+/** The number of bytes processed in one step. */
 const STEP = 8;
 
-// for each place in a step and each byte, the two halves of what it adds
+// Lookup tables for slicing-by-8: the high and low 32 bits for each position in a step and each byte value.
 const highs = new Int32Array(STEP * 256);
 const lows = new Int32Array(STEP * 256);
 for (let byte = 0; byte < 256; byte++) {
@@ -31,12 +31,12 @@ for (let at = 256; at < STEP * 256; at++) {
   lows[at] = (low >>> 8) ^ (high << 24) ^ lows[low & 0xff];
 }
 
-/** A checksum that goes on from one stretch of bytes to the next. Its halves are signed. */
+/** An incremental checksum. `high` and `low` are signed 32-bit integers. */
 export class Crc64 {
   high = 0;
   low = 0;
 
-  /** Takes in bytes[start, end). */
+  /** Adds bytes[start, end) to the checksum. */
   add(bytes: Uint8Array, start: number, end: number): void {
     let { high, low } = this;
     let at = start;

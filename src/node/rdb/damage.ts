@@ -1,27 +1,27 @@
-/** What is wrong with a value that was read. */
+/** The errors that are thrown while a value in RDB format is parsed. */
 
-/** It is not in the format, or in a part of it that is not known here. */
+/** The value is malformed or uses an unsupported part of the format. */
 export class DamagedError extends Error {
   readonly code = 'DAMAGED';
 }
 
-/** The bytes end before the value does. */
+/** The input ends in the middle of the value. */
 export class EndedError extends DamagedError {
-  /** How many more are needed at least. */
+  /** The minimum number of additional bytes needed. */
   readonly missingBytes: number;
 
   constructor(missingBytes: number) {
-    super('all bytes are there');
+    super('unexpected end of input');
     this.missingBytes = missingBytes;
   }
 }
 
-/** It is, but would take more memory than one value may. */
+/** The value would need more memory than the limit for one value. */
 export class TooLargeError extends Error {
   readonly code = 'TOO_LARGE';
 }
 
-/** Goes on only if `condition` holds; `rule` says what does in any value that Redis wrote. */
+/** Throws a {@link DamagedError} if `condition` is false. The second argument describes the fault. */
 export function ensure(condition: boolean, rule: string): asserts condition {
   if (!condition) throw new DamagedError(rule);
 }

@@ -1,11 +1,13 @@
-/** What FUNCTION DUMP answers and FUNCTION RESTORE takes: the texts of libraries, and what ends all payloads. */
+/**
+ * Writes and reads the payload of FUNCTION DUMP and FUNCTION RESTORE: the source of each library, then the DUMP footer.
+ */
 import type { ByteWriter } from '#base/bytes.ts';
 import { RdbInput } from './input.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload, FOOTER_BYTES } from './payload.ts';
 import { Piece } from './piece.ts';
 
-/** Before the text of each library. */
+/** The opcode that precedes the source of each library. */
 const LIBRARY = 245;
 
 export function writeFunctionPayload(out: ByteWriter, sources: Iterable<Uint8Array>): void {
@@ -18,8 +20,8 @@ export function writeFunctionPayload(out: ByteWriter, sources: Iterable<Uint8Arr
 }
 
 /**
- * Copies of the texts in bytes[start, end), a payload as `isPayload` says. 'other': something else than libraries is in
- * it. Throws DamagedError and TooLargeError.
+ * Returns copies of the library sources in bytes[start, end), which must have passed `isPayload`. Returns 'other' if
+ * the payload contains anything except libraries. Throws DamagedError or TooLargeError.
  */
 export function readFunctionPayload(
   bytes: Uint8Array,

@@ -1,18 +1,18 @@
-/** Reads the lengths and strings that everything in RDB format consists of. */
+/** Reads the primitives of the RDB format: encoded lengths, integers and strings. */
 import { viewOf } from '#base/copy.ts';
 import { EndedError, ensure, TooLargeError } from './damage.ts';
 import { decompress, decompressStart } from './lzf.ts';
 import type { Piece } from './piece.ts';
 
-/** What stands in place of a length, before an integer or a compressed string. */
+/** The special string encodings, which replace the length of an integer or a compressed string. */
 const INT8 = 0;
 const INT16 = 1;
 const INT32 = 2;
 const COMPRESSED = 3;
-/** Before a length of eight bytes. */
+/** Marks a length that takes eight bytes. */
 const INTEGER_64 = 0x81;
 
-/** No string is longer. */
+/** The default limit for the length of a decompressed string. */
 const LONGEST_STRING_BYTES = 512 * 1024 * 1024;
 
 export class RdbInput {
@@ -20,7 +20,7 @@ export class RdbInput {
   view: DataView;
   at: number;
   end: number;
-  /** The length read last is none: it says what a string is encoded as. */
+  /** True if the last length field held a special string encoding instead of a length. */
   #isEncoding = false;
   readonly #longestStringBytes: number;
 
@@ -38,7 +38,10 @@ export class RdbInput {
     this.end = end;
   }
 
-  /** Moves `count` bytes on; where they begin. Throws EndedError, as all that reads here. */
+  /**
+   * Advances by `count` bytes and returns the previous position. Like all read methods, it throws EndedError past the
+   * end.
+   */
   skip(count: number): number {
     const { at } = this;
     if (count > this.end - at) throw new EndedError(count - (this.end - at));
@@ -54,21 +57,21 @@ export class RdbInput {
     return this.view.getFloat64(this.skip(8), true);
   }
 
-  /** How many bytes or elements follow. */
+  /** Reads a byte count or an element count. */
   length(): number {
     const length = this.#lengthOrEncoding();
-    ensure(!this.#isEncoding, 'a length is a number');
+    ensure(!this.#isEncoding, 'a string encoding appears instead of a length');
     return length;
   }
 
-  /** An unsigned integer of 64 bits, where a length could stand. */
+  /** Reads an unsigned 64-bit integer in length encoding. */
   integer64(): bigint {
     if (this.bytes[this.at] !== INTEGER_64) return BigInt(this.length());
     this.at++;
     return this.view.getBigUint64(this.skip(8));
   }
 
-  /** The next string. */
+  /** Reads the next string into `piece`. */
   string(piece: Piece): void {
     const length = this.#lengthOrEncoding();
     if (!this.#isEncoding) {
@@ -81,12 +84,12 @@ export class RdbInput {
     } else if (length === INT32) {
       piece.integer(this.view.getInt32(this.skip(4), true));
     } else {
-      ensure(length === COMPRESSED, 'a string is encoded in a way that is known');
+      ensure(length === COMPRESSED, 'unknown string encoding');
       this.#compressed(piece);
     }
   }
 
-  /** Passes the next string; its length, or for an integer 0. */
+  /** Skips the next string. Returns its uncompressed length, or 0 if it is encoded as an integer. */
   skipString(): number {
     const length = this.#lengthOrEncoding();
     if (!this.#isEncoding) {
@@ -94,7 +97,7 @@ export class RdbInput {
       return length;
     }
     if (length !== COMPRESSED) {
-      ensure(length < COMPRESSED, 'a string is encoded in a way that is known');
+      ensure(length < COMPRESSED, 'unknown string encoding');
       this.skip(1 << length);
       return 0;
     }
@@ -104,7 +107,10 @@ export class RdbInput {
     return unpacked;
   }
 
-  /** Passes the next string, which is no integer, and copies what it begins with; its length. */
+  /**
+   * Skips the next string, which must not be encoded as an integer, and copies its first bytes to `into`. Returns its
+   * length.
+   */
   startOfString(into: Uint8Array): number {
     const from = this.at;
     const length = this.skipString();
@@ -112,7 +118,7 @@ export class RdbInput {
     this.at = from;
     const encoding = this.#lengthOrEncoding();
     if (this.#isEncoding) {
-      ensure(encoding === COMPRESSED, 'a string that holds others is no integer');
+      ensure(encoding === COMPRESSED, 'a list node is encoded as an integer');
       this.length();
       this.length();
       decompressStart(this.bytes, this.at, end, into);
@@ -126,12 +132,13 @@ export class RdbInput {
   #compressed(piece: Piece): void {
     const packedLength = this.length();
     const length = this.length();
-    if (length > this.#longestStringBytes) throw new TooLargeError('a string is too long');
+    if (length > this.#longestStringBytes)
+      throw new TooLargeError('a string exceeds the size limit');
     const start = this.skip(packedLength);
     decompress(this.bytes, start, start + packedLength, length, piece);
   }
 
-  /** The first two bits say how long it is, or that it is none. */
+  /** Reads a length field. Its first two bits give the size of the field or mark a special string encoding. */
   #lengthOrEncoding(): number {
     const first = this.uint8();
     const kind = first >>> 6;
@@ -139,7 +146,7 @@ export class RdbInput {
     if (kind === 0 || kind === 3) return first & 0x3f;
     if (kind === 1) return ((first & 0x3f) << 8) | this.uint8();
     if (first === 0x80) return this.view.getUint32(this.skip(4));
-    ensure(first === INTEGER_64, 'a length is of a form that is known');
+    ensure(first === INTEGER_64, 'unknown length encoding');
     return Number(this.view.getBigUint64(this.skip(8)));
   }
 }

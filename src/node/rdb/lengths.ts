@@ -1,7 +1,7 @@
-/** Writes the lengths that stand before everything in RDB format. */
+/** Writes integers in the variable-size length encoding of the RDB format. */
 import type { ByteWriter } from '#base/bytes.ts';
 
-/** The higher bytes first, after two bits that say how many there are. */
+/** Writes a length in big-endian order, after two bits that give the size of the field. */
 export function writeLength(out: ByteWriter, length: number): void {
   if (length < 0x40) {
     out.uint8(length);
@@ -14,7 +14,7 @@ export function writeLength(out: ByteWriter, length: number): void {
   }
 }
 
-/** An integer of 64 bits where a length could stand. */
+/** Writes a 64-bit integer in length encoding. */
 export function writeInteger64(out: ByteWriter, value: bigint): void {
   out.uint8(0x81);
   const bits = BigInt.asUintN(64, value);

@@ -1,4 +1,4 @@
-/** Lists as Redis keeps them: a chain of nodes, each a small row of its own. */
+/** Reads quicklists, the Redis encoding that stores a list as a chain of small packed nodes. */
 import { ensure } from './damage.ts';
 import type { RdbInput } from './input.ts';
 import { Listpack } from './encodings/listpack.ts';
@@ -6,7 +6,7 @@ import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { Ziplist } from './encodings/ziplist.ts';
 
-/** A node is one element, too large for a row, or a listpack. */
+/** A node is either one element that is too large to pack, or a listpack. */
 export const PLAIN_NODE = 1;
 export const PACKED_NODE = 2;
 
@@ -35,7 +35,7 @@ abstract class Chain implements Row {
   protected abstract readNode(): Row;
 }
 
-/** Before Redis 7.0. */
+/** A quicklist of ziplists, written before Redis 7.0. */
 export class ZiplistChain extends Chain {
   protected override readNode(): Row {
     this.input.string(this.node);
@@ -43,17 +43,17 @@ export class ZiplistChain extends Chain {
   }
 }
 
-/** Since Redis 7.0. */
+/** A quicklist of listpacks, written since Redis 7.0. */
 export class ListpackChain extends Chain {
   protected override readNode(): Row {
     const kind = this.input.length();
-    ensure(kind === PLAIN_NODE || kind === PACKED_NODE, 'a node is of a kind that is known');
+    ensure(kind === PLAIN_NODE || kind === PACKED_NODE, 'unknown quicklist node type');
     this.input.string(this.node);
     return kind === PLAIN_NODE ? new Single(this.node) : new Listpack(this.node);
   }
 }
 
-/** A row of one string. */
+/** A sequence that has exactly one string. */
 class Single implements Row {
   readonly size = 1;
   readonly #only: Piece;

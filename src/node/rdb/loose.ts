@@ -1,8 +1,8 @@
-/** Collections whose elements stand one after the other, so that each can be read when it is there. */
+/** Helpers for RDB collections whose elements are stored individually, not packed, and can be parsed as they arrive. */
 import type { RdbInput } from './input.ts';
 import { RDB_TYPE } from './value-types.ts';
 
-/** Scores as text have this length at most; beyond are lengths that stand for what is no number. */
+/** The maximum length of a score in text form. The higher lengths encode NaN and the infinities. */
 const LONGEST_SCORE = 252;
 
 const LOOSE: ReadonlySet<number> = new Set([
@@ -18,7 +18,7 @@ export function isLoose(type: number): boolean {
   return LOOSE.has(type);
 }
 
-/** Passes the element that follows; the length of its longest string, where integers count as none. */
+/** Skips the next element. Returns the length of its longest string; a string encoded as an integer counts as 0. */
 export function skipElement(input: RdbInput, type: number): number {
   if (type === RDB_TYPE.hashTimed) input.integer64();
   const length = input.skipString();

@@ -1,15 +1,18 @@
-/** LZF, in which Redis writes long strings when that makes them shorter. */
+/** Decompresses LZF, which Redis uses for long strings in RDB format. */
 import { ensure } from './damage.ts';
 
-/** Three bytes can stand for so many at most. */
+/** The maximum number of bytes to which three compressed bytes can expand. */
 const MOST_FROM_THREE = 264;
 
-/** Where something is unpacked: at the beginning of an array that has room for so much. */
+/** Provides the output array, which has at least `length` bytes and is filled from index 0. */
 export interface UnpackingRoom {
   room(length: number): Uint8Array;
 }
 
-/** Unpacks from[start, end), `length` bytes then. No memory is taken that it cannot fill. */
+/**
+ * Decompresses from[start, end) to exactly `length` bytes. It rejects a length that the input cannot reach before
+ * allocating.
+ */
 export function decompress(
   from: Uint8Array,
   start: number,
@@ -18,7 +21,7 @@ export function decompress(
   into: UnpackingRoom,
 ): void {
   const most = Math.ceil((end - start) / 3) * MOST_FROM_THREE;
-  ensure(length <= most, 'compressed bytes can have the length that is said');
+  ensure(length <= most, 'an LZF string declares an impossible length');
   const out = into.room(length);
   let at = start;
   let to = 0;
@@ -26,25 +29,25 @@ export function decompress(
     const control = from[at++];
     if (control < 0x20) {
       const count = control + 1;
-      ensure(at + count <= end && to + count <= length, 'a literal run has its bytes');
+      ensure(at + count <= end && to + count <= length, 'an LZF literal run is out of bounds');
       for (let i = 0; i < count; i++) out[to++] = from[at++];
       continue;
     }
     let count = (control >>> 5) + 2;
     if (count === 9) {
-      ensure(at < end, 'a long reference says its length');
+      ensure(at < end, 'an LZF back reference has no length');
       count += from[at++];
     }
-    ensure(at < end, 'a reference says its distance');
+    ensure(at < end, 'an LZF back reference has no distance');
     let source = to - ((control & 0x1f) << 8) - from[at++] - 1;
-    ensure(source >= 0 && to + count <= length, 'a reference is to what was there before');
-    // what is copied may be what this writes
+    ensure(source >= 0 && to + count <= length, 'an LZF back reference is out of bounds');
+    // Copy byte by byte, because the source and the destination may overlap.
     for (let i = 0; i < count; i++) out[to++] = out[source++];
   }
-  ensure(to === length, 'compressed bytes have the length that is said');
+  ensure(to === length, 'an LZF string has the wrong decompressed length');
 }
 
-/** The first bytes of what from[start, end) was made of, as many as go into `out`, or as there are. */
+/** Decompresses the beginning of from[start, end), until `out` is full or the input ends. */
 export function decompressStart(
   from: Uint8Array,
   start: number,

@@ -1,6 +1,6 @@
 /**
- * What DUMP answers and RESTORE takes: the type, the value, and at the end the version of the format (2 bytes) and a
- * CRC-64 of all before it (8 bytes).
+ * Writes and reads the payload of DUMP and RESTORE: the type, the value, the RDB version (2 bytes) and a CRC-64 of all
+ * preceding bytes (8 bytes).
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
@@ -8,12 +8,12 @@ import { Crc64 } from './crc64.ts';
 import { RdbInput } from './input.ts';
 import { readValue, type ValueTaker } from './value-reader.ts';
 
-/** The forms that we write are those of Redis 4.0. */
+/** The RDB version in the payloads that Holdfast writes, which is that of Redis 4.0. */
 const WRITTEN_VERSION = 8;
 const VERSION_BYTES = 2;
 export const FOOTER_BYTES = 10;
 
-/** Ends what `out` holds as a payload. */
+/** Appends the version and the checksum to the payload in `out`. */
 export function endPayload(out: ByteWriter): void {
   out.uint16(WRITTEN_VERSION);
   const crc = new Crc64();
@@ -23,8 +23,8 @@ export function endPayload(out: ByteWriter): void {
 }
 
 /**
- * Is bytes[start, end) a payload as it was written? Unlike Redis we take one of any version: what a newer one writes in
- * another way has a type of its own, which is not known here.
+ * Returns whether bytes[start, end) is a payload with a valid checksum. Unlike Redis, Holdfast accepts any version: a
+ * newer encoding has its own type number, which the reader rejects as unknown.
  */
 export function isPayload(bytes: Uint8Array, start: number, end: number): boolean {
   const footer = end - FOOTER_BYTES;
@@ -39,8 +39,8 @@ export function isPayload(bytes: Uint8Array, start: number, end: number): boolea
 }
 
 /**
- * Reads the value of a payload. Throws DamagedError and TooLargeError.
- * @param longestStringBytes the limit of a compressed string's expanded length.
+ * Reads the value of a payload. Throws DamagedError or TooLargeError.
+ * @param longestStringBytes the maximum length of a decompressed string.
  */
 export function readPayload(
   bytes: Uint8Array,

@@ -1,12 +1,15 @@
-/** A byte string out of a value that is read: where it stands, or the digits of an integer that stands for it. */
+/**
+ * A string read from RDB data. It refers to the input itself, to decompressed bytes, or to the digits of an encoded
+ * integer.
+ */
 import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { DOUBLE_BYTES, writeDouble } from '#node/resp/double.ts';
 
-/** Integers of so many bits are written as digits by {@link writeDouble}, not with an exponent. */
+/** {@link writeDouble} writes integers of up to this many bits without an exponent. */
 const PLAIN_BITS = 52;
-/** Room for a longer string is not kept for the next. */
+/** A decompression buffer larger than this is not reused. */
 const KEPT_BYTES = 1024 * 1024;
 
 export class Piece extends ByteRange {
@@ -15,12 +18,12 @@ export class Piece extends ByteRange {
   #unpacked = new Uint8Array(0);
   #unpackedView = new DataView(this.#unpacked.buffer);
 
-  /** It is bytes[start, end). */
+  /** Sets the string to bytes[start, end). */
   bytesAt(bytes: Uint8Array, start: number, end: number): void {
     this.set(bytes, viewOf(bytes), start, end);
   }
 
-  /** It is what will be written into the first `length` bytes of this array. */
+  /** Sets the string to the first `length` bytes of the returned array, which the caller fills. */
   room(length: number): Uint8Array {
     if (length > KEPT_BYTES) {
       const bytes = new Uint8Array(length);
@@ -35,12 +38,12 @@ export class Piece extends ByteRange {
     return this.#unpacked;
   }
 
-  /** It is the digits of an integer of at most {@link PLAIN_BITS}. */
+  /** Sets the string to the digits of an integer of at most {@link PLAIN_BITS} bits. */
   integer(value: number): void {
     this.set(this.#digits, this.#digitsView, 0, writeDouble(this.#digits, 0, value));
   }
 
-  /** It is the digits of a signed integer of 64 bits, whose bytes stand at `at`, the lowest first. */
+  /** Sets the string to the digits of the signed little-endian 64-bit integer at `at`. */
   integer64(view: DataView, at: number): void {
     const value = view.getBigInt64(at, true);
     if (BigInt.asIntN(PLAIN_BITS, value) === value) {

@@ -14,7 +14,7 @@ function text({ bytes, start, end }: ByteRange): string {
   return latin1(bytes, start, end);
 }
 
-/** Notes what is taken; what may be there once is, as in a keyspace. */
+/** Records the elements that it receives and rejects duplicates, as a keyspace does. */
 class Noted implements ValueTaker {
   readonly seen = new Set<string>();
   readonly elements: string[] = [];
@@ -62,13 +62,13 @@ function read(payload: Uint8Array): Noted {
   return noted;
 }
 
-test('the checksum is the one that the format names for "123456789"', () => {
+test('the checksum of "123456789" is the standard check value', () => {
   const crc = new Crc64();
   crc.add(utf8('123456789'), 0, 9);
   expect([crc.high >>> 0, crc.low >>> 0]).toEqual([0xe9c6d914, 0xc4b8d9ca]);
 });
 
-test('a checksum does not depend on the pieces in which it is made', () => {
+test('the checksum does not depend on how the input is split', () => {
   const random = new Prng(64);
   const bytes = Uint8Array.from({ length: 300 }, () => random.below(256));
   const whole = new Crc64();
@@ -81,7 +81,7 @@ test('a checksum does not depend on the pieces in which it is made', () => {
   }
 });
 
-test('all forms of a type give the same value', () => {
+test('all encodings of a type produce the same value', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const values = new Map<string, string[]>();
     for (const { type, payload } of drawSamples(new Prng(seed))) {
@@ -98,7 +98,7 @@ test('all forms of a type give the same value', () => {
   }
 });
 
-/** The payload with some bytes changed, missing or doubled, and a right checksum all the same. */
+/** Returns the payload with some bytes changed and possibly truncated, but with a valid checksum. */
 function damaged({ payload }: Sample, random: Prng): Uint8Array {
   const body = payload.slice(0, -8);
   for (let changes = 1 + random.below(3); changes > 0; changes--) {
@@ -114,7 +114,7 @@ function damaged({ payload }: Sample, random: Prng): Uint8Array {
   return sealed(out.copy());
 }
 
-test('what is damaged is refused or means something, and never reads past its end', () => {
+test('a corrupt payload is rejected or parsed, and is never read past its end', () => {
   let refused = 0;
   const others: string[] = [];
   for (let seed = 1; seed <= 60; seed++) {
@@ -134,20 +134,20 @@ test('what is damaged is refused or means something, and never reads past its en
   expect(refused).toBeGreaterThan(200);
 });
 
-test('no memory is taken for a length that was only read', () => {
-  // a string of 500 MB out of four bytes
+test('no memory is allocated for a length that is only declared', () => {
+  // Four compressed bytes that declare a string of 500 MB.
   const lies = payloadOf(RDB_TYPE.string, 6, [
     (out) => out.raw(Uint8Array.of(0xc3, 4, 0x80, 0x1d, 0xcd, 0x65, 0, 0, 0x61, 0xe0, 0xff)),
   ]);
   expect(() => read(lies)).toThrow(DamagedError);
-  // a set of 2^63 members
+  // A set that declares 2^63 members.
   const many = payloadOf(RDB_TYPE.set, 6, [
     (out) => out.raw(Uint8Array.of(0x81, 0x7f, 255, 255, 255, 255, 255, 255, 255, 1, 0x61)),
   ]);
   expect(() => read(many)).toThrow(DamagedError);
 });
 
-test('few bytes that stand for more than a value may hold are refused', () => {
+test('a small payload that expands beyond the size limit is rejected', () => {
   const zeros = string('\0'.repeat(10_000));
   const payload = payloadOf(RDB_TYPE.list, 6, [(out) => out.uint8(50), ...Array(50).fill(zeros)]);
   expect(payload.length).toBeLessThan(10_000);
@@ -159,7 +159,7 @@ test('few bytes that stand for more than a value may hold are refused', () => {
   expect(() => readWithin(499_000)).toThrow(TooLargeError);
 });
 
-test('a payload is known by its checksum, whatever its version', () => {
+test('a payload with a valid checksum is accepted with any version', () => {
   const isKnown = (payload: Uint8Array): boolean => isPayload(payload, 0, payload.length);
   for (const version of [6, 11, 80]) {
     expect(isKnown(payloadOf(RDB_TYPE.string, version, [string('v')]))).toBe(true);

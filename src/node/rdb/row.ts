@@ -1,15 +1,15 @@
-/** A row of byte strings: what every form in which Redis writes a collection comes down to. */
+/** The common interface of the RDB collection encodings, each of which is read as a sequence of byte strings. */
 import type { Piece } from './piece.ts';
 
-/** One that is read from its start. */
+/** A sequence of byte strings that is read once, from the start. */
 export interface Row {
-  /** How many strings there are; -1 when nothing says so before all have been read. */
+  /** The number of strings, or -1 if it is unknown until all have been read. */
   readonly size: number;
-  /** Goes to the next string; false when there is none, and then the row was whole. Throws DamagedError. */
+  /** Reads the next string into `piece`. Returns false at the end of a valid sequence. Throws DamagedError. */
   next(piece: Piece): boolean;
 }
 
-/** A signed integer of three bytes, the lowest first. */
+/** Reads a signed little-endian 24-bit integer. */
 export function int24(view: DataView, at: number): number {
   return view.getUint16(at, true) | (view.getInt8(at + 2) << 16);
 }

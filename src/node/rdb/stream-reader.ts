@@ -1,6 +1,6 @@
 /**
- * Streams in RDB format: the entries in listpacks, each with the names of the fields that most of its entries have,
- * then what the stream knows of itself, then its groups. It hands out parts (node/data/stream/parts.ts).
+ * Reads a stream in RDB format and emits it as stream parts (node/data/stream/parts.ts). The format stores the entries
+ * in listpack nodes, each with a shared list of field names, then the stream's metadata, then its consumer groups.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
@@ -15,7 +15,7 @@ import { RDB_TYPE } from './value-types.ts';
 const DELETED = 1;
 const SAME_FIELDS = 2;
 const ID_BYTES = 16;
-/** Redis' unsigned integer for what is not known. */
+/** The entries-read value that means unknown. Redis writes it as an unsigned integer. */
 const UNKNOWN = -1;
 
 interface Delivery {
@@ -23,7 +23,7 @@ interface Delivery {
   readonly count: number;
 }
 
-/** Takes a part; false when it is there already, or belongs to nothing. */
+/** Receives a stream part. Returns false if it is a duplicate or if its group or consumer does not exist. */
 export type PartTaker = (part: ByteRange) => boolean;
 
 export class StreamReader {
@@ -40,7 +40,7 @@ export class StreamReader {
   #firstId: StreamId | null = null;
   #length = 0;
 
-  /** @param mostBytes that its parts may take. */
+  /** @param mostBytes the maximum total size of the stream's parts. */
   constructor(input: RdbInput, type: number, taker: PartTaker, mostBytes: number) {
     this.#input = input;
     this.#type = type;
@@ -51,9 +51,12 @@ export class StreamReader {
   read(): void {
     const input = this.#input;
     for (let nodes = input.length(); nodes > 0; nodes--) this.#readNode();
-    ensure(input.length() === this.#length, 'a stream says how many entries it has');
+    ensure(input.length() === this.#length, 'a stream has the wrong entry count');
     this.#readNumbers(this.#lastId);
-    ensure(this.#highest.compare(this.#lastId) <= 0, 'no entry comes after the last id');
+    ensure(
+      this.#highest.compare(this.#lastId) <= 0,
+      'a stream entry has an ID above the last ID of the stream',
+    );
     const maxDeletedId = new StreamId();
     let entriesAdded = this.#length;
     if (this.#type !== RDB_TYPE.stream) {
@@ -69,7 +72,7 @@ export class StreamReader {
     const input = this.#input;
     const piece = this.#piece;
     input.string(piece);
-    ensure(piece.length === ID_BYTES, 'a node has an id');
+    ensure(piece.length === ID_BYTES, 'a stream node has an invalid ID');
     const key = new StreamId();
     key.readFrom(piece.view, piece.start);
     const whole = new Piece();
@@ -82,13 +85,13 @@ export class StreamReader {
       this.#next(row);
       names.push(piece.bytes.slice(piece.start, piece.end));
     }
-    ensure(this.#integer(row) === 0n, 'the names of a node end with a mark');
+    ensure(this.#integer(row) === 0n, 'the field names of a stream node have no terminator');
     let entries = 0n;
     while (row.next(piece)) if (this.#readEntry(row, key, names)) entries++;
-    ensure(entries === held && deleted >= 0n, 'a node says how many entries it has');
+    ensure(entries === held && deleted >= 0n, 'a stream node has the wrong entry count');
   }
 
-  /** Reads an entry whose first number, the flags, has been read; false when it is a deleted one. */
+  /** Reads the rest of an entry whose flags were just read. Returns false if the entry is marked as deleted. */
   #readEntry(row: Listpack, key: StreamId, names: readonly Uint8Array[]): boolean {
     const maker = this.#maker;
     const piece = this.#piece;
@@ -97,11 +100,11 @@ export class StreamReader {
     const isDeleted = (flags & DELETED) !== 0;
     const hasSame = (flags & SAME_FIELDS) !== 0;
     const id = this.#id;
-    // what is above 64 bits is left out, as Redis does
+    // The sums wrap around at 64 bits, as in Redis.
     id.view.setBigUint64(0, key.view.getBigUint64(0) + this.#integer(row));
     id.view.setBigUint64(8, key.view.getBigUint64(8) + this.#integer(row));
     const fields = hasSame ? names.length : Number(this.#integer(row));
-    ensure(fields > 0, 'an entry has fields');
+    ensure(fields > 0, 'a stream entry has no fields');
     maker.beginEntry(id, fields);
     for (let i = 0; i < fields; i++) {
       if (hasSame) {
@@ -114,7 +117,7 @@ export class StreamReader {
       this.#next(row);
       maker.string(piece);
     }
-    // how many there were, to be read backwards
+    // Skip the entry's element count, which serves backward iteration.
     this.#next(row);
     if (isDeleted) return false;
     this.#give(maker.end());
@@ -148,27 +151,30 @@ export class StreamReader {
       pending.set(key, { atMs, count: input.length() });
     }
     for (let left = input.length(); left > 0; left--) this.#readConsumer(group, pending);
-    ensure(pending.size === 0, 'what is pending has a consumer');
+    ensure(pending.size === 0, 'a pending stream entry has no consumer');
   }
 
   #readConsumer(group: ByteRange, pending: Map<string, Delivery>): void {
     const input = this.#input;
     const name = new Piece();
     input.string(name);
-    // when it was seen, and from 7.2 on when it last got something
+    // Skip the consumer's seen time and, since Redis 7.2, its active time.
     input.skip(this.#type === RDB_TYPE.stream3 ? 16 : 8);
     this.#give(this.#maker.consumer(group, name));
     for (let left = input.length(); left > 0; left--) {
       const key = this.#rawId();
       const delivery = pending.get(key);
-      ensure(delivery !== undefined, 'what a consumer has is pending in its group');
+      ensure(
+        delivery !== undefined,
+        'a stream consumer has an entry that is not pending in its group',
+      );
       pending.delete(key);
       const { atMs, count } = delivery;
       this.#give(this.#maker.pending(group, name, this.#id, atMs, count));
     }
   }
 
-  /** Of a group as Redis before 7.0 kept it: known at the ends of a stream alone. */
+  /** Derives entries-read for a group written before Redis 7.0. It is known only at either end of the stream. */
   #entriesRead(lastDeliveredId: StreamId): number {
     if (lastDeliveredId.compare(this.#lastId) === 0) return this.#length;
     if (this.#firstId === null) return UNKNOWN;
@@ -176,7 +182,7 @@ export class StreamReader {
     return order > 0 ? UNKNOWN : order === 0 ? 1 : 0;
   }
 
-  /** Reads the 16 bytes of an id; they also make the key of a map. */
+  /** Reads a 16-byte ID into `#id` and returns its bytes as a map key. */
   #rawId(): string {
     const input = this.#input;
     const at = input.skip(ID_BYTES);
@@ -184,14 +190,14 @@ export class StreamReader {
     return latin1(input.bytes, at, at + ID_BYTES);
   }
 
-  /** Reads an id that stands as two integers. */
+  /** Reads an ID that is stored as two integers. */
   #readNumbers(id: StreamId): void {
     id.view.setBigUint64(0, this.#input.integer64());
     id.view.setBigUint64(8, this.#input.integer64());
   }
 
   #next(row: Listpack): void {
-    ensure(row.next(this.#piece), 'an entry is whole');
+    ensure(row.next(this.#piece), 'truncated stream entry');
   }
 
   #integer(row: Listpack): bigint {
@@ -201,13 +207,13 @@ export class StreamReader {
 
   #give(part: ByteRange): void {
     this.#bytesLeft -= part.length;
-    if (this.#bytesLeft < 0) throw new TooLargeError('a value is too large');
-    ensure(this.#taker(part), 'each part of a stream is there once');
+    if (this.#bytesLeft < 0) throw new TooLargeError('a stream exceeds the size limit');
+    ensure(this.#taker(part), 'a stream has a duplicate or invalid entry, group or consumer');
   }
 }
 
 function integerOf({ bytes, start, end }: ByteRange): bigint {
   const text = latin1(bytes, start, Math.min(end, start + 21));
-  ensure(/^-?\d+$/.test(text), 'an integer is one');
+  ensure(/^-?\d+$/.test(text), 'a stream node has an invalid integer');
   return BigInt(text);
 }

@@ -1,4 +1,4 @@
-/** Writes a stream in RDB format, as Redis has it since 7.0, out of its parts (node/data/stream/parts.ts). */
+/** Writes a stream in the RDB format of Redis 7.0 and later, from its stream parts (node/data/stream/parts.ts). */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, equalBytes, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
@@ -11,7 +11,7 @@ import { ListpackWriter } from './encodings/listpack-writer.ts';
 
 const ID_BYTES = 16;
 const SAME_FIELDS = 2;
-/** What stands in an entry besides its fields and values: flags, and the two parts of its id. */
+/** The number of elements in an entry besides its fields and values: the flags and the two halves of the ID. */
 const FIXED_NUMBERS = 3;
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4096;
@@ -24,7 +24,7 @@ interface Consumer {
 
 interface Group {
   readonly name: Uint8Array;
-  /** Last delivered id, and entries read. */
+  /** The last delivered ID and the entries-read counter. */
   readonly head: Uint8Array;
   readonly pending: ByteWriter;
   pendingCount: number;
@@ -37,17 +37,17 @@ export class StreamWriter {
   #nodeCount = 0;
   readonly #range = new ByteRange();
   readonly #reader = new LebReader();
-  /** What the stream knows of itself. */
+  /** The stream's metadata: the last ID, the maximum deleted ID and the entries-added counter. */
   #ids = new Uint8Array(0);
   readonly #firstId = new StreamId();
   #length = 0;
-  // The node that is filled.
+  // The current node.
   readonly #key = new StreamId();
   readonly #id = new StreamId();
   #entries: Uint8Array[] = [];
   #entryBytes = 0;
 
-  /** Bytes so far. */
+  /** The number of bytes that the entries added so far occupy. */
   get length(): number {
     return this.#nodes.length + this.#entryBytes;
   }
@@ -76,7 +76,7 @@ export class StreamWriter {
       return;
     }
     const group = this.#groups.get(key);
-    invariant(group !== undefined, 'a group comes before what is in it');
+    invariant(group !== undefined, 'a group precedes its consumers and pending entries');
     const consumer = this.#name();
     if (kind === PART.consumer) {
       group.consumers.set(latin1(consumer), { name: consumer, ids: new ByteWriter() });
@@ -92,7 +92,7 @@ export class StreamWriter {
     group.pendingCount++;
   }
 
-  /** Writes the whole stream. */
+  /** Writes the complete stream. */
   finish(out: ByteWriter): void {
     this.#endNode();
     writeLength(out, this.#nodeCount);
@@ -116,7 +116,7 @@ export class StreamWriter {
     writeLength(out, consumers.size);
     for (const consumer of consumers.values()) {
       writeBytes(out, consumer.name, consumer.name.length);
-      // when it was seen says the server alone that saw it
+      // A consumer's seen time is local to one member, so it is not exported.
       out.bigInt64(BigInt(NO_TIME));
       writeLength(out, consumer.ids.length / ID_BYTES);
       out.raw(consumer.ids.bytes, 0, consumer.ids.length);
@@ -165,7 +165,7 @@ export class StreamWriter {
     const fields = reader.read();
     for (let i = 0; i < fields * 2; i++) {
       const length = reader.read();
-      // fields and values in turn
+      // Fields and values alternate.
       if (i % 2 === 1 || !isSame) this.#string(listpack, entry, reader.at, reader.at + length);
       reader.at += length;
     }
@@ -185,7 +185,7 @@ export class StreamWriter {
     return names;
   }
 
-  /** A copy of the byte string that comes next. */
+  /** Returns a copy of the next byte string. */
   #name(): Uint8Array {
     const reader = this.#reader;
     const length = reader.read();

@@ -1,6 +1,6 @@
 /**
- * Reads a value as any Redis from 2.8 to 7.2 writes it, in an RDB file or by DUMP, and hands it out element by element.
- * Bytes that are damaged end it with a DamagedError: what was handed out before is to be thrown away.
+ * Reads a value that Redis 2.8 to 7.2 wrote in an RDB file or with DUMP, and passes it to a visitor element by element.
+ * Corrupt input causes a DamagedError, after which the caller must discard the elements that it has received.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
@@ -17,44 +17,47 @@ import { type CollectionName, RDB_TYPE } from './value-types.ts';
 import { Ziplist } from './encodings/ziplist.ts';
 import { Zipmap } from './encodings/zipmap.ts';
 
-/** Takes elements of a collection. What may be there once answers whether it was not there yet. */
+/** Receives the elements of a collection. The methods that return a boolean return false for a duplicate. */
 export interface CollectionTaker {
   addField(field: ByteRange, value: ByteRange): boolean;
   addMember(member: ByteRange): boolean;
   addScored(score: number, member: ByteRange): boolean;
   addElement(element: ByteRange): void;
-  /** A part of a stream (node/data/stream/parts.ts). */
+  /** Receives a stream part (node/data/stream/parts.ts). */
   addPart(part: ByteRange): boolean;
 }
 
-/** Takes a value: a string whole, of a collection its type and then each element. Ranges are good until it returns. */
+/**
+ * Receives a value: either a complete string, or a collection's type and then each element. Ranges are valid only
+ * during the call.
+ */
 export interface ValueTaker extends CollectionTaker {
   addString(value: ByteRange): void;
   begin(type: CollectionName): void;
 }
 
-/** What all elements of a value may take, with so much for each: few bytes may stand for very many. */
+/** The size limit for a value, and the overhead counted per element. A small input can expand to a very large value. */
 const MOST_BYTES = 1024 * 1024 * 1024;
 const ELEMENT_BYTES = 8;
 
-/** Texts of scores have this length at most, and the lengths after it stand for what is no number. */
+/** The maximum length of a score in text form. The higher lengths encode NaN and the infinities. */
 const LONGEST_SCORE = 252;
 const SCORES_WITHOUT_TEXT: readonly number[] = [Number.NaN, Infinity, -Infinity];
 
 interface Form {
   readonly collection: Exclude<CollectionName, 'stream'>;
-  /** `whole` is for a string that holds the row. */
+  /** Opens the sequence of strings. A packed encoding reads its enclosing string into `whole`. */
   readonly open: (input: RdbInput, whole: Piece) => Row;
-  /** Reads a score that is no string of the row. */
+  /** Reads a score, for encodings that do not store it as a string of the sequence. */
   readonly score?: (input: RdbInput) => number;
 }
 
-/** A count, and then so many strings for each element. */
+/** An encoding with an element count, followed by `perElement` strings for each element. */
 function strings(perElement: number): Form['open'] {
   return (input) => new Strings(input, input.length() * perElement);
 }
 
-/** One string that holds the whole row. */
+/** An encoding that packs all elements into one string. */
 function packed(form: new (whole: ByteRange) => Row): Form['open'] {
   return (input, whole) => {
     input.string(whole);
@@ -85,7 +88,7 @@ const FORMS: ReadonlyMap<number, Form> = new Map<number, Form>([
 
 const STREAMS: ReadonlySet<number> = new Set([RDB_TYPE.stream, RDB_TYPE.stream2, RDB_TYPE.stream3]);
 
-/** Reads a value of a type out of {@link RDB_TYPE}; `input` stands behind the type. */
+/** Reads a value of the given {@link RDB_TYPE}. `input` must be positioned at the start of the value. */
 export function readValue(
   input: RdbInput,
   type: number,
@@ -108,15 +111,15 @@ export function readValue(
   let bytes = 0;
   while (reader.next()) {
     bytes += reader.bytes + ELEMENT_BYTES;
-    if (bytes > mostBytes) throw new TooLargeError('a value is too large');
+    if (bytes > mostBytes) throw new TooLargeError('a value exceeds the size limit');
   }
-  ensure(bytes > 0, 'no collection is empty');
+  ensure(bytes > 0, 'a collection is empty');
 }
 
-/** Reads collections, one after the other, but for streams. */
+/** Reads collections other than streams, one at a time. */
 export class CollectionReader {
   taker: CollectionTaker;
-  /** Of the element read last. */
+  /** The size of the last element read. */
   bytes = 0;
   readonly #input: RdbInput;
   readonly #whole = new Piece();
@@ -130,26 +133,26 @@ export class CollectionReader {
     this.taker = taker;
   }
 
-  /** The input stands behind this type, of which a value follows. */
+  /** Opens the collection of this RDB type that starts at the input position. */
   open(type: number): Exclude<CollectionName, 'stream'> {
     const form = FORMS.get(type);
-    ensure(form !== undefined, 'a value is of a type that is known');
+    ensure(form !== undefined, 'unknown value type');
     this.#form = form;
     this.#row = form.open(this.#input, this.#whole);
     return form.collection;
   }
 
-  /** Elements of what was opened; below 0 when nothing says so before all have been read. */
+  /** The number of elements in the open collection, or a negative number if it is unknown until all have been read. */
   get size(): number {
     return this.#row.size / this.#stringsOfElement;
   }
 
-  /** The length of the one string that holds what was opened, if it is of such a type. */
+  /** The length of the string that holds the open collection. It is valid only for packed encodings. */
   get packedBytes(): number {
     return this.#whole.length;
   }
 
-  /** Reads all and gives nothing: how many elements there are. What was opened is to be opened again. */
+  /** Counts the elements without passing them to the visitor. The collection must be opened again afterward. */
   count(): number {
     let strings = 0;
     while (this.#row.next(this.#first)) strings++;
@@ -161,7 +164,7 @@ export class CollectionReader {
     return collection === 'hash' || (collection === 'zset' && score === undefined) ? 2 : 1;
   }
 
-  /** Hands out the next element; false when there is none. */
+  /** Passes the next element to the visitor. Returns false at the end. */
   next(): boolean {
     const first = this.#first;
     const { taker } = this;
@@ -172,20 +175,23 @@ export class CollectionReader {
         taker.addElement(first);
         break;
       case 'set':
-        ensure(taker.addMember(first), 'a member is there once');
+        ensure(taker.addMember(first), 'duplicate set member');
         break;
       case 'hash':
         this.#readSecond();
-        ensure(taker.addField(first, this.#second), 'a field is there once');
+        ensure(taker.addField(first, this.#second), 'duplicate hash field');
         break;
       case 'zset':
-        ensure(taker.addScored(this.#score(), first), 'a member is there once');
+        ensure(taker.addScored(this.#score(), first), 'duplicate sorted set member');
     }
     return true;
   }
 
   #readSecond(): void {
-    ensure(this.#row.next(this.#second), 'a row of pairs has whole pairs');
+    ensure(
+      this.#row.next(this.#second),
+      'a hash field lacks its value or a sorted set member lacks its score',
+    );
     this.bytes += this.#second.length;
   }
 
@@ -198,12 +204,12 @@ export class CollectionReader {
     } else {
       score = read(this.#input);
     }
-    ensure(!Number.isNaN(score), 'a score is a number');
+    ensure(!Number.isNaN(score), 'a sorted set score is not a number');
     return score;
   }
 }
 
-/** A row of strings that stand one after the other. */
+/** A sequence of individually stored strings. */
 class Strings implements Row {
   readonly size: number;
   readonly #input: RdbInput;

@@ -1,6 +1,6 @@
 /**
- * How many elements a value has whose beginning does not say so: who writes it elsewhere may have to know before. Of
- * the nodes of a list only the beginning is unpacked for that.
+ * Counts the elements of quicklists and streams, whose RDB encodings do not start with a count. A caller that converts
+ * the value may need the count in advance. Normally only the header of each list node is decompressed.
  */
 import { ensure } from './damage.ts';
 import type { RdbInput } from './input.ts';
@@ -10,15 +10,15 @@ import { Piece } from './piece.ts';
 import { RDB_TYPE } from './value-types.ts';
 import { Ziplist } from './encodings/ziplist.ts';
 
-/** The count of a node that has as many elements or more. */
+/** The count in the header of a node that has at least this many elements. */
 const UNCOUNTED = 0xffff;
 const HEADER_BYTES = 10;
 const ID_BYTES = 16;
 
 export class ValueSizes {
-  /** Nodes of the last list. */
+  /** The number of nodes in the last list counted. */
   nodes = 0;
-  /** Bytes of its first node; none when that is one large element. */
+  /** The size of that list's first packed node, or 0 if it has none. */
   firstNodeBytes = 0;
   readonly #input: RdbInput;
   readonly #header = new Uint8Array(HEADER_BYTES);
@@ -29,7 +29,7 @@ export class ValueSizes {
     this.#input = input;
   }
 
-  /** Elements of the list that follows as a chain of nodes. It is passed. */
+  /** Skips the quicklist at the input position and returns its number of elements. */
   ofChain(type: number): number {
     const input = this.#input;
     const hasKinds = type === RDB_TYPE.listQuicklist2;
@@ -48,7 +48,7 @@ export class ValueSizes {
     return elements;
   }
 
-  /** Parts (node/data/stream/parts.ts) of the stream that follows. It is passed. */
+  /** Skips the stream at the input position and returns its number of stream parts (node/data/stream/parts.ts). */
   ofStream(type: number): number {
     const input = this.#input;
     const isOld = type === RDB_TYPE.stream;
@@ -56,7 +56,7 @@ export class ValueSizes {
       input.skipString();
       input.skipString();
     }
-    // what it knows of itself, and its entries
+    // One part for the metadata and one for each entry.
     let parts = 1 + input.length();
     this.#skipIntegers(isOld ? 2 : 7);
     for (let groups = input.length(); groups > 0; groups--) {
@@ -89,7 +89,7 @@ export class ValueSizes {
     const bytes = input.startOfString(this.#header);
     if (this.firstNodeBytes === 0) this.firstNodeBytes = bytes;
     const count = this.#headerView.getUint16(isListpack ? 4 : 8, true);
-    ensure(bytes > 0, 'a node is a row');
+    ensure(bytes > 0, 'a quicklist node has no header');
     if (count !== UNCOUNTED) return count;
     input.at = at;
     const whole = new Piece();

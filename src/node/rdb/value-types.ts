@@ -1,12 +1,12 @@
-/** The types of values in RDB format: each names a type of Redis and a form in which it is written. */
+/** The value type numbers of the RDB format. Each identifies a Redis data type and one of its encodings. */
 export const RDB_TYPE = {
   string: 0,
   list: 1,
   set: 2,
-  /** With scores as text. */
+  /** Stores scores as text. */
   zset: 3,
   hash: 4,
-  /** With scores as doubles. */
+  /** Stores scores as doubles. */
   zset2: 5,
   hashZipmap: 9,
   listZiplist: 10,
@@ -18,14 +18,16 @@ export const RDB_TYPE = {
   hashListpack: 16,
   zsetListpack: 17,
   listQuicklist2: 18,
-  /** With what it knows of all entries ever added. */
+  /** Adds the first ID, the maximum deleted ID, and the entries-added and entries-read counters. */
   stream2: 19,
   setListpack: 20,
-  /** And when consumers were active. */
+  /** Adds the active time of each consumer. */
   stream3: 21,
-  /** Since Redis 7.4: hashes with fields that expire. The earliest time, and then of each field how much later. */
+  /**
+   * A hash with expiring fields (Redis 7.4). It stores the earliest expiry time, then an offset from it for each field.
+   */
   hashTimed: 24,
-  /** Of each field the time behind the value. */
+  /** A listpack hash that stores each field's expiry time after its value. */
   hashListpackEx: 25,
 } as const;
 
@@ -39,5 +41,5 @@ export const WRITTEN_RDB_TYPES = {
   stream: RDB_TYPE.stream2,
 } as const;
 
-/** The collections, as TYPE names them. */
+/** The collection types, as TYPE reports them. */
 export type CollectionName = 'hash' | 'list' | 'set' | 'zset' | 'stream';

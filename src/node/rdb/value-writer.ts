@@ -1,6 +1,6 @@
 /**
- * Writes a value in RDB format, in the forms that every Redis since 4.0 reads. It takes the value as the keyspace gives
- * it: a string whole; of a collection its size, and then each element.
+ * Writes a value in RDB format, in encodings that Redis reads since 4.0 (streams since 7.0). The keyspace supplies
+ * either a complete string, or a collection's size and then each element.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
@@ -9,7 +9,7 @@ import { writeLength } from './lengths.ts';
 import { StreamWriter } from './stream-writer.ts';
 
 export class ValueWriter {
-  /** It would have become longer than allowed: what was written is to be thrown away. */
+  /** True if the output would exceed the size limit. The caller must then discard it. */
   overflowed = false;
   readonly #out: ByteWriter;
   readonly #mostBytes: number;
@@ -54,7 +54,7 @@ export class ValueWriter {
     if (!this.overflowed) stream.add(part);
   }
 
-  /** All has been given. */
+  /** Finishes the value after its last element. */
   end(): void {
     if (!this.overflowed) this.#stream?.finish(this.#out);
   }

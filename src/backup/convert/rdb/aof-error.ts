@@ -1,4 +1,7 @@
-/** An RDB file is the start of an append-only file (AOF), so later writes are stored after it or beside it. */
+/**
+ * The error for an RDB file that is the base of an append-only file (AOF). Later writes follow it or are in other
+ * files.
+ */
 export class AofError extends Error {
   override readonly name = 'AofError';
   readonly code = 'RDB_IS_AOF';

@@ -1,6 +1,6 @@
 /**
- * A stream that comes in parts, on its way into an RDB file. That has the entries in the order of their ids, and a
- * snapshot in any.
+ * Buffers the parts of a stream for export to an RDB file. RDB requires entries in ID order, but a snapshot can contain
+ * them in any order.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, compareBytes } from '#base/bytes.ts';
@@ -13,7 +13,7 @@ const ID_BYTES = 16;
 export class HeldStream {
   readonly #writer = new StreamWriter();
   readonly #entries = new ByteWriter();
-  /** Where each begins, and then where the last ends. */
+  /** The start offset of each entry, followed by the end offset of the last one. */
   readonly #starts = [0];
   #isSorted = true;
 
@@ -33,7 +33,7 @@ export class HeldStream {
     starts.push(entries.length);
   }
 
-  /** Writes the whole stream. */
+  /** Writes the complete stream. */
   finish(out: ByteWriter): void {
     const { bytes } = this.#entries;
     const view = viewOf(bytes);
@@ -48,7 +48,7 @@ export class HeldStream {
     this.#writer.finish(out);
   }
 
-  /** The order of the entries that begin there. */
+  /** Compares the IDs of the entries at offsets `a` and `b`. */
   #compare(a: number, b: number): number {
     const { bytes } = this.#entries;
     return compareBytes(bytes, a + 1, a + 1 + ID_BYTES, bytes, b + 1, b + 1 + ID_BYTES);

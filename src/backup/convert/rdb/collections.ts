@@ -1,8 +1,8 @@
 /**
- * Hands on the collections of an RDB file. One whose elements stand one after the other is handed on as they come; of
- * any other all must be there first.
+ * Reads the collections of an RDB file and passes them to a record visitor. A collection that is stored as a sequence
+ * of separate elements is passed on one element at a time. Any other collection must be completely buffered first.
  *
- * Invariant: what throws EndedError has handed on nothing, so that it can be called again when more has come.
+ * Invariant: a call that throws EndedError has passed nothing on, so it can be repeated when more bytes have arrived.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1 } from '#base/bytes.ts';
@@ -27,20 +27,20 @@ import { ValueSizes } from '#node/rdb/value-size.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { chainEncoding, looseEncoding, packedEncoding } from './encoding.ts';
 
-/** As {@link RecordHead}, in the making. */
+/** A mutable {@link RecordHead}. */
 export type HeadInMaking = { -readonly [Field in keyof RecordHead]: RecordHead[Field] };
 
 export class RdbCollections {
-  /** Fields that expire do so later than they say, by so much. */
+  /** The offset that is added to the expiry time of each hash field. */
   laterMs = 0;
   readonly #input: RdbInput;
   readonly #reader: CollectionReader;
   readonly #sizes: ValueSizes;
   #taker: RecordTaker;
-  /** Elements that are still to come of the loose collection that was begun, and its type. */
+  /** The number of unread elements in the open collection, and its RDB type. */
   #left = 0;
   #type = 0;
-  /** Of a hash whose fields expire: the time that the others are added to. */
+  /** The earliest expiry time in a hash with expiring fields. Field expiry times are stored relative to it. */
   #firstTime = 0n;
   readonly #field = new Piece();
   readonly #value = new Piece();
@@ -54,18 +54,21 @@ export class RdbCollections {
     this.#taker = taker;
   }
 
-  /** Who is given what is begun from now on. */
+  /** Sets the visitor for subsequent collections. */
   set taker(taker: RecordTaker) {
     this.#taker = taker;
     this.#reader.taker = taker;
   }
 
-  /** Elements follow that {@link next} hands on. */
+  /** True while a collection has elements left for {@link next} to read. */
   get isOpen(): boolean {
     return this.#left > 0;
   }
 
-  /** Hands on the value of this type that follows, or its beginning; false when it has no elements. */
+  /**
+   * Reads a collection of this RDB type, or only its header if {@link next} reads the elements. Returns false if it is
+   * empty.
+   */
   begin(type: number, head: HeadInMaking, key: ByteRange): boolean {
     switch (type) {
       case RDB_TYPE.stream:
@@ -83,7 +86,7 @@ export class RdbCollections {
     }
   }
 
-  /** Hands on the next element of the collection that is open. */
+  /** Passes the next element of the open collection to the visitor. */
   next(): void {
     const input = this.#input;
     const { at } = input;
@@ -125,7 +128,7 @@ export class RdbCollections {
     return true;
   }
 
-  /** Hands on all elements of what the reader has opened. */
+  /** Passes all elements of the collection that the reader has opened to the visitor. */
   #whole(
     head: HeadInMaking,
     key: ByteRange,
@@ -136,7 +139,7 @@ export class RdbCollections {
     this.#begin(head, key, type, encoding, size);
     let count = 0;
     while (this.#reader.next()) count++;
-    ensure(count === size, 'a value has as many elements as it says');
+    ensure(count === size, 'a collection has the wrong element count');
     this.#taker.end();
   }
 
@@ -172,7 +175,7 @@ export class RdbCollections {
       return taker.addPart(part);
     };
     new StreamReader(input, type, take, Infinity).read();
-    ensure(count === size, 'a stream has as many parts as it says');
+    ensure(count === size, 'a stream has inconsistent counts');
     taker.end();
   }
 
@@ -183,18 +186,18 @@ export class RdbCollections {
     encoding: number,
     size: number,
   ): void {
-    ensure(size <= LONGEST_BYTES && Number.isInteger(size), 'a value has a possible size');
+    ensure(size <= LONGEST_BYTES && Number.isInteger(size), 'a collection has an invalid size');
     head.type = type;
     head.encoding = encoding;
-    if (this.#taker.begin(head, key, size) === 0) throw new DamagedError('a key is there once');
+    if (this.#taker.begin(head, key, size) === 0) throw new DamagedError('duplicate key');
   }
 
-  // Hashes whose fields may expire (Redis 7.4).
+  // Hashes with expiring fields (Redis 7.4).
 
-  /** Fields, values and times in turns. */
+  /** Reads a listpack of (field, value, expiry time) triples. */
   #timedListpack(head: HeadInMaking, key: ByteRange): boolean {
     const input = this.#input;
-    // when the first expires
+    // Skip the earliest expiry time.
     input.skip(8);
     const whole = new Piece();
     const time = new Piece();
@@ -207,7 +210,10 @@ export class RdbCollections {
     this.#begin(head, key, TYPE_HASH, encoding | ENCODING_TIMED, size);
     const row = new Listpack(whole);
     while (row.next(this.#field)) {
-      ensure(row.next(this.#value) && row.next(time), 'a field has a value and a time');
+      ensure(
+        row.next(this.#value) && row.next(time),
+        'a hash field lacks its value or expiry time',
+      );
       this.#addTimed(Number(latin1(time.bytes, time.start, time.end)));
     }
     this.#taker.end();
@@ -216,7 +222,7 @@ export class RdbCollections {
 
   #timedElement(): void {
     const input = this.#input;
-    // 0 for never, else one more than how much later it is
+    // 0 means no expiry. Any other value is the offset from the earliest expiry time, plus 1.
     const later = input.integer64();
     input.string(this.#field);
     input.string(this.#value);
@@ -224,13 +230,13 @@ export class RdbCollections {
   }
 
   #addTimed(time: number): void {
-    ensure(Number.isSafeInteger(time) && time >= 0, 'a field expires at a possible time');
+    ensure(Number.isSafeInteger(time) && time >= 0, 'a hash field has an invalid expiry time');
     const { view, start, end } = this.#value;
     const timed = this.#timed;
     timed.clear();
     timed.float64(time === 0 ? 0 : time + this.laterMs);
     timed.view(view, start, end);
     this.#range.set(timed.bytes, viewOf(timed.bytes), 0, timed.length);
-    ensure(this.#taker.addField(this.#field, this.#range), 'a field is there once');
+    ensure(this.#taker.addField(this.#field, this.#range), 'duplicate hash field');
   }
 }

@@ -1,4 +1,4 @@
-/** What stands in RDB files besides plain keys. */
+/** Tests RDB content other than ordinary keys: module data, databases, metadata, functions and expiring hash fields. */
 import { expect, test } from 'vitest';
 import { fromLatin1, utf8 } from '#base/bytes.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
@@ -14,7 +14,7 @@ function moduleId(name: string): bigint {
   );
 }
 
-test('data of modules is passed over, and counted by its type', () => {
+test('module data is skipped and counted by type', () => {
   const file = new RdbFile()
     .bytes(247)
     .integer(moduleId('ReJSON-RL'))
@@ -38,7 +38,7 @@ test('data of modules is passed over, and counted by its type', () => {
   ]);
 });
 
-test('keys of databases that the target does not have are left out, and counted', () => {
+test('keys in databases that the target does not have are skipped and counted', () => {
   const file = new RdbFile().op(254, 0).set('k', 'zero').op(254, 3).set('k', 'three');
   file.bytes(1).string('l').bytes(2).string('a').string('b').op(254, 16).set('k', 'beyond');
   const bytes = file.end();
@@ -57,7 +57,7 @@ test('keys of databases that the target does not have are left out, and counted'
   ]);
 });
 
-test('what a file says of itself, of slots and of uses is understood', () => {
+test('auxiliary fields, functions, slot information and access statistics are parsed', () => {
   const file = new RdbFile(11)
     .bytes(250)
     .string('redis-ver')
@@ -94,14 +94,14 @@ test('what a file says of itself, of slots and of uses is understood', () => {
   expect(driver.find('seconds')?.expiresAtMs).toBe(2 ** 24 * 1000);
 });
 
-test('a file without a checksum is taken, and one without keys', () => {
+test('a file without a checksum and a file without keys are accepted', () => {
   const file = new RdbFile().set('k', 'v').end();
   file.fill(0, -8);
   expect(loadRdb(file).driver.get('k')).toBe('v');
   expect(loadRdb(new RdbFile().end()).content.records).toBe(0);
 });
 
-test('fields that expire come and go with their times, in the forms of Redis 7.4', async () => {
+test('hash field expiry times are exported and imported in the Redis 7.4 encodings', async () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   for (const [key, size] of [
@@ -116,7 +116,7 @@ test('fields that expire come and go with their times, in the forms of Redis 7.4
   expect(back.describeAll()).toEqual(driver.describeAll());
   expect(back.keyspace.digest()).toBe(keyspace.digest());
   expect([back.encodingOf('small'), back.encodingOf('large')]).toEqual(['listpackex', 'hashtable']);
-  // field, value and time in turns, each with its length behind it
+  // (field, value, expiry time) triples. Each entry is followed by its length.
   const entries = ['f', 'v', '0', 'g', 'w', '5000'].flatMap((text) => {
     const bytes = /^\d/.test(text)
       ? [0xf1, Number(text) & 0xff, Number(text) >> 8]
@@ -138,7 +138,7 @@ test('fields that expire come and go with their times, in the forms of Redis 7.4
   });
 });
 
-test('older versions have such fields without times, but not those that are past', async () => {
+test('an export to an older RDB version drops field expiry times and omits expired fields', async () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   for (const field of ['stays', 'expires', 'is past']) driver.hashSet('h', field, 'v');
@@ -162,11 +162,11 @@ test('older versions have such fields without times, but not those that are past
   expect(back.keyspace.size).toBe(1);
 });
 
-test('what expires can have as much time left as when the file was made', () => {
+test('shifting expiry times preserves the TTLs from when the file was created', () => {
   const made = (): RdbFile => new RdbFile(12).bytes(250).string('ctime').string('900');
   const fill = (file: RdbFile): Uint8Array => {
     file.expiry(1_000_500).set('k', 'v').set('stays', 'v').expiry(800_000).set('past', 'v');
-    // the earliest time is 901000
+    // The earliest expiry time is 901000.
     file.bytes(24).string('h').bytes(0x88, 0xbf, 0x0d, 0, 0, 0, 0, 0).bytes(2);
     return file.bytes(1).string('f').string('v').bytes(0).string('g').string('v').end();
   };
@@ -177,13 +177,13 @@ test('what expires can have as much time left as when the file was made', () => 
   expect(driver.find('h')?.value).toMatchObject({ times: new Map([['f', 1_001_000]]) });
   expect(driver.find('past')).toBeNull();
   expect(loadRdb(fill(made())).driver.find('k')?.expiresAtMs).toBe(1_000_500);
-  // when it was made is not known
+  // This file has no creation time.
   const timeless = loadRdb(fill(new RdbFile(12)), { shifts: true });
   expect(timeless.content.createdAtMs).toBe(0);
   expect(timeless.driver.find('k')?.expiresAtMs).toBe(1_000_500);
 });
 
-test('the checksum is of all bytes before it', () => {
+test('the checksum covers all preceding bytes', () => {
   const file = new RdbFile().set('k', 'v').end();
   expect(sealed(file.slice(0, -8))).toEqual(file);
 });

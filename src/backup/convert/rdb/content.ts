@@ -1,39 +1,39 @@
-/** What an RDB file says of itself and of its content, and what Holdfast has no place for. */
+/** Types that summarize an RDB file: its metadata, its content, and the data that Holdfast cannot import. */
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 
 export interface RdbDatabase {
   readonly number: number;
   keys: number;
-  /** Of the keys. */
+  /** The number of keys that have an expiry time. */
   expiring: number;
 }
 
-/** What a module has written, which only it can read. */
+/** Counts the data of one Redis module type, which only that module can read. */
 export interface ModuleData {
-  /** The type, as the module has registered it: `ReJSON-RL`. */
+  /** The type name that the module registered, such as `ReJSON-RL`. */
   readonly type: string;
   keys: number;
-  /** What belongs to no key. */
+  /** The number of auxiliary records, which belong to no key. */
   others: number;
 }
 
 export interface RdbContent {
-  /** Of the format. */
+  /** The RDB format version. */
   readonly version: number;
-  /** The server that wrote it, as `redis 7.2.4`; '' when it does not say. */
+  /** The server that wrote the file, such as `redis 7.2.4`; '' if unknown. */
   readonly writer: string;
-  /** What all took in that server's memory; 0 when it does not say. */
+  /** The memory usage of that server; 0 if unknown. */
   readonly memoryBytes: number;
-  /** When that server began to write it, to the second; 0 when it does not say. */
+  /** The time at which that server started writing the file, with a resolution of one second; 0 if unknown. */
   readonly createdAtMs: number;
   readonly sizeBytes: number;
-  /** What was handed on. */
+  /** The number of records passed to the visitor. */
   readonly records: number;
-  /** Those that have keys, keys of modules not counted. */
+  /** The databases that have keys. Keys of module types are not counted. */
   readonly databases: readonly RdbDatabase[];
   readonly libraries: LibraryMap;
-  /** Left out. */
+  /** The module data, which is skipped. */
   readonly modules: readonly ModuleData[];
-  /** Keys of databases that the target does not have. Left out. */
+  /** The number of keys that were skipped because the target does not have their database. */
   readonly keysOfOtherDatabases: number;
 }

@@ -1,9 +1,9 @@
-/** An RDB file is not what was written: damaged, cut off, or in a format that this program does not know. */
+/** The error for an RDB file that is corrupt, truncated or in an unsupported format. */
 export class RdbCorruptError extends Error {
   readonly code = 'RDB_CORRUPT';
-  /** Where in the file, in bytes: at or a little before what is wrong. */
+  /** The byte offset in the file, at or shortly before the fault. */
   readonly offset: number;
-  /** What is wrong. */
+  /** A description of the fault. */
   readonly what: string;
 
   constructor(offset: number, what: string) {

@@ -1,4 +1,7 @@
-/** Files with a byte changed, cut off, or lies in them: an error that says where, never another content. */
+/**
+ * Tests that a modified, truncated or inconsistent RDB file causes an error with an offset and never loads as different
+ * data.
+ */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
@@ -13,7 +16,9 @@ import { exportRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
 const NO_DAMAGE = /^nothing|outside/;
 
-/** What is wrong with a file; fails when that is anything but damage at a place in it. */
+/**
+ * Returns the fault that the reader reports for a file, or 'nothing'. Rethrows any error other than RdbCorruptError.
+ */
 function damageOf(file: Uint8Array, taker: RecordTaker | null = NO_TAKER): string {
   try {
     const open = () => (taker === null ? new Driver('replica').keyspace.load() : taker);
@@ -41,7 +46,7 @@ function drawn(seed: number): Uint8Array {
   return file.end();
 }
 
-test('a file with any byte changed is refused', async () => {
+test('a file with any byte changed is rejected', async () => {
   const random = new Prng(7);
   for (const file of [await streams(), drawn(1), drawn(2), drawn(3)]) {
     expect(damageOf(file)).toBe('nothing');
@@ -54,7 +59,7 @@ test('a file with any byte changed is refused', async () => {
   }
 });
 
-test('a file that is cut off is refused, wherever that is', async () => {
+test('a file that is truncated at any offset or has trailing data is rejected', async () => {
   const random = new Prng(8);
   for (const file of [await streams(), drawn(4)]) {
     for (let round = 0; round < 150; round++) {
@@ -67,7 +72,7 @@ test('a file that is cut off is refused, wherever that is', async () => {
   }
 });
 
-test('no memory is taken, and no work done, for a length that was only read', () => {
+test('a huge declared length is rejected without allocating memory or looping over it', () => {
   const huge = [0x81, 0x00, 255, 255, 255, 255, 255, 255, 255];
   const many = [0x80, 0x7f, 0, 0, 0];
   const cases: [name: string, type: number, bytes: number[]][] = [
@@ -89,14 +94,14 @@ test('no memory is taken, and no work done, for a length that was only read', ()
   }
 });
 
-test('what comes twice is refused', () => {
+test('duplicate keys and members are rejected', () => {
   const twice = new RdbFile().set('k', 'v').set('k', 'w').end();
   expect(damageOf(twice, null)).toContain('a key is there once');
   const member = new RdbFile().bytes(2).string('s').bytes(2).string('m').string('m').end();
   expect(damageOf(member, null)).toContain('a member is there once');
 });
 
-test('what is no RDB file, or one of a version that is not known, is named', () => {
+test('the error identifies a file that is not RDB or has an unsupported version', () => {
   expect(damageOf(fromLatin1('VALKEY080\xff'))).toContain('Valkey 9');
   expect(damageOf(new RdbFile(13).end())).toContain('version 13');
   expect(damageOf(new RdbFile(5).end())).toContain('version 5');

@@ -1,8 +1,8 @@
 /**
- * Finds a key that is in more than one RDB file. The files of a cluster's shards have none; two dumps of one server
- * do, and no restore can know which value is right.
+ * Finds a key that occurs in more than one RDB file. The files of a cluster's shards share no keys. Two dumps of one
+ * server do, and a restore cannot determine which value is correct.
  *
- * The first pass counts the keys of each slot, which is enough if no two files share a slot. Further passes compare
+ * The first pass counts the keys in each slot, which is enough if no two files share a slot. Further passes compare
  * hashes of the keys in shared slots, a bounded number at a time, and then the keys whose hashes are equal.
  */
 import type { ByteRange } from '#base/byte-range.ts';
@@ -95,7 +95,7 @@ async function forEachKey(
   }
 }
 
-/** 53 bits. */
+/** Returns a 53-bit hash. */
 function hashOf({ view, start, end }: ByteRange): number {
   return (xxh32(view, start, end, 1) >>> 11) * 2 ** 32 + (xxh32(view, start, end, 2) >>> 0);
 }

@@ -1,4 +1,7 @@
-/** How OBJECT ENCODING would name a collection of an RDB file after a Redis 7.2 had loaded it. */
+/**
+ * Determines the encoding that OBJECT ENCODING would report for a collection after Redis 7.2 loaded it from an RDB
+ * file.
+ */
 import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#node/data/list/listpack-bytes.ts';
 import {
   defaultLimits,
@@ -12,10 +15,10 @@ import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 
 const LIMITS = defaultLimits();
-/** No list with more elements is a listpack, whatever they are. */
+/** A list with more elements than this is never a listpack. */
 const MOST_IN_LISTPACK = 4096;
 
-/** Of one that stands in one string, which has `bytes`. */
+/** Returns the encoding of a collection that is packed into one string of length `bytes`. */
 export function packedEncoding(type: number, size: number, bytes: number): number {
   switch (type) {
     case RDB_TYPE.listZiplist:
@@ -32,15 +35,15 @@ export function packedEncoding(type: number, size: number, bytes: number): numbe
   }
 }
 
-/** Of a list that is a chain of nodes. */
+/** Returns the encoding of a list that is stored as a quicklist. */
 export function chainEncoding(size: number, nodes: number, firstNodeBytes: number): number {
   if (nodes !== 1 || firstNodeBytes === 0) return ENCODING_LARGE;
   return listEncodingAfterGrowing(ENCODING_SMALL, LIMITS, firstNodeBytes, size);
 }
 
 /**
- * Of one whose elements stand one after the other from where the input is, which stays there. Looks no further than a
- * small one could reach.
+ * Returns the encoding of a collection whose elements follow individually at the input position. It reads only as many
+ * elements as a compact encoding could hold, and then restores the position.
  */
 export function looseEncoding(input: RdbInput, type: number, size: number): number {
   const { at } = input;

@@ -1,6 +1,6 @@
 /**
- * The fields of a hash that may expire, on their way into an RDB file. Before the first stands the earliest time, so
- * all must be there first.
+ * Buffers a hash with expiring fields for export to an RDB file. RDB stores the earliest expiry time before the first
+ * field, so nothing can be written until all fields are known.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
@@ -12,7 +12,7 @@ export class TimedFields {
   #count = 0;
   #first = Infinity;
 
-  /** A value begins with its time (`#node/keyspace/record.ts`). */
+  /** Adds a field. Its value is prefixed with the expiry time (`#node/keyspace/record.ts`). */
   add(field: ByteRange, { view, start, end }: ByteRange): void {
     const time = view.getFloat64(start, true);
     if (time !== 0) this.#first = Math.min(this.#first, time);
@@ -23,12 +23,12 @@ export class TimedFields {
     this.#count++;
   }
 
-  /** Does any of them expire? */
+  /** True if at least one field has an expiry time. */
   get anyExpires(): boolean {
     return this.#first !== Infinity;
   }
 
-  /** Writes the value with the times. */
+  /** Writes the hash with its field expiry times. */
   write(out: ByteWriter): void {
     const first = this.anyExpires ? this.#first : 0;
     out.bigInt64(BigInt(Math.floor(first)));
@@ -41,7 +41,9 @@ export class TimedFields {
     });
   }
 
-  /** Writes the value without times, and without what is past at `nowMs`; false when that is all. */
+  /**
+   * Writes the hash without expiry times, omitting fields that have expired at `nowMs`. Returns false if none remain.
+   */
   writeWithoutTimes(out: ByteWriter, nowMs: number): boolean {
     let left = 0;
     this.#each((time) => {

@@ -1,23 +1,23 @@
 /**
- * A backup becomes one RDB file in two passes. The first reads all parts and knows then what the file will be, to the
- * byte: a store wants to know that before, and the beginning of the file says what stands in all of the parts. The
- * second writes it.
+ * Types for exporting a backup as one RDB file, which takes two passes. The first reads all backup parts and produces a
+ * plan: the backup store needs the exact file size in advance, and the file's header summarizes all parts. The second
+ * pass writes the file.
  */
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import type { RdbDatabase } from './content.ts';
 
-/** Opens a part of a backup, which is a snapshot file, at its beginning. */
+/** Opens a backup part, which is a snapshot file, for reading from the start. */
 export type PartSource = () => AsyncIterable<Uint8Array>;
 
-/** A part of a backup, with the slots that its shard owned. */
+/** A backup part and the slots that its shard owned. */
 export interface ExportedPart {
   readonly open: PartSource;
   readonly slots: readonly (readonly [number, number])[];
 }
 
 /**
- * Of the format: 10 is read from Redis 7.0 on, 11 from 7.2 and by Valkey 8, 12 from 7.4. Only in 12 is there room for
- * hash fields that expire.
+ * The RDB format version. Version 10 requires Redis 7.0, version 11 requires Redis 7.2 or Valkey 8, and version 12
+ * requires Redis 7.4. Only version 12 can store the expiry times of hash fields.
  */
 export type RdbVersion = 10 | 11 | 12;
 
@@ -26,8 +26,8 @@ export interface RdbPlan {
   readonly sizeBytes: number;
   readonly databases: readonly RdbDatabase[];
   readonly libraries: LibraryMap;
-  /** Hashes of which some field will stay for good, because the version has no room for its time. */
+  /** The number of hashes that lose field expiry times because the RDB version cannot store them. */
   readonly hashesWithoutTimes: number;
-  /** Which database each place holds (`#node/keyspace/databases.ts`). */
+  /** Maps each storage index to the database number that clients see (`#node/keyspace/databases.ts`). */
   readonly databaseIn: readonly number[];
 }

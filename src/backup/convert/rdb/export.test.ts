@@ -1,4 +1,4 @@
-/** Backups as RDB files: what a snapshot has in another order, and more than one part. */
+/** Tests RDB export of snapshots whose data is out of order, and of backups with several parts. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
@@ -15,7 +15,7 @@ for (const [seed, keys, elements] of [
   [1, 5, 2000],
   [2, 40, 300],
 ]) {
-  test(`values that changed while they were written are whole (seed ${seed})`, async () => {
+  test(`values that changed while the snapshot was written are exported intact (seed ${seed})`, async () => {
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const changes = new RandomChanges(driver, random, { keys, elements, drops: false });
@@ -31,7 +31,7 @@ for (const [seed, keys, elements] of [
   });
 }
 
-test('the entries of a stream are in their order, whichever was deleted first', async () => {
+test('stream entries are exported in ID order despite deletions during the snapshot', async () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const name = fromLatin1('s');
@@ -45,7 +45,7 @@ test('the entries of a stream are in their order, whichever was deleted first', 
   expect(loadRdb(await rdbOf([maker.bytes], 11)).driver.describeAll()).toEqual(expected);
 });
 
-test('databases that have changed places are where clients see them', async () => {
+test('swapped databases are exported under the numbers that clients see', async () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('k', 'was in 0');
@@ -55,7 +55,7 @@ test('databases that have changed places are where clients see them', async () =
   expect(content.databases).toEqual([{ number: 5, keys: 2, expiring: 1 }]);
 });
 
-test('all parts of a backup are in one file', async () => {
+test('all parts of a backup are exported to one file', async () => {
   const parts = ['a', 'b', 'c'].map((key) => {
     const driver = new Driver('primary');
     driver.set(key, `value of ${key}`);

@@ -1,4 +1,6 @@
-/** The two passes by which a backup becomes an RDB file (export-plan.ts). */
+/**
+ * Exports a backup as an RDB file in two passes: one computes the size and header, and one writes (see export-plan.ts).
+ */
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import type { Library } from '#node/keyspace/libraries.ts';
 import { Crc64 } from '#node/rdb/crc64.ts';
@@ -8,12 +10,12 @@ import { OPCODE } from './opcodes.ts';
 import type { ExportedPart, RdbPlan, RdbVersion } from './export-plan.ts';
 import { RdbRecords } from './record-writer.ts';
 
-/** The opcode, and the checksum. */
+/** The size of the end opcode and the checksum. */
 const END_BYTES = 9;
 
 /**
- * Reads all parts, and says what the file will be. Rejects with SnapshotCorruptError when one is damaged, and with what
- * a source throws.
+ * Reads all parts and returns the plan of the file. Rejects with SnapshotCorruptError if a part is corrupt, or with the
+ * error of a source.
  */
 export async function planRdb(
   parts: readonly ExportedPart[],
@@ -38,7 +40,7 @@ export async function planRdb(
   return { ...plan, sizeBytes: sizeBytes + beginning(plan).length };
 }
 
-/** The file, in pieces that are good until the next is asked for. */
+/** Yields the file in chunks. Each chunk is valid until the next one is requested. */
 export async function* writeRdb(
   parts: readonly ExportedPart[],
   plan: RdbPlan,
@@ -60,7 +62,7 @@ export async function* writeRdb(
   yield end.copy();
 }
 
-/** What becomes of the records of all parts. */
+/** Yields the records of all parts in RDB format and collects their function libraries. */
 async function* readParts(
   parts: readonly ExportedPart[],
   records: RdbRecords,
@@ -80,7 +82,9 @@ async function* readParts(
   }
 }
 
-/** What stands before the records: the functions, and how many keys come, so that a server makes room at once. */
+/**
+ * Returns the file header: the version, the function libraries, and key counts that let a server presize its tables.
+ */
 function beginning({
   version,
   libraries,

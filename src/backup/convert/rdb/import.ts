@@ -1,7 +1,7 @@
 /**
- * RDB files → a snapshot file with all that is in them, which is then a part of a backup as any other: the only one. A
- * cluster of several shards has left a file for each. They are read twice: a store wants to know the size before, and
- * who asked is told what would be left out.
+ * Converts RDB files, such as one from each shard of a cluster, into one snapshot file that serves as the only part of
+ * a backup. The files are read twice, because the backup store needs the size in advance and the caller needs to know
+ * which data would be skipped.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
@@ -11,27 +11,31 @@ import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
 import { Reshape } from '#backup/convert/reshard.ts';
 
-/** The highest that content of an RDB file may need: streams, fields that expire and functions may come. */
+/**
+ * The highest format level that RDB content can require: it may include streams, expiring hash fields and functions.
+ */
 export const RDB_LEVEL = 3;
 
 export interface RdbTerms {
-  /** That the new cluster has: 1 in cluster mode, else 16. Keys of others are left out. */
+  /**
+   * The number of databases in the new cluster: 1 in cluster mode, otherwise 16. Keys in other databases are skipped.
+   */
   readonly databases: number;
-  /** The time that the snapshot is said to be of, the same in both passes. */
+  /** The time recorded in the snapshot. It must be the same in both passes. */
   readonly nowMs: number;
-  /** All that expires has as much time left then as when its file was made. */
+  /** Shifts expiry times so that each TTL at `nowMs` equals the TTL when its file was created. */
   readonly shifts: boolean;
 }
 
 export interface ImportPlan extends RdbTerms {
-  /** Of the snapshot file. */
+  /** The size of the snapshot file. */
   readonly sizeBytes: number;
-  /** What is in each file, and what is left out. */
+  /** The content of each file, including the data that is skipped. */
   readonly files: readonly RdbContent[];
   readonly libraries: LibraryMap;
 }
 
-/** Reads all files. Rejects with RdbCorruptError, and with what a source throws. */
+/** Reads all files and returns the plan. Rejects with RdbCorruptError or with the error of a source. */
 export async function planImport(
   files: readonly PartSource[],
   terms: RdbTerms,
@@ -43,12 +47,12 @@ export async function planImport(
   }
   const libraries: LibraryMap = new Map(contents.flatMap((content) => [...content.libraries]));
   const { nowMs } = terms;
-  // only the head says which they are
+  // The libraries were unknown during the pass, and they affect only the size of the snapshot's head.
   sizeBytes += headBytes(nowMs, libraries) - headBytes(nowMs, NO_LIBRARIES);
   return { ...terms, sizeBytes, files: contents, libraries };
 }
 
-/** The snapshot file. */
+/** Yields the snapshot file in chunks. */
 export function importRdb(
   files: readonly PartSource[],
   plan: ImportPlan,

@@ -1,32 +1,32 @@
 /**
- * The bytes of an RDB file that have come and were not read yet, in one stretch. They come in pieces of any size.
+ * Keeps the received but unparsed bytes of an RDB file in one contiguous buffer. Chunks may have any size.
  *
- * Invariant: it grows with what has come, never because of a length that was only read.
+ * Invariant: the buffer grows only with received bytes, never because of a length declared in the file.
  */
 import { discardLarge } from '#base/bytes.ts';
 import { Crc64 } from '#node/rdb/crc64.ts';
 import { RdbInput } from '#node/rdb/input.ts';
 
 const LEAST_BYTES = 256 * 1024;
-/** A larger one is for a value of its own size, and goes with it. */
+/** A buffer larger than this is released once the large value that needed it has been read. */
 const KEPT_BYTES = 16 * 1024 * 1024;
 
 export class RdbWindow {
   #bytes = new Uint8Array(LEAST_BYTES);
-  /** Stands at the first byte that was not read. */
+  /** Positioned at the first unparsed byte. */
   readonly input = new RdbInput(this.#bytes, 0, 0);
-  /** Of all that was read, up to where {@link sum} was called. */
+  /** The checksum of all bytes parsed before the last call to {@link sum}. */
   readonly crc = new Crc64();
-  /** Where in the file the first byte of the stretch stands. */
+  /** The file offset of the first byte in the buffer. */
   #offset = 0;
   #summedTo = 0;
 
-  /** Where in the file the byte at `at` stands. */
+  /** Converts a buffer position to a file offset. */
   offsetOf(at: number): number {
     return this.#offset + at;
   }
 
-  /** Takes a copy of the next bytes of the file. */
+  /** Copies the next chunk of the file into the buffer. */
   add(piece: Uint8Array): void {
     const { input } = this;
     if (input.end + piece.length > this.#bytes.length) this.#makeRoom(piece.length);
@@ -35,14 +35,14 @@ export class RdbWindow {
     input.end += piece.length;
   }
 
-  /** Takes what was read into the checksum. */
+  /** Adds the bytes parsed so far to the checksum. */
   sum(): void {
     const { at } = this.input;
     this.crc.add(this.#bytes, this.#summedTo, at);
     this.#summedTo = at;
   }
 
-  /** Moves what is left to the front, where there is room for `count` bytes more. */
+  /** Moves the unparsed bytes to the front of a buffer that has space for `count` more bytes. */
   #makeRoom(count: number): void {
     this.sum();
     const { input } = this;
@@ -50,7 +50,7 @@ export class RdbWindow {
     const old = this.#bytes;
     const need = end - at + count;
     const isTooLarge = old.length > KEPT_BYTES && need < KEPT_BYTES / 2;
-    // when more than half of it is left, moving that would be too much for what it gives
+    // If the buffer would remain more than half full, compacting it in place frees too little for the cost.
     if (need > old.length / 2 || isTooLarge) {
       const grown = new Uint8Array(Math.max(LEAST_BYTES, need * 2));
       grown.set(old.subarray(at, end));

@@ -1,9 +1,9 @@
-/** Passes what modules have written into an RDB file: only they could read it. */
+/** Skips the data of Redis modules in an RDB file, because only the modules can interpret it. */
 import { ensure } from '#node/rdb/damage.ts';
 import type { RdbInput } from '#node/rdb/input.ts';
 
 const END = 0;
-/** Bytes of an item, by what it is; of an integer its length says them. */
+/** The size of a float and of a double item, by item opcode. Integer items use the length encoding. */
 const ITEM_BYTES: ReadonlyMap<number, number> = new Map([
   [3, 4],
   [4, 8],
@@ -16,7 +16,7 @@ const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-
 const NAME_LETTERS = 9;
 const VERSION_BITS = 10n;
 
-/** Reads the name of the type that follows, as its module has registered it. */
+/** Reads a module type ID and returns the type name that the module registered. */
 export function readModuleType(input: RdbInput): string {
   let rest = input.integer64() >> VERSION_BITS;
   let name = '';
@@ -24,7 +24,7 @@ export function readModuleType(input: RdbInput): string {
   return name;
 }
 
-/** Passes the next item; false when that was the end. */
+/** Skips the next item. Returns false at the end marker. */
 export function skipModuleItem(input: RdbInput): boolean {
   const kind = input.length();
   if (kind === END) return false;
@@ -34,7 +34,7 @@ export function skipModuleItem(input: RdbInput): boolean {
     input.skipString();
   } else {
     const bytes = ITEM_BYTES.get(kind);
-    ensure(bytes !== undefined, 'what a module has written is of a kind that is known');
+    ensure(bytes !== undefined, 'unknown opcode in module data');
     input.skip(bytes);
   }
   return true;

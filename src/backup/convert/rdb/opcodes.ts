@@ -1,4 +1,7 @@
-/** What stands in an RDB file where the type of a value could: from {@link OPCODE.slotInfo} on it is none. */
+/**
+ * The opcodes of an RDB file. A record starts with a value type or an opcode; bytes from {@link OPCODE.slotInfo} up are
+ * opcodes.
+ */
 export const OPCODE = {
   slotInfo: 244,
   function: 245,

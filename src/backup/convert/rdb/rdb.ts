@@ -1,10 +1,9 @@
 /**
- * RDB files, in which data comes from Redis, Valkey, ElastiCache and MemoryDB, and may go there: what is done with
- * whole ones.
+ * The entry point for importing and exporting RDB files, the dump format of Redis, Valkey, ElastiCache and MemoryDB.
  *
- * In: {@link planImport} reads all files of a server or cluster, and says that they are whole, what is in them and what
- * would be left out; then {@link importRdb} makes them one part of a backup. Out: {@link planRdb}, then
- * {@link writeRdb}. {@link readRdb} gives the records of a file to anybody.
+ * Import: {@link planImport} validates all files of a server or cluster and reports their content and what would be
+ * skipped. Then {@link importRdb} converts them into one backup part. Export: call {@link planRdb}, then
+ * {@link writeRdb}. {@link readRdb} passes the records of a file to any visitor.
  */
 import type { RdbContent } from './content.ts';
 import { RdbReader, type RdbTarget } from './reader.ts';
@@ -17,8 +16,8 @@ export { RdbCorruptError } from './corrupt-error.ts';
 export type { RdbTarget } from './reader.ts';
 
 /**
- * Hands on all records of a file. Rejects with {@link RdbCorruptError}, and with what the taker throws; what was handed
- * on is to be given up then.
+ * Passes all records of a file to the target's visitor. Rejects with {@link RdbCorruptError} or with the visitor's
+ * error. The caller must then discard the records that it has received.
  */
 export async function readRdb(
   file: AsyncIterable<Uint8Array>,

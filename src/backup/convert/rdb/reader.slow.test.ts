@@ -6,7 +6,7 @@ import { readPayload } from '#node/rdb/payload.ts';
 import { drawSamples } from '#node/rdb/testing/forms.ts';
 import { loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
-test('every form of every type comes as RESTORE would make it, whatever the pieces', () => {
+test('every encoding of every type loads the same value as RESTORE, with any chunk size', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new Prng(seed);
     const expected = new Driver('replica');

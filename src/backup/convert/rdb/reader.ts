@@ -1,10 +1,10 @@
 /**
- * An RDB file of version 6 to 12 → records, in pieces of any size. It trusts nothing: whatever bytes it is given, it
- * ends in time that depends on how many they are, and takes memory only for what it has got: the value at hand, and of
- * a hash, set or sorted set whose elements stand one after the other only an element.
+ * Parses an RDB file of version 6 to 12 into records, from chunks of any size. The input is untrusted: the running time
+ * depends only on the number of bytes, and memory is allocated only for received bytes. The reader buffers the current
+ * value, or only one element of a hash, set or sorted set whose elements are stored individually.
  *
- * When it throws, a part of the file has been handed on: the caller gives that up. So too when the checksum at the end
- * is wrong.
+ * When it throws, including for a wrong checksum at the end, some records have already been passed to the visitor. The
+ * caller must discard them.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1, text } from '#base/bytes.ts';
@@ -26,30 +26,32 @@ import { readModuleType, skipModuleItem } from './modules.ts';
 import { OPCODE } from './opcodes.ts';
 import { RdbWindow } from './input-window.ts';
 
-/** `REDIS`, and the version in four digits. */
+/** `REDIS` followed by a four-digit version. */
 const HEADER = /^REDIS(\d{4})$/;
 const HEADER_BYTES = 9;
 const OLDEST_VERSION = 6;
 const NEWEST_VERSION = 12;
 
-/** Types of values that only modules know: what release candidates wrote cannot be passed. */
+/** The value types of modules. The format that release candidates of Redis 4.0 wrote cannot be skipped. */
 const MODULE_BEFORE_GA = 6;
 const MODULE = 7;
 
-/** Of what a file says of itself, so many bytes are looked at. */
+/** The maximum number of bytes that are used from the value of an auxiliary field. */
 const MOST_SAID = 40;
 
-/** After an attempt that did not have all it needs, so many times as many bytes must be there for the next. */
+/** After an attempt runs out of input, the buffered bytes must grow by this factor before the next attempt. */
 const GROWTH = 1.5;
 
 export interface RdbTarget {
-  /** Who gets the records; is asked before the first, when all libraries of functions are known. */
+  /** Returns the record visitor. It is called before the first record, when all function libraries are known. */
   readonly open: (libraries: LibraryMap) => RecordTaker;
-  /** How many it has: 1 in cluster mode. Keys of others are left out. */
+  /** The number of databases in the target: 1 in cluster mode. Keys in other databases are skipped. */
   readonly databases: number;
-  /** Its time, which last accesses are counted from. */
+  /** The target's current time, from which idle times are converted to access times. */
   readonly nowMs: number;
-  /** All that expires has as much time left at `nowMs` as when the file was made, if that is known. */
+  /**
+   * Shifts expiry times so that each TTL at `nowMs` equals the TTL when the file was created, if that time is known.
+   */
   readonly shifts?: boolean;
 }
 
@@ -60,13 +62,13 @@ export class RdbReader {
   readonly #collections = new RdbCollections(this.#input, NO_TAKER);
   #taker: RecordTaker | null = null;
   #stage: 'header' | 'records' | 'module' | 'checksum' | 'done' = 'header';
-  /** Where in the input that begins which is read now, or again when more has come. */
+  /** The input position of the current item. Parsing restarts here if the item is incomplete. */
   #mark = 0;
-  /** Where the input must end before it is read on. */
+  /** Parsing resumes only when the end of the input reaches this position. */
   #enough = 0;
   #error: unknown = null;
 
-  // What was read
+  // The summary of the file so far.
   #version = 0;
   #writer = '';
   #memoryBytes = 0;
@@ -77,7 +79,7 @@ export class RdbReader {
   readonly #databases = new Map<number, RdbDatabase>();
   readonly #modules = new Map<string, ModuleData>();
 
-  // The record at hand
+  // The current record.
   #database = 0;
   readonly #head: HeadInMaking = {
     type: TYPE_STRING,
@@ -97,7 +99,7 @@ export class RdbReader {
     this.#head.accessedAt24 = this.#accessedNow;
   }
 
-  /** Takes the next bytes. Throws {@link RdbCorruptError}, {@link AofError}, and whatever the taker throws. */
+  /** Parses the next chunk. Throws {@link RdbCorruptError}, {@link AofError} or the visitor's error. */
   push(bytes: Uint8Array): void {
     if (this.#error !== null) throw this.#error;
     const window = this.#window;
@@ -107,11 +109,11 @@ export class RdbReader {
     if (this.#input.end >= this.#enough) this.#read();
   }
 
-  /** The file ends here. Throws when it is not whole. */
+  /** Signals the end of the file and returns its summary. Throws if the file is incomplete. */
   end(): RdbContent {
     if (this.#error !== null) throw this.#error;
     this.#read();
-    if (this.#stage !== 'done') this.#fail(this.#input.end, 'the file ends early');
+    if (this.#stage !== 'done') this.#fail(this.#input.end, 'the file is truncated');
     this.#openTaker();
     return {
       version: this.#version,
@@ -141,7 +143,7 @@ export class RdbReader {
         const { end } = input;
         this.#enough = Math.max(end + error.missingBytes, (end - this.#mark) * GROWTH + this.#mark);
       } else if (error instanceof DamagedError || error instanceof TooLargeError) {
-        this.#fail(this.#mark, `not as in a sound file, where ${error.message}`);
+        this.#fail(this.#mark, `invalid data: ${error.message}`);
       } else {
         this.#error = error;
         throw error;
@@ -169,7 +171,7 @@ export class RdbReader {
     } else if (this.#stage === 'checksum') {
       this.#checkSum();
     } else {
-      this.#fail(input.at, 'bytes after the end');
+      this.#fail(input.at, 'unexpected data after the end marker');
     }
   }
 
@@ -178,12 +180,12 @@ export class RdbReader {
     const at = input.skip(HEADER_BYTES);
     const header = latin1(input.bytes, at, at + HEADER_BYTES);
     const found = HEADER.exec(header);
-    if (header.startsWith('VALKEY')) this.#fail(at, 'the format of Valkey 9, which is not read');
-    if (found === null) this.#fail(at, 'no RDB file');
+    if (header.startsWith('VALKEY')) this.#fail(at, 'the Valkey 9 format is not supported');
+    if (found === null) this.#fail(at, 'not an RDB file');
     this.#version = Number(found[1]);
     if (this.#version < OLDEST_VERSION || this.#version > NEWEST_VERSION) {
       const known = `${OLDEST_VERSION} to ${NEWEST_VERSION}`;
-      this.#fail(at, `version ${this.#version} of the format; those from ${known} are read`);
+      this.#fail(at, `RDB version ${this.#version} is not supported (supported: ${known})`);
     }
     this.#stage = 'records';
   }
@@ -194,9 +196,9 @@ export class RdbReader {
     const at = input.skip(8);
     const low = input.view.getInt32(at, true);
     const high = input.view.getInt32(at + 4, true);
-    // a server can be told to make none
+    // A server with checksums disabled writes zero.
     const isNone = low === 0 && high === 0;
-    if (!isNone && (low !== crc.low || high !== crc.high)) this.#fail(at, 'a wrong checksum');
+    if (!isNone && (low !== crc.low || high !== crc.high)) this.#fail(at, 'checksum mismatch');
     this.#stage = 'done';
   }
 
@@ -211,13 +213,13 @@ export class RdbReader {
         this.#expiry(input.view.getInt32(input.skip(4), true) * 1000);
         return;
       case OPCODE.idle: {
-        // more than half of the circle would be the future
+        // The access clock wraps around, so more than half of its period would appear to be in the future.
         const seconds = Math.min(input.length(), TIME_MODULUS / 2);
         head.accessedAt24 = (this.#accessedNow - seconds + TIME_MODULUS) % TIME_MODULUS;
         return;
       }
       case OPCODE.frequency: {
-        // as a server keeps it that goes by it: the minute, and the count
+        // Use the layout of an LFU policy: the current minute, then the counter.
         const minute = Math.floor(this.#target.nowMs / 60_000) % 2 ** 16;
         head.accessedAt24 = minute * 2 ** 8 + input.uint8();
         return;
@@ -239,20 +241,23 @@ export class RdbReader {
         this.#library();
         return;
       case OPCODE.functionBefore7:
-        this.#fail(this.#mark, 'functions of a release candidate of Redis 7.0');
+        this.#fail(
+          this.#mark,
+          'functions written by a release candidate of Redis 7.0 are not supported',
+        );
         break;
       case OPCODE.moduleAux:
         this.#module(readModuleType(input)).others++;
         this.#stage = 'module';
         return;
       default:
-        // the checksum is of all up to here
+        // The end opcode. The checksum covers all bytes up to here.
         this.#window.sum();
         this.#stage = 'checksum';
     }
   }
 
-  /** Redis has -1 for never, we 0. */
+  /** Sets the record's expiry time. Redis uses -1 for no expiry; Holdfast uses 0. */
   #expiry(atMs: number): void {
     this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#collections.laterMs || 1;
   }
@@ -279,11 +284,11 @@ export class RdbReader {
   #library(): void {
     const source = this.#value;
     this.#input.string(source);
-    ensure(this.#taker === null, 'functions come before keys');
+    ensure(this.#taker === null, 'a function library follows a key');
     const copy = source.bytes.slice(source.start, source.end);
     const named = readLibraryName(copy);
-    if ('error' in named) this.#fail(this.#mark, `a library of functions: ${named.error}`);
-    ensure(!this.#libraries.has(named.name), 'a library is there once');
+    if ('error' in named) this.#fail(this.#mark, `invalid function library: ${named.error}`);
+    ensure(!this.#libraries.has(named.name), 'duplicate function library');
     this.#libraries.set(named.name, { name: named.name, source: copy });
   }
 
@@ -303,7 +308,8 @@ export class RdbReader {
       this.#endRecord();
       return;
     }
-    if (type === MODULE_BEFORE_GA) this.#fail(this.#mark, 'a value of a module before Redis 4.0');
+    if (type === MODULE_BEFORE_GA)
+      this.#fail(this.#mark, 'module values from before Redis 4.0 are not supported');
     const isTaken = this.#database < Math.min(this.#target.databases, DATABASE_COUNT);
     const taker = isTaken ? this.#openTaker() : NO_TAKER;
     const key = this.#name(isTaken ? this.#database : 0);
@@ -311,7 +317,7 @@ export class RdbReader {
       this.#string(taker, key);
     } else {
       this.#collections.taker = taker;
-      // Redis passes over empty ones, too, which old versions could write
+      // Old versions could write empty collections. Redis also skips them.
       if (!this.#collections.begin(type, this.#head, key)) {
         this.#endRecord();
         return;
@@ -326,7 +332,7 @@ export class RdbReader {
     this.#input.string(this.#value);
     head.type = TYPE_STRING;
     head.encoding = STRING_AUTO;
-    ensure(taker.addString(head, key, this.#value), 'a key is there once');
+    ensure(taker.addString(head, key, this.#value), 'duplicate key');
   }
 
   #count(isTaken: boolean): void {
@@ -350,12 +356,12 @@ export class RdbReader {
     return (this.#taker ??= this.#target.open(this.#libraries));
   }
 
-  /** The name under which a key of a database is kept. */
+  /** Returns the stored name of the current key, which has a prefix in every database except 0. */
   #name(database: number): ByteRange {
     const { bytes, view, start, end } = this.#own;
     const key = this.#key;
     if (hasPrefix(bytes, start, end))
-      this.#fail(this.#mark, 'a key that Holdfast keeps for itself');
+      this.#fail(this.#mark, 'a key starts with a prefix that Holdfast reserves');
     if (database === 0) {
       key.set(bytes, view, start, end);
       return key;

@@ -1,6 +1,6 @@
 /**
- * Writes records as they stand in an RDB file. A value there is in one stretch: what comes in parts is held until it is
- * whole, in the form that it will have.
+ * Encodes snapshot records in RDB format. RDB stores each value contiguously, so a value that arrives in parts is
+ * buffered, already encoded, until it is complete.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -19,16 +19,16 @@ import { OPCODE } from './opcodes.ts';
 import { RdbUnsupportedTypeError } from './unsupported-type-error.ts';
 
 const EXPIRY_BYTES = 9;
-/** So much goes together. */
+/** The typical size of an output chunk. */
 const PIECE_BYTES = 256 * 1024;
-/** A larger buffer was for a value of its own size, and goes with it. */
+/** A buffer larger than this is released after the large value that needed it. */
 const KEPT_BYTES = 4 * 1024 * 1024;
 const NO_PLACE = -1;
 
-/** A collection of which not all has come. */
+/** A collection that has been received only in part. */
 interface Held {
   readonly place: number;
-  /** What stands before the value, and then what has come of it. */
+  /** The record header, followed by the encoded elements received so far. */
   readonly pieces: Uint8Array[];
   left: number;
   readonly stream: HeldStream | null;
@@ -42,26 +42,26 @@ interface HeldString {
   left: number;
 }
 
-/** Elements of a list before their turn. */
+/** List elements that arrived before the elements that precede them. */
 interface Aside {
   readonly elements: ByteWriter;
   count: number;
 }
 
 export class RdbRecords implements PartTaker {
-  /** Which database each place holds. */
+  /** Maps each storage index to the database number that clients see. */
   readonly databaseIn: number[];
-  /** Keys, and those that expire, by place. */
+  /** The number of keys, and of keys with an expiry time, by storage index. */
   readonly keys = Array.from({ length: DATABASE_COUNT }, () => 0);
   readonly expiring = Array.from({ length: DATABASE_COUNT }, () => 0);
   hashesWithoutTimes = 0;
-  /** The time of the shard whose records come. */
+  /** Returns the shard time of the backup part that is being read. */
   nowMs = (): number => 0;
   readonly #version: RdbVersion;
-  /** What comes before all that is in `out`. */
+  /** Finished chunks that precede the content of `out`. */
   #ready: Uint8Array[] = [];
   #out = new ByteWriter(2 * PIECE_BYTES);
-  /** Whose records are written now. */
+  /** The storage index of the database that is currently selected in the output. */
   #place = NO_PLACE;
 
   readonly #held = new Map<number, Held>();
@@ -69,7 +69,8 @@ export class RdbRecords implements PartTaker {
   readonly #asides = new Map<number, Aside>();
   #lastNumber = 0;
 
-  // The collection that is filled: its number, what is held of it, from where on it is written; the rest as there.
+  // The current collection: its record number, its buffered state if resumed, and its start in the output. The
+  // remaining fields are as in `Held`.
   #number = 0;
   #resumed: Held | null = null;
   #start = 0;
@@ -77,7 +78,7 @@ export class RdbRecords implements PartTaker {
   #stream: HeldStream | null = null;
   #timed: TimedFields | null = null;
 
-  /** @param databaseIn as it was found out; null to find it out. */
+  /** @param databaseIn the mapping found in the first pass, or null during the first pass. */
   constructor(version: RdbVersion, databaseIn: readonly number[] | null) {
     this.#version = version;
     this.databaseIn = Array.from({ length: DATABASE_COUNT }, (_, place) =>
@@ -85,12 +86,12 @@ export class RdbRecords implements PartTaker {
     );
   }
 
-  /** Nothing is half there. */
+  /** True if no value is incomplete. */
   get settled(): boolean {
     return this.#held.size === 0 && this.#strings.size === 0;
   }
 
-  /** What is finished, in its order; good until more records come. */
+  /** Returns the finished chunks in order. They are valid until the next record is added. */
   take(): Uint8Array[] {
     const pieces = this.#ready;
     const out = this.#out;
@@ -127,7 +128,7 @@ export class RdbRecords implements PartTaker {
 
   writeString(record: number, offset: number, { view, start, end }: ByteRange): void {
     const held = this.#strings.get(record);
-    invariant(held !== undefined, 'a string that is written was begun');
+    invariant(held !== undefined, 'a string is begun before its parts are written');
     copyBytes(viewOf(held.content), offset, view, start, end - start);
     held.left -= end - start;
     if (held.left > 0) return;
@@ -154,7 +155,7 @@ export class RdbRecords implements PartTaker {
 
   resume(record: number): void {
     const held = this.#held.get(record);
-    invariant(held !== undefined, 'a collection that is resumed was begun');
+    invariant(held !== undefined, 'a collection is begun before it is resumed');
     this.#resumed = held;
     this.#number = record;
     this.#start = this.#out.length;
@@ -240,11 +241,11 @@ export class RdbRecords implements PartTaker {
 
   #asideAt(root: number): Aside {
     const aside = this.#asides.get(root);
-    invariant(aside !== undefined, 'what is put aside was begun');
+    invariant(aside !== undefined, 'a staged list is begun before it is used');
     return aside;
   }
 
-  /** The collection that was filled has all elements, and stands from `start` on. */
+  /** Finishes the current collection, which has all its elements and begins at `start` in the output. */
   #finish(place: number, start: number): void {
     const out = this.#out;
     const expires = out.bytes[start] === OPCODE.expiryMs;
@@ -258,7 +259,7 @@ export class RdbRecords implements PartTaker {
       } else if (timed.writeWithoutTimes(out, this.nowMs())) {
         if (timed.anyExpires) this.hashesWithoutTimes++;
       } else {
-        // all of it is past
+        // All fields have expired, so omit the key.
         out.length = start;
         return;
       }
@@ -266,7 +267,7 @@ export class RdbRecords implements PartTaker {
     this.#count(place, expires);
   }
 
-  /** More will come of the collection that was filled. */
+  /** Buffers the current collection until its remaining elements arrive. */
   #hold(): void {
     const place = this.#resumed?.place ?? this.#place;
     const held = this.#resumed ?? {
@@ -281,14 +282,14 @@ export class RdbRecords implements PartTaker {
     this.#held.set(this.#number, held);
   }
 
-  /** Writes a record whose bytes these are. */
+  /** Outputs a complete record from its buffered chunks. */
   #give(place: number, pieces: readonly Uint8Array[]): void {
     this.#select(place);
     this.#ready.push(this.#cut(0), ...pieces);
     this.#count(place, pieces[0][0] === OPCODE.expiryMs);
   }
 
-  /** Takes out what is written from `start` on. */
+  /** Removes the output from `start` onward and returns it. */
   #cut(start: number): Uint8Array {
     const out = this.#out;
     const piece = out.bytes.slice(start, out.length);
@@ -301,7 +302,7 @@ export class RdbRecords implements PartTaker {
     if (expires) this.expiring[place]++;
   }
 
-  /** {@link NO_PLACE} for the record that says which database is where. */
+  /** Returns the storage index of a key's database, or {@link NO_PLACE} for the record that stores the database map. */
   #placeOf({ bytes, start, end }: ByteRange): number {
     const own = ownNameStart(bytes, start, end);
     if (own === start) return 0;
@@ -319,7 +320,7 @@ export class RdbRecords implements PartTaker {
     writeLength(this.#out, this.databaseIn[place]);
   }
 
-  /** Writes what stands before a value. */
+  /** Writes the record header: the expiry time, the value type and the key. */
   #before({ type, expiresAtMs }: RecordHead, { bytes, view, start, end }: ByteRange): void {
     const out = this.#out;
     if (expiresAtMs !== 0) {

@@ -10,7 +10,7 @@ import { RdbReader } from './reader.ts';
 import { type NewShard, Reshape } from '#backup/convert/reshard.ts';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
-/** The first snapshots of two shards that together have what is in an RDB file. */
+/** Splits an RDB file into the initial snapshots of two shards. */
 function seedsOf(rdb: Uint8Array): { files: Uint8Array[]; digests: string[] } {
   const pieces: Uint8Array[][] = [[], []];
   const shards = pieces.map(
@@ -45,7 +45,7 @@ function expectSame(rdb: Uint8Array): void {
   }
 }
 
-test('new shards begin with the records of an RDB file, each with those of its slots', () => {
+test('each new shard receives the RDB records of its own slots', () => {
   for (let seed = 1; seed <= 8; seed++) {
     const file = new RdbFile(11).op(254, 0);
     for (const [i, sample] of drawSamples(new Prng(seed)).entries()) file.value(`key ${i}`, sample);
@@ -53,7 +53,7 @@ test('new shards begin with the records of an RDB file, each with those of its s
   }
 });
 
-test('the files of all shards of a Redis Cluster become one part of a backup', async () => {
+test('the files of all shards of a Redis Cluster become one backup part', async () => {
   const text = "#!lua name=mylib\nredis.register_function('f', function() end)";
   const files = [1, 2].map((seed) => {
     const file = new RdbFile(11).bytes(245).string(text);
@@ -84,7 +84,7 @@ for (const [seed, keys, elements] of [
   [1, 6, 3000],
   [2, 300, 100],
 ]) {
-  test(`so they do with large values and streams (seed ${seed})`, async () => {
+  test(`large values and streams in an RDB file are split between new shards (seed ${seed})`, async () => {
     const driver = new Driver('primary');
     const changes = new RandomChanges(driver, new Prng(seed), { keys, elements, drops: false });
     for (let i = 0; i < 20 * keys + 2 * elements; i++) changes.change();

@@ -1,4 +1,4 @@
-/** Makes RDB files byte by byte, as other servers and old versions write them, for tests. */
+/** Builds RDB files byte by byte for tests, as other servers and old versions write them. */
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { OPCODE } from '#backup/convert/rdb/opcodes.ts';
 import { planRdb, writeRdb } from '#backup/convert/rdb/export.ts';
@@ -14,7 +14,7 @@ import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';
 import type { Sample } from '#node/rdb/testing/forms.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
 
-/** Type before the value, version and checksum behind it: what a payload has besides. */
+/** The size of the version and checksum that follow the value in a DUMP payload. */
 const VERSION_AND_CHECKSUM = 10;
 
 export class RdbFile {
@@ -29,7 +29,7 @@ export class RdbFile {
     return this;
   }
 
-  /** An opcode, and lengths behind it. */
+  /** Appends an opcode followed by lengths. */
   op(code: number, ...lengths: number[]): this {
     this.out.uint8(code);
     for (const length of lengths) writeLength(this.out, length);
@@ -63,7 +63,7 @@ export class RdbFile {
     return this;
   }
 
-  /** The whole file. */
+  /** Returns the complete file, with its end opcode and checksum. */
   end(): Uint8Array {
     this.out.uint8(OPCODE.end);
     return sealed(this.out.copy());
@@ -76,11 +76,11 @@ export interface Loaded {
 }
 
 interface LoadOptions extends Partial<Pick<RdbTarget, 'databases' | 'shifts'>> {
-  /** Of the next piece in which the file comes. */
+  /** Returns the size of the next chunk to pass to the reader. */
   readonly pieceBytes?: () => number;
 }
 
-/** A replica with what is in the file. */
+/** Loads a file into a replica keyspace. */
 export function loadRdb(
   file: Uint8Array,
   { pieceBytes = () => 50_000, databases = 16, shifts = false }: LoadOptions = {},
@@ -100,7 +100,7 @@ export function loadRdb(
   return { driver, content: reader.end() };
 }
 
-/** A keyspace as an RDB file. */
+/** Exports a keyspace as an RDB file. */
 export async function exportRdb(keyspace: Keyspace, version: RdbVersion): Promise<Uint8Array> {
   const libraries = keyspace.libraries.all;
   const shardTimeMs = keyspace.nowMs;
@@ -110,7 +110,7 @@ export async function exportRdb(keyspace: Keyspace, version: RdbVersion): Promis
   );
 }
 
-/** Snapshot files as an RDB file, which is as long as its plan says. */
+/** Exports snapshot files as one RDB file and checks that it has the planned size. */
 export async function rdbOf(
   snapshots: readonly Uint8Array[],
   version: RdbVersion,

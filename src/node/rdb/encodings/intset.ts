@@ -1,4 +1,4 @@
-/** An intset: small sets of integers, all of the same width. */
+/** Reads an intset, the Redis encoding for a small set of integers that all have the same width. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ensure } from '#node/rdb/damage.ts';
 import type { Piece } from '#node/rdb/piece.ts';
@@ -14,14 +14,17 @@ export class Intset implements Row {
   #at: number;
 
   constructor({ view, start, end }: ByteRange) {
-    ensure(end - start >= HEADER_BYTES, 'an intset has a header');
+    ensure(end - start >= HEADER_BYTES, 'truncated intset header');
     this.#view = view;
     this.#width = view.getUint32(start, true);
-    ensure([2, 4, 8].includes(this.#width), 'an intset has integers of 2, 4 or 8 bytes');
+    ensure(
+      [2, 4, 8].includes(this.#width),
+      'the integer width of an intset is not 2, 4 or 8 bytes',
+    );
     this.size = view.getUint32(start + 4, true);
     this.#at = start + HEADER_BYTES;
     this.#end = this.#at + this.size * this.#width;
-    ensure(this.#end === end, 'an intset says how many members it has');
+    ensure(this.#end === end, 'an intset has the wrong member count');
   }
 
   next(piece: Piece): boolean {

@@ -1,12 +1,12 @@
-/** Writes a listpack: rows of strings and integers, as Redis keeps small collections and the nodes of streams. */
+/** Writes a listpack, the sequence of strings and integers in which Redis stores small collections and stream nodes. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 
 const HEADER_BYTES = 6;
 const END = 0xff;
-/** The count of one that has as many entries or more. */
+/** The count in the header of a listpack that has at least this many entries. */
 const UNCOUNTED = 0xffff;
-/** The longest entry whose length takes so many bytes. */
+/** The maximum entry length for each size of the trailing length field, in bytes. */
 const MOST_IN = [0, 127, 16382, 2097150, 268435454];
 const INT64 = 0xf4;
 
@@ -58,7 +58,7 @@ export class ListpackWriter {
     this.#end(out.length - before);
   }
 
-  /** All of it; valid until the next call. */
+  /** Returns the complete listpack, which is valid until the next call. */
   finish(): ByteWriter {
     const out = this.#out;
     out.uint8(END);
@@ -69,7 +69,7 @@ export class ListpackWriter {
     return out;
   }
 
-  /** Behind an entry stands its length, seven bits a byte, to be read from its end. */
+  /** Ends an entry with its length, encoded with seven bits per byte so that it can be read backward. */
   #end(length: number): void {
     let count = 1;
     while (count < 5 && length > MOST_IN[count]) count++;

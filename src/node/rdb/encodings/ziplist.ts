@@ -1,4 +1,4 @@
-/** A ziplist: what listpacks were before Redis 7.0. */
+/** Reads a ziplist, the encoding for small collections before Redis 7.0. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ensure } from '#node/rdb/damage.ts';
 import type { Piece } from '#node/rdb/piece.ts';
@@ -6,26 +6,26 @@ import { int24, type Row } from '#node/rdb/row.ts';
 
 const HEADER_BYTES = 10;
 const END = 0xff;
-/** Before the length of a longer entry. */
+/** Marks a previous-entry length that takes four bytes. */
 const LONG = 0xfe;
-/** The count of one that has as many entries or more. */
+/** The count in the header of a ziplist that has at least this many entries. */
 const UNCOUNTED = 0xffff;
 
 export class Ziplist implements Row {
   readonly size: number;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  /** Where its last byte stands. */
+  /** The position of the last byte. */
   readonly #last: number;
-  /** Where the last entry begins, as the header says. */
+  /** The position of the last entry, according to the header. */
   readonly #tail: number;
   #at: number;
   #before: number;
   #count = 0;
 
   constructor({ bytes, view, start, end }: ByteRange) {
-    ensure(end - start > HEADER_BYTES, 'a ziplist has a header and an end');
-    ensure(view.getUint32(start, true) === end - start, 'a ziplist says its length');
+    ensure(end - start > HEADER_BYTES, 'truncated ziplist header');
+    ensure(view.getUint32(start, true) === end - start, 'a ziplist has the wrong length');
     this.#bytes = bytes;
     this.#view = view;
     this.#tail = start + view.getUint32(start + 4, true);
@@ -39,10 +39,10 @@ export class Ziplist implements Row {
   next(piece: Piece): boolean {
     const start = this.#at;
     if (start === this.#last) {
-      ensure(this.#bytes[start] === END, 'a ziplist ends with its mark');
-      ensure(this.#tail === this.#before, 'a ziplist says where its last entry is');
+      ensure(this.#bytes[start] === END, 'a ziplist has no end marker');
+      ensure(this.#tail === this.#before, 'a ziplist has the wrong tail offset');
       const counted = this.size < 0 || this.size === this.#count;
-      ensure(counted, 'a ziplist says how many entries it has');
+      ensure(counted, 'a ziplist has the wrong entry count');
       return false;
     }
     this.#at = this.#read(this.#skipLength(start), piece);
@@ -51,30 +51,30 @@ export class Ziplist implements Row {
     return true;
   }
 
-  /** Each entry begins with the length of the one before it; where the rest begins. */
+  /** Validates and skips the previous entry's length, with which each entry starts. Returns the position after it. */
   #skipLength(at: number): number {
     const first = this.#bytes[at];
     const isLong = first === LONG;
-    ensure(first !== END && (!isLong || at + 5 < this.#last), 'an entry is whole');
+    ensure(first !== END && (!isLong || at + 5 < this.#last), 'truncated ziplist entry');
     const length = isLong ? this.#view.getUint32(at + 1, true) : first;
-    ensure(length === at - this.#before, 'an entry says how long the one before it is');
+    ensure(length === at - this.#before, 'a ziplist entry has the wrong previous-entry length');
     return at + (isLong ? 5 : 1);
   }
 
-  /** Reads the entry at `at`; where the next begins. */
+  /** Reads the entry at `at`. Returns the position of the next entry. */
   #read(at: number, piece: Piece): number {
     const bytes = this.#bytes;
     const view = this.#view;
     const room = this.#last - at;
-    ensure(room > 0, 'an entry is whole');
+    ensure(room > 0, 'truncated ziplist entry');
     const first = bytes[at];
     if (first < 0x40) return this.#string(at + 1, first, piece);
     if (first < 0x80) {
-      ensure(room >= 2, 'an entry is whole');
+      ensure(room >= 2, 'truncated ziplist entry');
       return this.#string(at + 2, ((first & 0x3f) << 8) | bytes[at + 1], piece);
     }
     if (first === 0x80) {
-      ensure(room >= 5, 'an entry is whole');
+      ensure(room >= 5, 'truncated ziplist entry');
       return this.#string(at + 5, view.getUint32(at + 1), piece);
     }
     if (first > 0xf0 && first < 0xfe) {
@@ -82,7 +82,10 @@ export class Ziplist implements Row {
       return at + 1;
     }
     const width = WIDTHS.get(first);
-    ensure(width !== undefined && room > width, 'an entry is of a form that is known, and whole');
+    ensure(
+      width !== undefined && room > width,
+      'a ziplist entry is truncated or has an unknown encoding',
+    );
     if (width === 1) piece.integer(view.getInt8(at + 1));
     else if (width === 2) piece.integer(view.getInt16(at + 1, true));
     else if (width === 3) piece.integer(int24(view, at + 1));
@@ -92,13 +95,13 @@ export class Ziplist implements Row {
   }
 
   #string(at: number, length: number, piece: Piece): number {
-    ensure(at + length <= this.#last, 'a string is whole');
+    ensure(at + length <= this.#last, 'truncated ziplist string');
     piece.set(this.#bytes, this.#view, at, at + length);
     return at + length;
   }
 }
 
-/** Bytes of an integer, by what stands before it. */
+/** The width of an integer in bytes, by its encoding byte. */
 const WIDTHS: ReadonlyMap<number, number> = new Map([
   [0xfe, 1],
   [0xc0, 2],

@@ -1,25 +1,25 @@
 /**
- * Writes values in every form that some Redis has written, old ones too, for tests: each of them, given to a real
- * server, says whether this is right. Strings have one character a byte.
+ * Writes values in every encoding that Redis has used, including obsolete ones, for tests. The output can be verified
+ * by restoring it on a real server. Strings have one character per byte.
  */
 import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
 import { Crc64 } from '#node/rdb/crc64.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 
-/** Writes one string or one row of them. */
+/** Writes one string or one sequence of strings. */
 type Put = (out: ByteWriter) => void;
 
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
-/** The text as an integer if Redis would keep it as one. */
+/** Returns the text as an integer if Redis would store it as one, otherwise null. */
 function integerOf(text: string): bigint | null {
   if (!INTEGER.test(text)) return null;
   const value = BigInt(text);
   return BigInt.asIntN(64, value) === value ? value : null;
 }
 
-/** The bytes of an integer, the lowest first. */
+/** Writes an integer in little-endian order. */
 function putInteger(out: ByteWriter, value: bigint, bytes: number): void {
   let rest = BigInt.asUintN(8 * bytes, value);
   for (let i = 0; i < bytes; i++, rest >>= 8n) out.uint8(Number(rest & 0xffn));
@@ -35,7 +35,7 @@ function putLength(out: ByteWriter, length: number): void {
   else out.raw(Uint8Array.of(0x80, length >>> 24, length >>> 16, length >>> 8, length));
 }
 
-/** A string as it is, as an integer where that is possible, or compressed where that helps. */
+/** Writes a string. With `squeeze`, it is encoded as an integer if possible, or compressed if that is shorter. */
 export function string(text: string, squeeze = true): Put {
   return (out) => {
     const value = squeeze ? integerOf(text) : null;
@@ -57,7 +57,7 @@ export function string(text: string, squeeze = true): Put {
   };
 }
 
-/** LZF: runs of literals, and references to the last place where the same three bytes stood. */
+/** Compresses with LZF: literal runs, and back references to the last occurrence of the same three bytes. */
 function compress(from: Uint8Array): Uint8Array {
   const out = new ByteWriter();
   const seen = new Map<number, number>();
@@ -222,7 +222,7 @@ function intset(texts: readonly string[]): Uint8Array {
   return out.copy();
 }
 
-/** A payload as DUMP gives it, of this version of the format. */
+/** Returns a DUMP payload with the given RDB version. */
 export function payloadOf(type: number, version: number, parts: readonly Put[]): Uint8Array {
   const out = new ByteWriter();
   out.uint8(type);
@@ -231,7 +231,7 @@ export function payloadOf(type: number, version: number, parts: readonly Put[]):
   return sealed(out.copy());
 }
 
-/** The payload with the checksum that it must have; it ends with its version. */
+/** Appends the checksum to a payload that ends with its version. */
 export function sealed(body: Uint8Array): Uint8Array {
   const crc = new Crc64();
   crc.add(body, 0, body.length);
@@ -247,7 +247,7 @@ const length =
   (out) =>
     putLength(out, count);
 
-/** A score as the oldest sorted sets have it. */
+/** Writes a score as text, as the oldest sorted set encoding does. */
 function textScore(score: string): Put {
   const special = { inf: 254, '-inf': 255 }[score];
   return (out) => {
@@ -261,13 +261,13 @@ const binaryScore =
   (out) =>
     out.float64(Number(score.replace('inf', 'Infinity')));
 
-/** What the forms are made of: a member and a score, or a field and a value, each member once. */
+/** The elements of a sample: (member, score) or (field, value) pairs with distinct first items. */
 export type Pairs = readonly (readonly [string, string])[];
 
 const strings = (texts: readonly string[]): Put[] => texts.map((text) => string(text));
 const row = (bytes: Uint8Array): Put => string(latin1(bytes));
 
-/** Cuts a list into nodes. */
+/** Splits a list into nodes. */
 function nodes(texts: readonly string[], random: Prng): string[][] {
   const out: string[][] = [];
   for (let at = 0; at < texts.length; ) {
@@ -281,7 +281,7 @@ function nodes(texts: readonly string[], random: Prng): string[][] {
 type Form = (pairs: Pairs, random: Prng) => Put[];
 const names = (pairs: Pairs): string[] => pairs.map(([name]) => name);
 
-/** Payloads of a value with these elements, by the type in RDB format; the version is the first that has it. */
+/** For each RDB type, the first RDB version that has it and a function that encodes the elements. */
 const FORMS: readonly (readonly [type: number, version: number, form: Form])[] = [
   [RDB_TYPE.string, 6, ([[name]]) => [string(name)]],
   [RDB_TYPE.list, 6, (pairs) => [length(pairs.length), ...strings(names(pairs))]],
@@ -330,14 +330,14 @@ const SCORED_FORMS: typeof FORMS = [
   [RDB_TYPE.zsetListpack, 10, (pairs) => [row(listpack(pairs.flat()))]],
 ];
 
-/** A payload, and the oldest version of the format that has its form. */
+/** A payload and the oldest RDB version that has its encoding. */
 export interface Sample {
   readonly type: number;
   readonly version: number;
   readonly payload: Uint8Array;
 }
 
-/** Lengths and integers at which the forms change. */
+/** The string lengths and integer widths at which an encoding changes. */
 const LENGTHS = [0, 1, 5, 20, 21, 63, 64, 125, 126, 251, 252, 253, 254, 255, 300, 4095, 4096];
 const LONG_LENGTHS = [16380, 16383, 16384, 20_000];
 const BITS = [3, 4, 7, 8, 12, 13, 15, 16, 23, 24, 31, 32, 53, 62, 63];
@@ -359,12 +359,12 @@ function drawText(random: Prng): string {
 
 const SCORES = ['0', '1', '-3.5', '1e+30', '0.1', 'inf', '-inf', '17', '123456789', '-1e-300'];
 
-/** The same drawn elements in every form. */
+/** Returns the same random elements in every encoding. */
 export function drawSamples(random: Prng): Sample[] {
   const texts = new Set(Array.from({ length: 1 + random.below(30) }, () => drawText(random)));
   const pairs = [...texts].map((text) => [text, drawText(random)] as const);
   const scored = [...texts].map((text) => [text, SCORES[random.below(SCORES.length)]] as const);
-  // in the order that packed sorted sets have
+  // Packed sorted sets are ordered by score, then by member.
   scored.sort(([a, x], [b, y]) => numberOf(x) - numberOf(y) || (a < b ? -1 : 1));
   const drawn = Array.from({ length: random.below(30) }, () => drawInteger(random));
   const draw = (forms: typeof FORMS, elements: Pairs): Sample[] =>
@@ -383,6 +383,6 @@ export function drawSamples(random: Prng): Sample[] {
 }
 
 function numberOf(score: string): number {
-  // infinite ones must be comparable
+  // Clamp the infinities so that subtracting two scores never gives NaN.
   return Math.max(-1e307, Math.min(1e307, Number(score.replace('inf', 'Infinity'))));
 }
