@@ -1,4 +1,4 @@
-/** The memory that a copy of a value needs. */
+/** Estimates the memory that a copy of a value needs. */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ElementTaker, Keyspace } from '#node/keyspace/keyspace.ts';
 
@@ -10,7 +10,7 @@ class ContentSize implements ElementTaker {
   }
 
   addSize(): void {
-    // only the content is measured
+    // Only the content is measured.
   }
 
   addField(field: ByteRange, value: ByteRange): void {
@@ -35,8 +35,8 @@ class ContentSize implements ElementTaker {
 }
 
 /**
- * Bytes of the value that was found last. It visits every element, because MEMORY USAGE only samples a large
- * collection and can miss a few very large elements.
+ * Returns the size in bytes of the most recently found value. It visits every element, because MEMORY USAGE only
+ * samples a large collection and can miss a few very large elements.
  */
 export function sizeOfFound(keyspace: Keyspace): number {
   const estimate = keyspace.memoryOfFound();

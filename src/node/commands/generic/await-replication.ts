@@ -1,7 +1,7 @@
 /**
- * WAIT and WAITAOF while they wait: that so many members have the connection's last write, and so all before it, on
- * disk. A replica is another data member; log members hold no keyspace, so they are not counted, although they
- * count for the majority that a reply to a write waits for with `durability: sync`.
+ * Blocks WAIT and WAITAOF until enough members have the connection's last write, and therefore all earlier writes, on
+ * disk. Only other data members count as replicas. Log members have no keyspace and are not counted, although they do
+ * count toward the majority that a write waits for with `durability: sync`.
  */
 import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';

@@ -1,4 +1,4 @@
-/** What EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT have in common. */
+/** The shared implementation of EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. */
 import { readTime, type TimeForm } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
@@ -12,7 +12,7 @@ interface Conditions {
   lt: boolean;
 }
 
-/** Sets the expiry of the key to the time of argument 2, or deletes the key when that is past. */
+/** Sets the key's expiry time from argument 2, or deletes the key if that time has passed. */
 export function changeExpiry(context: CommandContext, form: TimeForm, command: string): void {
   const { args, keyspace, reply } = context;
   const conditions = readConditions(context);
@@ -30,7 +30,7 @@ export function changeExpiry(context: CommandContext, form: TimeForm, command: s
   reply.integer(1);
 }
 
-/** Gives the key of argument 1, which is there, this expiry, or deletes it when that is past. */
+/** Sets the expiry time of the existing key in argument 1, or deletes the key if that time has passed. */
 export function expireAt(context: CommandContext, expiresAtMs: number): void {
   const { args, keyspace } = context;
   const { bytes } = args;
@@ -43,7 +43,7 @@ export function expireAt(context: CommandContext, expiresAtMs: number): void {
   }
 }
 
-/** No expiry (0) counts as the latest. */
+/** Evaluates NX, XX, GT and LT. No expiry (0) compares as later than any time. */
 function allows({ nx, xx, gt, lt }: Conditions, current: number, wanted: number): boolean {
   if (nx && current !== 0) return false;
   if (xx && current === 0) return false;
@@ -51,12 +51,12 @@ function allows({ nx, xx, gt, lt }: Conditions, current: number, wanted: number)
   return !(lt && current !== 0 && wanted >= current);
 }
 
-/** null with the error written. */
+/** Parses the conditions. Writes an error and returns null if they are invalid. */
 function readConditions({ args, reply }: CommandContext): Conditions | null {
   const conditions = { nx: false, xx: false, gt: false, lt: false };
   for (let i = 3; i < args.count; i++) {
     if (!readCondition(args, i, conditions)) {
-      // Redis prints it as a C string
+      // Redis prints the option as a C string, which ends at the first NUL byte.
       reply.error(ERRORS.unsupportedOption(args.text(i).split('\0', 1)[0]));
       return null;
     }

@@ -1,4 +1,4 @@
-/** COPY: copies a value to another key, which may be in another database. */
+/** Implements COPY, which copies a value to another key, optionally in another database. */
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import { raiseOn } from '#node/commands/notify.ts';
@@ -32,12 +32,12 @@ function run(context: CommandContext): void {
 }
 
 interface CopyOptions {
-  /** Of the other key. */
+  /** The database of the destination key. */
   database: number;
   replace: boolean;
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(context: CommandContext): CopyOptions | null {
   const { args, reply, session } = context;
   const options = { database: session.database, replace: false };
@@ -61,7 +61,7 @@ export const copy: CommandSpec = {
   arity: -3,
   group: 'generic',
   since: '6.2.0',
-  summary: 'Gives another key the same value and expiry.',
+  summary: 'Copies the value and expiry time of a key to another key.',
   complexity: 'O(N), N = elements, or 1 for a string',
   flags: ['write', 'denyoom'],
   categories: ['keyspace', 'write'],

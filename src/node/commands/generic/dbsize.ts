@@ -1,4 +1,4 @@
-/** DBSIZE: how many keys the database has. */
+/** Implements DBSIZE, which returns the number of keys in the selected database. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ keyspace, databaseIndex, reply }: CommandContext): void {
@@ -10,7 +10,7 @@ export const dbsize: CommandSpec = {
   arity: 1,
   group: 'server',
   since: '1.0.0',
-  summary: 'How many keys the database has at this member.',
+  summary: 'Counts the keys that this member has in the selected database.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

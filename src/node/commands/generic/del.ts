@@ -1,4 +1,4 @@
-/** DEL: deletes keys. UNLINK does the same. */
+/** Implements DEL, which deletes keys. UNLINK shares the implementation. */
 import { countKeys } from '#node/commands/each-key.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -19,8 +19,8 @@ export const del: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Removes keys.',
-  complexity: 'O(N), N = keys; large values are freed afterwards, bit by bit',
+  summary: 'Deletes the given keys and returns how many existed.',
+  complexity: 'O(N), N = keys; large values are freed incrementally afterward',
   flags: ['write'],
   categories: ['keyspace', 'write'],
   keys: [{ flags: ['RM', 'delete'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],

@@ -7,7 +7,7 @@ import { addEntry, idAt, makePending } from '#node/keyspace/testing/stream-model
 import { drawSamples, payloadOf, sealed, string } from '#node/rdb/testing/forms.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 
-/** `SET k v` as Redis 3 dumped it. */
+/** The DUMP payload that Redis 3 returns after `SET k v`. */
 const OLD = fromLatin1('\x00\x01v\x06\x00\x07\xe5\xa62\xecm\xb6]');
 const BAD = '-ERR Bad data format\r\n';
 
@@ -16,7 +16,7 @@ function dumped(engine: Engine, key: string): Uint8Array {
   return fromLatin1(reply.slice(reply.indexOf('\r\n') + 2, -2));
 }
 
-test('what DUMP gives RESTORE takes, and a replica has the same', () => {
+test('RESTORE accepts the output of DUMP for every type, and a replica gets the same data', () => {
   const engine = new Engine();
   engine.call('SET', 'string', 'a\r\n\xff');
   engine.call('SET', 'number', '12');
@@ -39,7 +39,7 @@ test('what DUMP gives RESTORE takes, and a replica has the same', () => {
   expect(engine.call('DUMP', 'nothing')).toBe('$-1\r\n');
 });
 
-test('streams come with their groups, and with what is pending there', () => {
+test('DUMP and RESTORE preserve the consumer groups and pending entries of a stream', () => {
   const engine = new Engine();
   const { keyspace } = engine;
   for (let i = 1; i <= 250; i++) addEntry(keyspace, 'stream', i * 3, `text ${i}`);
@@ -51,7 +51,7 @@ test('streams come with their groups, and with what is pending there', () => {
   expect(engine.replica().digest()).toBe(keyspace.digest());
 });
 
-test('a damaged stream is refused or means something, here and at a replica, whatever follows', () => {
+test('a corrupt stream payload is rejected or restored, and the replica stays identical after further writes', () => {
   const whole = new Engine();
   for (let i = 1; i <= 130; i++) addEntry(whole.keyspace, 's', i * 3, `text ${i % 7}`);
   makePending(whole.keyspace, 's', 5);
@@ -62,7 +62,7 @@ test('a damaged stream is refused or means something, here and at a replica, wha
     const random = new Prng(seed);
     const body = payload.slice(0, -8);
     for (let changes = 1 + random.below(2); changes > 0; changes--) {
-      // much of it is at the end: ids, groups, what is pending
+      // The IDs, groups and pending entries are at the end, so target it half of the time.
       const from = random.chance(0.5) ? 0 : body.length - 300;
       body[from + random.below(body.length - 2 - from)] = random.below(256);
     }
@@ -75,7 +75,7 @@ test('a damaged stream is refused or means something, here and at a replica, wha
   expect(refused).toBeGreaterThan(100);
 });
 
-test('a key that is there stays unless REPLACE is given, whatever its type', () => {
+test('RESTORE overwrites an existing key of any type only with REPLACE', () => {
   const engine = new Engine();
   engine.call('HSET', 'k', 'f', 'v');
   expect(engine.call('RESTORE', 'k', 'x', 'bad')).toMatch(/^-BUSYKEY /);
@@ -87,7 +87,7 @@ test('a key that is there stays unless REPLACE is given, whatever its type', () 
   expect(engine.replica().digest()).toBe(engine.keyspace.digest());
 });
 
-test('a time is from now, or with ABSTTL since the epoch; one that is past leaves no key', () => {
+test('the TTL is relative unless ABSTTL is given, and a time in the past leaves no key', () => {
   const engine = new Engine();
   const { nowMs } = engine.keyspace;
   engine.call('RESTORE', 'k', '5000', OLD);
@@ -102,7 +102,7 @@ test('a time is from now, or with ABSTTL since the epoch; one that is past leave
   expect(engine.replica().digest()).toBe(engine.keyspace.digest());
 });
 
-test('IDLETIME says when the key was used last', () => {
+test('IDLETIME sets the time since the key was last accessed', () => {
   const engine = new Engine();
   engine.call('RESTORE', 'k', '0', OLD, 'IDLETIME', '1000');
   expect(engine.call('OBJECT', 'IDLETIME', 'k')).toBe(':1000\r\n');
@@ -112,7 +112,7 @@ test('IDLETIME says when the key was used last', () => {
   expect(engine.call('OBJECT', 'IDLETIME', 'k')).toBe(':0\r\n');
 });
 
-test('what is wrong with the arguments is said in the order of Redis', () => {
+test('invalid arguments are reported in the same order as in Redis', () => {
   const engine = new Engine();
   const restore = (...args: string[]): string => engine.call('RESTORE', 'k', ...args);
   expect(restore('0', 'v', 'NOSUCH')).toBe('-ERR syntax error\r\n');
@@ -127,7 +127,7 @@ test('what is wrong with the arguments is said in the order of Redis', () => {
   expect(restore('0', 'v')).toBe('-ERR DUMP payload version or checksum are wrong\r\n');
 });
 
-test('what is damaged leaves the key as it was, and nothing in memory', () => {
+test('a corrupt payload leaves the key unchanged and leaks no memory', () => {
   const engine = new Engine();
   engine.call('SET', 'k', 'old');
   const twice = payloadOf(RDB_TYPE.set, 6, [(out) => out.uint8(2), string('a'), string('a')]);
@@ -142,7 +142,7 @@ test('what is damaged leaves the key as it was, and nothing in memory', () => {
   expect(engine.keyspace.heldBytes).toBe(held);
 });
 
-test('payloads of every form and damage: a replica has what the primary has, and an undo takes it back', () => {
+test('RESTORE of valid and corrupt payloads in every encoding is replicated and can be undone', () => {
   for (let seed = 1; seed <= 15; seed++) {
     const random = new Prng(seed);
     const engine = new Engine();

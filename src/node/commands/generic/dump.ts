@@ -1,4 +1,4 @@
-/** DUMP: a value in the format of Redis, for RESTORE here or there. */
+/** Implements DUMP, which serializes a value in the Redis format so that RESTORE can load it on Holdfast or Redis. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { endPayload } from '#node/rdb/payload.ts';
@@ -26,7 +26,7 @@ function run({ args, keyspace, reply, session }: CommandContext): void {
     return;
   }
   payload.uint8(WRITTEN_RDB_TYPES[form]);
-  // no argument is longer, so no RESTORE could take more
+  // RESTORE could not accept a payload that exceeds the maximum argument length.
   const { bulkBytes, replyBytes } = session.limits;
   const writer = new ValueWriter(payload, Math.min(bulkBytes, replyBytes), form === 'stream');
   keyspace.giveFound(writer);
@@ -45,7 +45,7 @@ export const dump: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '2.6.0',
-  summary: 'A value as bytes that RESTORE takes, here or in a Redis.',
+  summary: 'Serializes a value into a payload that RESTORE accepts on Holdfast or Redis.',
   complexity: 'O(N), N = elements and their bytes',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],

@@ -1,4 +1,4 @@
-/** EXISTS: how many of the keys are there. */
+/** Implements EXISTS, which counts how many of the given keys exist. */
 import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
@@ -15,7 +15,7 @@ export const exists: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '1.0.0',
-  summary: 'How many of these keys are there; one named twice counts twice.',
+  summary: 'Counts how many of the given keys exist. A repeated key is counted each time.',
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

@@ -1,4 +1,4 @@
-/** EXPIRE: deletes a key after some seconds. */
+/** Implements EXPIRE, which sets a key to expire after a number of seconds. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import { changeExpiry } from './change-expiry.ts';
@@ -12,7 +12,7 @@ export const expire: CommandSpec = {
   arity: -3,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Lets a key expire in so many seconds.',
+  summary: 'Sets a key to expire after a number of seconds.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

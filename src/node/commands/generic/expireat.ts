@@ -1,4 +1,4 @@
-/** EXPIREAT: deletes a key at a time in seconds. */
+/** Implements EXPIREAT, which sets a key to expire at a Unix time in seconds. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import { changeExpiry } from './change-expiry.ts';
@@ -12,7 +12,7 @@ export const expireat: CommandSpec = {
   arity: -3,
   group: 'generic',
   since: '1.2.0',
-  summary: 'Lets a key expire at a Unix time, in seconds.',
+  summary: 'Sets a key to expire at a Unix time in seconds.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

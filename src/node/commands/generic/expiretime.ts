@@ -1,4 +1,4 @@
-/** EXPIRETIME: when a key expires, in seconds. */
+/** Implements EXPIRETIME, which returns a key's expiry time as a Unix time in seconds. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyExpiry } from './expiry-reply.ts';
 
@@ -11,7 +11,7 @@ export const expiretime: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '7.0.0',
-  summary: 'When a key expires, as Unix time in seconds.',
+  summary: 'Returns the Unix time in seconds at which a key expires.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

@@ -1,7 +1,9 @@
-/** What TTL, PTTL, EXPIRETIME and PEXPIRETIME have in common. */
+/** The shared implementation of TTL, PTTL, EXPIRETIME and PEXPIRETIME. */
 import type { CommandContext } from '#node/commands/spec.ts';
 
-/** Replies with the expiry of the key, -1 when it has none, -2 when it is not there; seconds are rounded. */
+/**
+ * Replies with the key's TTL or expiry time, -1 if it has none, or -2 if the key does not exist. Seconds are rounded.
+ */
 export function replyExpiry(
   { args, keyspace, reply }: CommandContext,
   unit: 'seconds' | 'milliseconds',

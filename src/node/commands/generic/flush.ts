@@ -1,8 +1,11 @@
-/** What FLUSHALL and FLUSHDB have in common. */
+/** Parses the SYNC or ASYNC option of FLUSHALL and FLUSHDB. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/** Reads SYNC or ASYNC, which mean the same here: memory is given back in slices. False with the error written. */
+/**
+ * Both options behave the same, because memory is always freed incrementally. Writes an error and returns false if the
+ * arguments are invalid.
+ */
 export function readFlushMode({ args, reply }: CommandContext): boolean {
   const mode = args.count === 2 ? 1 : 0;
   const known = args.equalsIgnoreCase(mode, 'SYNC') || args.equalsIgnoreCase(mode, 'ASYNC');

@@ -1,4 +1,4 @@
-/** FLUSHALL: deletes all keys of the shard. */
+/** Implements FLUSHALL, which deletes all keys of the shard. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readFlushMode } from './flush.ts';
 
@@ -13,8 +13,8 @@ export const flushall: CommandSpec = {
   arity: -1,
   group: 'server',
   since: '1.0.0',
-  summary: 'Empties this shard.',
-  complexity: 'O(1); memory is freed afterwards, bit by bit',
+  summary: 'Deletes all keys in all databases of this shard.',
+  complexity: 'O(1); memory is freed incrementally afterward',
   flags: ['write'],
   categories: ['dangerous', 'keyspace', 'write'],
   keys: [],

@@ -1,4 +1,4 @@
-/** FLUSHDB: deletes all keys of the database. */
+/** Implements FLUSHDB, which deletes all keys of the selected database. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readFlushMode } from './flush.ts';
 
@@ -13,8 +13,8 @@ export const flushdb: CommandSpec = {
   arity: -1,
   group: 'server',
   since: '1.0.0',
-  summary: 'Empties the database, which in a cluster is what this shard has.',
-  complexity: 'O(1); memory is freed afterwards, bit by bit',
+  summary: 'Deletes all keys in the selected database of this shard.',
+  complexity: 'O(1); memory is freed incrementally afterward',
   flags: ['write'],
   categories: ['dangerous', 'keyspace', 'write'],
   keys: [],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Engine } from '#node/commands/testing/engine.ts';
 
-test('W8: a read that finds a key past its time logs that and waits for it', () => {
+test('W8: a read that finds an expired key logs its deletion and waits for the commit', () => {
   const engine = new Engine();
   const { keyspace } = engine;
   engine.call('SET', 'k', 'v', 'PX', '100');
@@ -14,7 +14,7 @@ test('W8: a read that finds a key past its time logs that and waits for it', () 
   expect(keyspace.effects.length).toBeGreaterThan(0);
 });
 
-test('RENAME moves value and expiry and makes both names hazards', () => {
+test('RENAME moves the value and expiry time and makes both names hazards', () => {
   const engine = new Engine();
   const { keyspace } = engine;
   engine.call('SET', '{t}a', 'v', 'PXAT', '1800000000000');
@@ -39,7 +39,7 @@ test('OBJECT IDLETIME counts seconds since a read, not since TTL or OBJECT', () 
   expect(engine.call('OBJECT', 'IDLETIME', 'k')).toBe(':0\r\n');
 });
 
-test('conditions of EXPIRE', () => {
+test('EXPIRE applies the NX, XX, GT and LT conditions', () => {
   const engine = new Engine();
   const expire = (seconds: string, ...options: string[]): string =>
     engine.call('EXPIRE', 'k', seconds, ...options);
@@ -55,7 +55,7 @@ test('conditions of EXPIRE', () => {
   expect(engine.call('TTL', 'k')).toBe(':20\r\n');
 });
 
-test('any cursor is taken, also one that SCAN never gave', () => {
+test('SCAN accepts any 64-bit cursor, including one that it never returned', () => {
   const engine = new Engine();
   for (let i = 0; i < 50; i++) engine.call('SET', `k${i}`, 'v');
   for (const cursor of ['-1', '+5', '', '18446744073709551615', '4294967295']) {

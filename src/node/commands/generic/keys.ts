@@ -1,4 +1,4 @@
-/** KEYS: all keys that match a pattern. */
+/** Implements KEYS, which returns all keys that match a pattern. */
 import { globMatches } from '#base/glob.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { matchesAll } from '#node/commands/scan-options.ts';
@@ -23,7 +23,7 @@ export const keys: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '1.0.0',
-  summary: 'All keys that fit a pattern, in one reply.',
+  summary: 'Returns all keys that match a pattern, in one reply.',
   complexity: 'O(N), N = all keys',
   flags: ['readonly'],
   categories: ['dangerous', 'keyspace', 'read'],

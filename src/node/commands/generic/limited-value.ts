@@ -1,4 +1,7 @@
-/** Builds the value of RESTORE and stops as soon as it exceeds the memory budget: a payload can expand a lot. */
+/**
+ * Builds the value for RESTORE and stops as soon as it exceeds the memory budget, because a small payload can expand
+ * greatly.
+ */
 import type { ByteRange } from '#base/byte-range.ts';
 import { effectBytesOf, writeRefusal } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
@@ -7,7 +10,7 @@ import { TooLargeError } from '#node/rdb/damage.ts';
 import type { ValueTaker } from '#node/rdb/value-reader.ts';
 import type { CollectionName } from '#node/rdb/value-types.ts';
 
-/** Its methods throw {@link TooLargeError} with {@link refusal} set. */
+/** When the budget is exceeded, a method sets {@link refusal} and throws {@link TooLargeError}. */
 export class LimitedValue implements ValueTaker {
   refusal: string | null = null;
   readonly #context: CommandContext;

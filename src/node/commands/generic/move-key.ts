@@ -1,22 +1,25 @@
-/** What RENAME, RENAMENX and COPY do to their two keys. */
+/** Helpers for the source and destination keys of RENAME, RENAMENX and COPY. */
 import { equalBytes } from '#base/bytes.ts';
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/** Are arguments 1 and 2 the same key? */
+/** Returns whether arguments 1 and 2 are the same key. */
 export function sameKey({ args }: CommandContext): boolean {
   const { bytes } = args;
   return equalBytes(bytes, args.start(1), args.end(1), bytes, args.start(2), args.end(2));
 }
 
-/** Is the key that argument `i` names there? Counts as an access. */
+/** Returns whether the key in argument `i` exists. The lookup counts as an access. */
 export function isThere({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
-/** RENAME and RENAMENX: 'kept' when there is nothing to do or, with `nx`, the new name is taken. */
+/**
+ * Runs RENAME or RENAMENX. Returns 'kept' if the names are equal or, with `nx`, if the new name exists. Returns
+ * 'refused' after writing an error.
+ */
 export function renameKey(context: CommandContext, nx: boolean): 'renamed' | 'kept' | 'refused' {
   const { args, keyspace, reply } = context;
   if (!isThere(context, 1)) {

@@ -1,4 +1,4 @@
-/** MOVE: takes a key to another database, of which a cluster has none. */
+/** Implements MOVE, which moves a key to another database. It is not available in cluster mode. */
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { raise, raiseOn } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -35,7 +35,8 @@ export const move: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Takes a key to another database, if it is not there; not in a cluster.',
+  summary:
+    'Moves a key to another database unless it already exists there. Not available in cluster mode.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

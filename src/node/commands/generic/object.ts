@@ -1,15 +1,15 @@
-/** OBJECT: how a key is kept. */
+/** Implements OBJECT, which reports a key's encoding, access statistics and reference count. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { helpOf } from '#node/commands/help.ts';
 import { parseInt64 } from '#node/resp/number.ts';
 
-/** Redis keeps one object for each of these integers and says that it has this many references. */
+/** Redis shares one object for each integer below this limit and reports a fixed reference count for it. */
 const SHARED_INTEGERS = 10_000;
 const SHARED_REFERENCES = 2 ** 31 - 1;
-/** Goes to the key of argument 2; false, with null written, when it is not there. */
+/** Looks up the key in argument 2. Writes a null reply and returns false if it does not exist. */
 function findObject({ args, keyspace, reply }: CommandContext): boolean {
-  // unlike others' misses this one is no event
+  // Unlike in other commands, a miss raises no keyspace event.
   if (keyspace.peek(args.bytes, args.start(2), args.end(2)) !== 'none') {
     keyspace.statistics.hits++;
     return true;
@@ -58,7 +58,7 @@ const encoding: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '2.2.3',
-  summary: 'The name that Redis has for the form in which a value is kept.',
+  summary: 'Returns the name of the encoding that Redis would use for a value.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],
@@ -74,7 +74,8 @@ const frequency: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '4.0.0',
-  summary: 'How often a key is used, as a logarithm from 0 to 255; with an LFU policy only.',
+  summary:
+    'Returns the logarithmic access counter of a key, from 0 to 255. Requires an LFU eviction policy.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],
@@ -90,7 +91,8 @@ const idleTime: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '2.2.3',
-  summary: 'Seconds since a key was last used; not with an LFU policy.',
+  summary:
+    'Returns the seconds since a key was last accessed. Not available with an LFU eviction policy.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],
@@ -106,7 +108,8 @@ const referenceCount: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '2.2.3',
-  summary: '1, or 2147483647 for a small integer, as Redis says.',
+  summary:
+    'Returns the reference count that Redis would report: 1, or 2147483647 for a small integer.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],
@@ -124,13 +127,13 @@ const help = helpOf({
   categories: ['keyspace'],
   lines: [
     'ENCODING <key>',
-    '    The name that Redis has for the form in which the value is kept.',
+    '    Return the name of the encoding that Redis would use for the value.',
     'FREQ <key>',
-    '    How often the key is used, from 0 to 255; with an LFU policy only.',
+    '    Return the access counter of the key, from 0 to 255. Requires an LFU policy.',
     'IDLETIME <key>',
-    '    Seconds since the key was last used.',
+    '    Return the seconds since the key was last accessed.',
     'REFCOUNT <key>',
-    '    1, or 2147483647 for a small integer.',
+    '    Return the reference count: 1, or 2147483647 for a small integer.',
   ],
 });
 
@@ -139,8 +142,8 @@ export const object: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '2.2.3',
-  summary: 'How a key is kept.',
-  complexity: 'each subcommand has its own',
+  summary: 'Inspects the encoding and access statistics of a key.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

@@ -1,4 +1,4 @@
-/** PERSIST: takes a key's expiry away. */
+/** Implements PERSIST, which removes a key's expiry time. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
@@ -21,7 +21,7 @@ export const persist: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '2.2.0',
-  summary: 'Takes the expiry off a key.',
+  summary: 'Removes the expiry time of a key, so that the key no longer expires.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

@@ -1,4 +1,4 @@
-/** PEXPIRE: deletes a key after some milliseconds. */
+/** Implements PEXPIRE, which sets a key to expire after a number of milliseconds. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import { changeExpiry } from './change-expiry.ts';
@@ -12,7 +12,7 @@ export const pexpire: CommandSpec = {
   arity: -3,
   group: 'generic',
   since: '2.6.0',
-  summary: 'Lets a key expire in so many milliseconds.',
+  summary: 'Sets a key to expire after a number of milliseconds.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

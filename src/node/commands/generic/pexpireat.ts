@@ -1,4 +1,4 @@
-/** PEXPIREAT: deletes a key at a time in milliseconds. */
+/** Implements PEXPIREAT, which sets a key to expire at a Unix time in milliseconds. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import { changeExpiry } from './change-expiry.ts';
@@ -12,7 +12,7 @@ export const pexpireat: CommandSpec = {
   arity: -3,
   group: 'generic',
   since: '2.6.0',
-  summary: 'Lets a key expire at a Unix time, in milliseconds.',
+  summary: 'Sets a key to expire at a Unix time in milliseconds.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

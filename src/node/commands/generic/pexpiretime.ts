@@ -1,4 +1,4 @@
-/** PEXPIRETIME: when a key expires, in milliseconds. */
+/** Implements PEXPIRETIME, which returns a key's expiry time as a Unix time in milliseconds. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyExpiry } from './expiry-reply.ts';
 
@@ -11,7 +11,7 @@ export const pexpiretime: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '7.0.0',
-  summary: 'When a key expires, as Unix time in milliseconds.',
+  summary: 'Returns the Unix time in milliseconds at which a key expires.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

@@ -1,4 +1,4 @@
-/** PTTL: milliseconds until a key expires. */
+/** Implements PTTL, which returns the milliseconds until a key expires. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyExpiry } from './expiry-reply.ts';
 
@@ -11,7 +11,7 @@ export const pttl: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '2.6.0',
-  summary: 'Milliseconds until a key expires.',
+  summary: 'Returns the milliseconds until a key expires.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

@@ -1,4 +1,4 @@
-/** RANDOMKEY: some key. */
+/** Implements RANDOMKEY, which returns a random key from the selected database. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ keyspace, databaseIndex, reply }: CommandContext): void {
@@ -12,7 +12,7 @@ export const randomkey: CommandSpec = {
   arity: 1,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Any one key, by chance.',
+  summary: 'Returns the name of a randomly chosen key.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],

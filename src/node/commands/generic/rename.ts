@@ -1,4 +1,4 @@
-/** RENAME: gives a key another name. */
+/** Implements RENAME, which renames a key and replaces any key that has the new name. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { renameKey } from './move-key.ts';
 
@@ -11,7 +11,7 @@ export const rename: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Gives a key another name; what had that name goes.',
+  summary: 'Renames a key, replacing any key that has the new name.',
   complexity: 'O(1)',
   flags: ['write'],
   categories: ['keyspace', 'write'],

@@ -1,4 +1,4 @@
-/** RENAMENX: gives a key another name that is free. */
+/** Implements RENAMENX, which renames a key if no key has the new name. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { renameKey } from './move-key.ts';
 
@@ -12,7 +12,7 @@ export const renamenx: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Gives a key another name if that is free.',
+  summary: 'Renames a key if no key has the new name.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],

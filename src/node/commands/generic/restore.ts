@@ -1,4 +1,4 @@
-/** RESTORE: makes a key of what DUMP gave, here or in a Redis. */
+/** Implements RESTORE, which creates a key from a DUMP payload of Holdfast or Redis. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
@@ -10,9 +10,9 @@ const HIGHEST_FREQUENCY = 255;
 
 interface Options {
   replace: boolean;
-  /** The time is one since the epoch, not from now. */
+  /** The TTL argument is a Unix time instead of a duration. */
   absolute: boolean;
-  /** Seconds since the last access; -1 when it is not said. So it is with the next. */
+  /** The seconds since the last access. This field and `frequency` are -1 if their option is not given. */
   idleSeconds: number;
   frequency: number;
 }
@@ -53,7 +53,7 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-/** Makes the new value of the payload; what is wrong with that, or null. */
+/** Builds the new value from the payload. Returns an error message, or null on success. */
 function readNewValue(context: CommandContext): string | null {
   const { args, session } = context;
   const { bytes } = args;
@@ -71,7 +71,7 @@ function readNewValue(context: CommandContext): string | null {
   return null;
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions({ args, reply }: CommandContext): Options | null {
   const options = { replace: false, absolute: false, idleSeconds: -1, frequency: -1 };
   for (let i = 4; i < args.count; i++) {
@@ -107,9 +107,9 @@ export const restore: CommandSpec = {
   arity: -4,
   group: 'generic',
   since: '2.6.0',
-  summary: 'A new key with a value that DUMP gave, here or in a Redis.',
-  complexity: 'O(N*log(N)) for sorted sets, else O(N), N = elements and their bytes',
-  // it may be a stream
+  summary: 'Creates a key from a payload that DUMP returned on Holdfast or Redis.',
+  complexity: 'O(N*log(N)) for sorted sets, otherwise O(N), N = elements and their bytes',
+  // The payload may contain a stream.
   formatLevel: 2,
   flags: ['write', 'denyoom'],
   categories: ['keyspace', 'write', 'dangerous'],

@@ -1,4 +1,4 @@
-/** SCAN: a step of a walk over all keys. */
+/** Implements SCAN, which iterates over the keys of the selected database with a cursor. */
 import { globMatches } from '#base/glob.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readCursor, readScanOptions } from '#node/commands/scan-options.ts';
@@ -32,8 +32,8 @@ export const scan: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '2.8.0',
-  summary: 'Goes over all keys in steps, by a cursor.',
-  complexity: 'O(1) a step, O(N) for all, N = all keys',
+  summary: 'Returns the next batch of keys in a cursor-based scan of the selected database.',
+  complexity: 'O(1) per call, O(N) for a full scan, N = all keys',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],
   keys: [],

@@ -1,7 +1,8 @@
 /**
- * What SORT and SORT_RO do (Redis: sortCommandGeneric): elements by number or by bytes, by what BY looks up for each,
- * or, with a BY that has no `*`, in the order they have; and of each itself or what GET looks up. In cluster mode
- * neither may look other keys up.
+ * The shared implementation of SORT and SORT_RO (Redis: sortCommandGeneric). Elements are sorted numerically or
+ * bytewise, either by their own value or by the weight that BY looks up. A BY pattern without `*` keeps their existing
+ * order. The result contains the elements or the values that GET looks up. In cluster mode, BY and GET may not look up
+ * other keys.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes, latin1 } from '#base/bytes.ts';
@@ -15,21 +16,22 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { parseAnyDouble, parseDouble } from '#node/resp/number.ts';
 import { SortPattern } from './sort-pattern.ts';
 
-/** Which keys BY and GET look up follows from the elements. */
+/** The result of a key spec that cannot locate a key. The keys that BY and GET read depend on the elements. */
 export const NO_KEY = -1;
 
-/** Of SORT and SORT_RO. */
+/** The key specs shared by SORT and SORT_RO. */
 export const SORT_KEYS: readonly KeySpec[] = [
   { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
   {
     flags: ['RO', 'access'],
     begin: { locate: () => NO_KEY },
     find: { unknown: true },
-    notes: 'which keys BY and GET look up follows from the elements; in cluster mode none',
+    notes:
+      'BY and GET read keys whose names depend on the elements; in cluster mode they read no keys',
   },
 ];
 
-/** Of SORT and SORT_RO, for COMMAND DOCS. */
+/** The arguments shared by SORT and SORT_RO, for COMMAND DOCS. */
 export const SORT_ARGUMENTS: readonly ArgumentDoc[] = [
   { name: 'key', type: 'key', keySpecIndex: 0 },
   {
@@ -73,24 +75,24 @@ export const SORT_ARGUMENTS: readonly ArgumentDoc[] = [
 interface SortOptions {
   descending: boolean;
   byBytes: boolean;
-  /** BY a pattern without `*`. */
+  /** True if the BY pattern has no `*`. */
   unsorted: boolean;
   by: SortPattern | null;
   readonly gets: SortPattern[];
   offset: number;
-  /** Negative: all. */
+  /** A negative limit selects all elements. */
   limit: number;
-  /** Argument that is STORE's key; 0 for none. */
+  /** The argument index of the STORE key, or 0 for none. */
   storeAt: number;
 }
 
 const elements = new MemberBuffer();
-/** What BY has found. */
+/** The weights that BY looked up. */
 const weights = new MemberBuffer();
-/** What GET has found, to be stored. */
+/** The elements or GET values that STORE writes. */
 const results = new MemberBuffer();
 
-/** Sorts the key of argument 1; replies with the elements or stores them. */
+/** Sorts the key in argument 1, and replies with the result or stores it. */
 export function sortKey(context: CommandContext, readOnly: boolean): void {
   const { args, keyspace, node, reply } = context;
   if (!mayHoldKeys(context, args.count)) return;
@@ -102,7 +104,7 @@ export function sortKey(context: CommandContext, readOnly: boolean): void {
     reply.error(ERRORS.wrongType);
     return;
   }
-  // a set has no order that would be the same everywhere, as what is stored and what scripts go by has to be
+  // Stored results and script input must be deterministic, but the order of a set can differ between members.
   const isForGood = options.storeAt !== 0 || node.functions.running !== null;
   if (options.unsorted && type === 'set' && isForGood) {
     options.unsorted = false;
@@ -122,7 +124,7 @@ export function sortKey(context: CommandContext, readOnly: boolean): void {
   for (const buffer of [elements, weights, results]) buffer.release();
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(context: CommandContext, readOnly: boolean): SortOptions | null {
   const { args, reply } = context;
   const options: SortOptions = {
@@ -172,7 +174,7 @@ function patternAt(args: Arguments, i: number): SortPattern {
   return new SortPattern(args.bytes, args.start(i), args.end(i));
 }
 
-/** Why BY or GET may not look up any key; '' when they may. */
+/** Returns an error message if BY or GET may not read arbitrary keys, otherwise ''. */
 function refusalOfLookUps({ given, node, session }: CommandContext, option: 'BY' | 'GET'): string {
   if (node.clusterMode) return ERRORS.sortInCluster(option);
   const entry = session.user.unrestricted ? undefined : node.commands.find(given);
@@ -180,7 +182,7 @@ function refusalOfLookUps({ given, node, session }: CommandContext, option: 'BY'
   return ERRORS.sortWithoutPermission(option);
 }
 
-/** Copies all elements of what was found, in its order. */
+/** Copies all elements of the most recently found key, in their existing order. */
 function gather({ keyspace }: CommandContext, type: string): void {
   const { lists, sets, sortedSets } = keyspace;
   if (type === 'list') {
@@ -196,7 +198,7 @@ function append({ bytes, start, end }: ByteRange): void {
   elements.append(bytes, start, end);
 }
 
-/** The places of the elements in the order asked for; null when one has to be a number and is none. */
+/** Returns the element positions in sorted order, or null if a numeric sort finds a value that is not a number. */
 function orderOf(context: CommandContext, options: SortOptions): Int32Array | null {
   const { by, byBytes, descending, unsorted } = options;
   const order = new Int32Array(elements.positionCount);
@@ -220,7 +222,7 @@ function orderOf(context: CommandContext, options: SortOptions): Int32Array | nu
   });
 }
 
-/** Looks up what BY means for each element: its place in `weights`, -1 for those that have nothing. */
+/** Looks up the BY weight of each element. Returns each weight's position in `weights`, or -1 if it is missing. */
 function weigh(context: CommandContext, by: SortPattern): Int32Array {
   const found = new Int32Array(elements.positionCount).fill(-1);
   for (let place = 0; place < found.length; place++) {
@@ -231,7 +233,7 @@ function weigh(context: CommandContext, by: SortPattern): Int32Array {
   return found;
 }
 
-/** Compares two places in `weights`; who has nothing is first. */
+/** Compares the weights at two positions in `weights`. A missing weight sorts first. */
 function compareFound(a: number, b: number): number {
   return a === -1 || b === -1 ? Math.sign(a - b) : comparePlaces(weights, a, b);
 }
@@ -248,7 +250,9 @@ function comparePlaces(members: MemberBuffer, a: number, b: number): number {
   );
 }
 
-/** A member as strtod takes it: spaces before it and nothing at all are allowed; out of range is NaN. */
+/**
+ * Parses a member as strtod does: leading whitespace and the empty string are allowed. An out-of-range value gives NaN.
+ */
 function numberAt(members: MemberBuffer, place: number): number {
   const { bytes } = members;
   const start = members.start(place);
@@ -300,7 +304,7 @@ function store(
 ): void {
   const { args, keyspace, reply } = context;
   results.clear(context);
-  // what GET looks up may be what the result replaces
+  // Copy all results first, because GET may read the key that STORE replaces.
   for (const place of chosen) {
     if (results.overflowed) break;
     const start = elements.start(place);

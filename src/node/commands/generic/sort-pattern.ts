@@ -1,6 +1,7 @@
 /**
- * A pattern of SORT's BY and GET, without cluster mode: the element in the place of its `*` makes a key, whose string
- * is meant, or with `->field` behind it a field of that hash. `#` alone means the element.
+ * Resolves the BY and GET patterns of SORT in standalone mode. Replacing the `*` with an element gives a key name. The
+ * pattern refers to that key's string value or, with the suffix `->field`, to a field of that hash. The pattern `#`
+ * refers to the element itself.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -16,17 +17,17 @@ const GREATER = 0x3e;
 const key = new ByteWriter(256);
 
 export class SortPattern {
-  /** What {@link find} has found. */
+  /** The result of the last successful {@link find}. */
   readonly value = new ByteRange();
   readonly #bytes: Uint8Array;
   readonly #start: number;
   readonly #end: number;
-  /** Where its `*` is; -1 for none. */
+  /** The position of the `*`, or -1 if there is none. */
   readonly #starAt: number;
-  /** Where the key ends and `->` begins. */
+  /** The end of the key name, where `->` starts if the pattern has a field. */
   readonly #keyEnd: number;
 
-  /** The pattern is bytes[start, end), which stay as they are. */
+  /** The pattern is bytes[start, end). The bytes are not copied and must not change. */
   constructor(bytes: Uint8Array, start: number, end: number) {
     this.#bytes = bytes;
     this.#start = start;
@@ -36,12 +37,12 @@ export class SortPattern {
     this.#keyEnd = this.#starAt === -1 ? end : arrowAt(bytes, this.#starAt + 1, end);
   }
 
-  /** It means something else for each element. */
+  /** True if the key name depends on the element. */
   get hasStar(): boolean {
     return this.#starAt !== -1;
   }
 
-  /** Looks up what it means for the element source[start, end); false when there is nothing. */
+  /** Resolves the pattern for the element source[start, end). Returns false if it finds no value. */
   find(
     { keyspace, databaseIndex }: CommandContext,
     source: Uint8Array,
@@ -59,7 +60,7 @@ export class SortPattern {
     key.raw(this.#bytes, this.#start, this.#starAt);
     key.raw(source, start, end);
     key.raw(this.#bytes, this.#starAt + 1, this.#keyEnd);
-    // a reserved name would be a key of another database
+    // A name with the reserved prefix would address a key in another database.
     if (databaseIndex === 0 && hasPrefix(key.bytes, 0, key.length)) return false;
     const type = keyspace.findByPattern(key.bytes, 0, key.length);
     if (this.#keyEnd === this.#end) {
@@ -83,7 +84,7 @@ function copyRange(to: ByteRange, { bytes, view, start, end }: ByteRange): void 
   to.set(bytes, view, start, end);
 }
 
-/** Where the first `->` with something behind it begins; `end` when there is none. */
+/** Returns the position of the first `->` that is followed by a field name, or `end` if there is none. */
 function arrowAt(bytes: Uint8Array, start: number, end: number): number {
   for (let at = start; at + 2 < end; at++) {
     if (bytes[at] === MINUS && bytes[at + 1] === GREATER) return at;

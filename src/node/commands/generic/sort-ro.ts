@@ -1,4 +1,4 @@
-/** SORT_RO: sorts a list, a set or a sorted set. */
+/** Implements SORT_RO, the read-only variant of SORT, which sorts a list, set or sorted set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { SORT_ARGUMENTS, SORT_KEYS, sortKey } from './sort-elements.ts';
 
@@ -11,8 +11,9 @@ export const sortRo: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '7.0.0',
-  summary: 'SORT without STORE.',
-  complexity: 'O(N + M*log(M)), N = elements, M = those returned; O(N) without sorting',
+  summary:
+    'Returns the elements of a list, set or sorted set in sorted order, like SORT without STORE.',
+  complexity: 'O(N + M*log(M)), N = elements, M = elements returned; O(N) without sorting',
   flags: ['readonly'],
   categories: ['dangerous', 'list', 'read', 'set', 'sortedset'],
   keys: SORT_KEYS,

@@ -1,4 +1,4 @@
-/** SORT: sorts a list, a set or a sorted set, and may store the result. */
+/** Implements SORT, which sorts a list, set or sorted set and optionally stores the result. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { NO_KEY, SORT_ARGUMENTS, SORT_KEYS, sortKey } from './sort-elements.ts';
@@ -7,7 +7,7 @@ function run(context: CommandContext): void {
   sortKey(context, false);
 }
 
-/** The key of the last STORE: the arguments of LIMIT, BY and GET are passed over (Redis: sortGetKeys). */
+/** Returns the index of the last STORE key, skipping the arguments of LIMIT, BY and GET (Redis: sortGetKeys). */
 function storeKey(args: Arguments): number {
   let found = NO_KEY;
   for (let i = 2; i < args.count; i++) {
@@ -23,8 +23,9 @@ export const sort: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Elements of a list, set or sorted set in order, as reply or as a new list.',
-  complexity: 'O(N + M*log(M)), N = elements, M = those returned; O(N) without sorting',
+  summary:
+    'Sorts the elements of a list, set or sorted set, and returns them or stores them as a list.',
+  complexity: 'O(N + M*log(M)), N = elements, M = elements returned; O(N) without sorting',
   flags: ['write', 'denyoom'],
   categories: ['dangerous', 'list', 'set', 'sortedset', 'write'],
   keys: [
@@ -33,7 +34,7 @@ export const sort: CommandSpec = {
       flags: ['OW', 'update'],
       begin: { locate: storeKey },
       find: { unknown: true },
-      notes: 'STORE may stand anywhere behind the first key',
+      notes: 'STORE can appear anywhere after the first key',
     },
   ],
   scope: 'keys',

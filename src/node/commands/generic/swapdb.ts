@@ -1,4 +1,4 @@
-/** SWAPDB: each of two databases gets the keys of the other; in cluster mode there is one. */
+/** Implements SWAPDB, which exchanges the contents of two databases. It is not available in cluster mode. */
 import { readDatabase } from '#node/commands/database-argument.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -9,7 +9,7 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.notAllowedInCluster('SWAPDB'));
     return;
   }
-  // both are numbers before either is looked at
+  // Check that both arguments are integers before checking the range of either.
   const isNumber = (i: number): boolean => {
     const number = args.clampedInteger(i);
     return number !== undefined && number === (number | 0);
@@ -30,8 +30,8 @@ export const swapdb: CommandSpec = {
   arity: 3,
   group: 'server',
   since: '4.0.0',
-  summary: 'Gives each of two databases the keys of the other; not in a cluster.',
-  complexity: 'O(N), N = connections that watch keys or wait for them',
+  summary: 'Exchanges the contents of two databases. Not available in cluster mode.',
+  complexity: 'O(N), N = connections that watch keys or are blocked on keys',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'dangerous'],
   keys: [],

@@ -1,9 +1,9 @@
-/** TOUCH: accesses keys, and does nothing else. */
+/** Implements TOUCH, which marks keys as accessed without reading their values. */
 import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run(context: CommandContext): void {
-  // even of a connection that is not to touch keys (CLIENT NO-TOUCH)
+  // TOUCH updates access times even with CLIENT NO-TOUCH.
   context.keyspace.beginLookUps(true, true);
   context.reply.integer(countKeys(context, 1, touchOne));
 }
@@ -17,7 +17,7 @@ export const touch: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '3.2.1',
-  summary: 'Marks keys as just used and counts them.',
+  summary: 'Marks keys as accessed and returns how many exist.',
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

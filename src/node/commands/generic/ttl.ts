@@ -1,4 +1,4 @@
-/** TTL: seconds until a key expires. */
+/** Implements TTL, which returns the seconds until a key expires. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyExpiry } from './expiry-reply.ts';
 
@@ -11,7 +11,7 @@ export const ttl: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '1.0.0',
-  summary: 'Seconds until a key expires.',
+  summary: 'Returns the seconds until a key expires.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

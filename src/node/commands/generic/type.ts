@@ -1,4 +1,4 @@
-/** TYPE: what a key holds. */
+/** Implements TYPE, which returns the data type of a key's value. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ args, keyspace, reply }: CommandContext): void {
@@ -10,7 +10,7 @@ export const type: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '1.0.0',
-  summary: 'What kind of value a key has.',
+  summary: 'Returns the data type of the value of a key.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['keyspace', 'read'],

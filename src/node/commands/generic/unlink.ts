@@ -1,4 +1,4 @@
-/** UNLINK: deletes keys; the same as DEL here. */
+/** Implements UNLINK, which deletes keys. In Holdfast it is identical to DEL. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { deleteKeys } from './del.ts';
 
@@ -7,8 +7,8 @@ export const unlink: CommandSpec = {
   arity: -2,
   group: 'generic',
   since: '4.0.0',
-  summary: 'Removes keys; the same as DEL.',
-  complexity: 'O(N), N = keys; large values are freed afterwards, bit by bit',
+  summary: 'Deletes the given keys, exactly as DEL does.',
+  complexity: 'O(N), N = keys; large values are freed incrementally afterward',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'write'],
   keys: [{ flags: ['RM', 'delete'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],

@@ -7,7 +7,7 @@ function setUp(): { host: TestHost; client: TestClient } {
   return { host, client: host.connect() };
 }
 
-test('WAIT and WAITAOF answer at once when enough have the writes, and say how many have', () => {
+test('WAIT and WAITAOF reply immediately with the counts if enough members have the writes', () => {
   const { host, client } = setUp();
   host.replicas = 2;
   client.send('set', 'k', 'v');
@@ -18,7 +18,7 @@ test('WAIT and WAITAOF answer at once when enough have the writes, and say how m
   expect(host.blocked.size).toBe(0);
 });
 
-test('a blocked connection runs nothing; what it sent meanwhile runs when enough have the writes', () => {
+test('commands sent during WAIT run only after enough replicas have the writes', () => {
   const { host, client } = setUp();
   expect(client.send('wait', 1, 0)).toBe('');
   expect(client.send('set', 'k', 'v')).toBe('');
@@ -32,7 +32,7 @@ test('a blocked connection runs nothing; what it sent meanwhile runs when enough
   expect(client.connection.take()).toBe('+OK\r\n$1\r\nv\r\n');
 });
 
-test('at its timeout it answers how many there are by then', () => {
+test('on timeout, WAIT and WAITAOF return the current counts', () => {
   const { host, client } = setUp();
   const other = host.connect();
   expect(client.send('wait', 2, 100)).toBe('');
@@ -49,7 +49,7 @@ test('at its timeout it answers how many there are by then', () => {
   expect(other.connection.take()).toBe('*2\r\n:1\r\n:1\r\n');
 });
 
-test('inside EXEC it never blocks', () => {
+test('WAIT and WAITAOF never block inside EXEC', () => {
   const { host, client } = setUp();
   client.send('multi');
   expect(client.send('wait', 3, 0)).toBe('+QUEUED\r\n');
@@ -58,7 +58,7 @@ test('inside EXEC it never blocks', () => {
   expect(host.blocked.size).toBe(0);
 });
 
-test('only a blocked connection that sends much is not read, and one that goes is forgotten', () => {
+test('a blocked connection is paused only if it sends a lot of data, and is removed when it closes', () => {
   const { host, client } = setUp();
   client.send('wait', 1, 0);
   client.send('echo', 'x'.repeat(1000));
@@ -74,7 +74,7 @@ test('only a blocked connection that sends much is not read, and one that goes i
   expect(host.blocked.size).toBe(0);
 });
 
-test('CLIENT KILL ends it, and CLIENT LIST shows it as blocked', () => {
+test('CLIENT LIST shows a waiting connection as blocked, and CLIENT KILL closes it', () => {
   const { host, client } = setUp();
   const other = host.connect();
   client.send('wait', 1, 0);
@@ -84,7 +84,7 @@ test('CLIENT KILL ends it, and CLIENT LIST shows it as blocked', () => {
   expect(host.blocked.size).toBe(0);
 });
 
-test('CLIENT REPLY SKIP before it drops its reply and no other', () => {
+test('CLIENT REPLY SKIP before WAIT drops only the reply of WAIT', () => {
   const { host, client } = setUp();
   client.send('client', 'reply', 'skip');
   client.send('wait', 1, 0);
@@ -94,7 +94,7 @@ test('CLIENT REPLY SKIP before it drops its reply and no other', () => {
   expect(client.connection.take()).toBe('+PONG\r\n');
 });
 
-test('with a write that is not committed its reply waits behind that of the write', () => {
+test('the reply of WAIT is pending until the preceding write is committed', () => {
   const { host, client } = setUp();
   host.durable = true;
   host.replicas = 1;
@@ -107,7 +107,7 @@ test('with a write that is not committed its reply waits behind that of the writ
   expect(client.connection.take()).toBe(':1\r\n');
 });
 
-test('a replica refuses', () => {
+test('a replica rejects WAIT and WAITAOF', () => {
   const { host, client } = setUp();
   Object.assign(host.node, { role: 'replica' });
   expect(client.send('wait', 'x', 0)).toBe(`-${ERRORS.waitOnReplica}\r\n`);

@@ -1,6 +1,7 @@
 /**
- * WAIT: blocks until so many replicas have the connection's writes on disk; answers how many have. Redis counts
- * replicas that have received them; one of ours says so only when they are on its disk.
+ * Implements WAIT, which blocks until a given number of replicas have the connection's writes on disk, and returns how
+ * many do. Redis counts replicas that have received the writes; a Holdfast replica acknowledges them only once they are
+ * on disk.
  */
 import { answerOrBlock, timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -33,7 +34,7 @@ export const wait: CommandSpec = {
   arity: 3,
   group: 'generic',
   since: '3.0.0',
-  summary: "Waits until so many replicas have this connection's writes on disk.",
+  summary: "Waits until a given number of replicas have this connection's writes on disk.",
   complexity: 'O(1)',
   flags: [],
   categories: ['connection'],

@@ -1,7 +1,7 @@
 /**
- * WAITAOF: blocks until this member, if asked for, and so many replicas have the connection's writes on disk;
- * answers whether this member has (1 or 0) and how many replicas have. The transaction log plays the part of the
- * append-only file, and is always on.
+ * Implements WAITAOF, which blocks until a given number of replicas, and optionally this member, have the connection's
+ * writes on disk. It returns 1 or 0 for this member, and the number of replicas. The transaction log replaces the
+ * append-only file and is always enabled.
  */
 import { answerOrBlock, timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -45,7 +45,8 @@ export const waitaof: CommandSpec = {
   arity: 4,
   group: 'generic',
   since: '7.2.0',
-  summary: "Waits until the primary and so many replicas have this connection's writes on disk.",
+  summary:
+    "Waits until the primary and a given number of replicas have this connection's writes on disk.",
   complexity: 'O(1)',
   flags: ['noscript'],
   categories: ['connection'],

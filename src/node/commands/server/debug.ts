@@ -1,7 +1,7 @@
 /**
- * DEBUG, for tests only (process option `enable-test-commands`): what suites written for Redis need to look at
- * a value, to wait, and to have the keyspace rebuilt from the log. What concerns parts that this server has
- * not is accepted and does nothing.
+ * Implements DEBUG, which is available only with the process option `enable-test-commands`. Test suites written for
+ * Redis use it to inspect values, to sleep and to rebuild the keyspace from the log. Subcommands for Redis internals
+ * that Holdfast does not have are accepted and do nothing.
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
@@ -14,23 +14,23 @@ import type { ReplyWriter } from '#node/resp/reply.ts';
 import { replyOfType } from './debug-protocol.ts';
 import { NO_DIGEST, valueDigest } from './value-digest.ts';
 
-/** Most keys that one POPULATE makes, and most bytes of each. */
+/** The maximum number of keys that one POPULATE creates, and the maximum size of each value. */
 const MOST_KEYS = 10_000_000;
 const MOST_VALUE_BYTES = 2 ** 29;
 
 interface Subcommand {
-  /** What follows the name, as HELP shows it. */
+  /** The argument syntax that HELP shows after the name. */
   readonly usage: string;
   readonly does: string;
-  /** Fewest and most arguments, DEBUG and the name among them. */
+  /** The minimum and maximum number of arguments, including DEBUG and the subcommand name. */
   readonly arguments: readonly [number, number];
   readonly run: (context: CommandContext) => void;
 }
 
-/** One that concerns a part that this server has not. */
+/** Returns a subcommand that only replies OK, for a Redis internal that Holdfast does not have. */
 function without(usage: string, least: number, most = least): Subcommand {
   const run = ({ reply }: CommandContext): void => reply.ok();
-  return { usage, does: 'Does nothing here.', arguments: [least, most], run };
+  return { usage, does: 'Has no effect in Holdfast.', arguments: [least, most], run };
 }
 
 const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
@@ -41,19 +41,19 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'dict-resizing': without('<0|1>', 3),
   digest: {
     usage: '',
-    does: 'A digest of all keys and values.',
+    does: 'Return a digest of all keys and values.',
     arguments: [2, 2],
     run: replyDigest,
   },
   'digest-value': {
     usage: '<key> [<key> ...]',
-    does: 'A digest of each value.',
+    does: 'Return a digest of each value.',
     arguments: [2, Infinity],
     run: replyValueDigests,
   },
   error: {
     usage: '<string>',
-    does: 'Answers that error.',
+    does: 'Reply with the given error.',
     arguments: [3, 3],
     run: ({ args, reply }) => reply.error(args.text(2)),
   },
@@ -64,27 +64,27 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   listpack: { ...without('<key>', 3), run: printNothing },
   loadaof: {
     usage: '',
-    does: 'Reads everything anew from the log.',
+    does: 'Rebuild the keyspace from the log.',
     arguments: [2, 2],
     run: reload,
   },
   log: without('<message>', 3),
   object: {
     usage: '<key>',
-    does: 'How a value is kept.',
+    does: 'Describe how a value is stored.',
     arguments: [3, Infinity],
     run: describeObject,
   },
   'pause-cron': without('<0|1>', 3),
   populate: {
     usage: '<count> [<prefix>] [<size>]',
-    does: 'Makes so many strings.',
+    does: 'Create <count> string keys.',
     arguments: [3, 5],
     run: populate,
   },
   protocol: {
     usage: '<type>',
-    does: 'A reply of that type.',
+    does: 'Return a sample reply of the given type.',
     arguments: [3, 3],
     run: replyOfType,
   },
@@ -92,7 +92,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'quicklist-packed-threshold': without('<size>', 3),
   reload: {
     usage: '[NOSAVE] [NOFLUSH] [MERGE]',
-    does: 'Reads everything anew from the log; the options change nothing.',
+    does: 'Rebuild the keyspace from the log. The options are ignored.',
     arguments: [2, 5],
     run: reload,
   },
@@ -100,26 +100,26 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   replybuffer: without('<option> <value>', 4),
   'set-active-expire': {
     usage: '<0|1>',
-    does: 'Whether keys that are past their time go by themselves.',
+    does: 'Enable or disable the background deletion of expired keys.',
     arguments: [3, 3],
     run: setActiveExpire,
   },
   'set-disable-deny-scripts': {
     usage: '<0|1>',
-    does: 'Whether scripts may call DEBUG.',
+    does: 'Allow or forbid calling DEBUG from scripts.',
     arguments: [3, 3],
     run: setScriptsMayDebug,
   },
   'set-skip-checksum-validation': without('<0|1>', 3),
   sleep: {
     usage: '<seconds>',
-    does: 'Stands still for so long; a fraction is fine.',
+    does: 'Block the server for <seconds>, which may be fractional.',
     arguments: [3, 3],
     run: sleep,
   },
   'stringmatch-len': {
     usage: '<pattern> <string>',
-    does: 'Whether the string fits the pattern.',
+    does: 'Check whether the string matches the pattern.',
     arguments: [4, 4],
     run: matchPattern,
   },
@@ -150,19 +150,19 @@ function noTableStatistics({ reply }: CommandContext): void {
   reply.verbatim('txt', 'No stats available\n');
 }
 
-/** Looks up the key of argument `i`, which no key spec names. */
+/** Looks up the key in argument `i`. No key spec covers it, so the database prefix is added here. */
 function peek({ args, keyspace, databaseIndex }: CommandContext, i: number): KeyType {
   const key = nameIn(databaseIndex, args.view(i));
   return keyspace.peek(key, 0, key.length);
 }
 
-/** Redis prints the inside of a value to its log. */
+/** Redis would print the value's internal structure to its log. */
 function printNothing(context: CommandContext): void {
   const { reply } = context;
   if (peek(context, 2) === 'none') {
     reply.error(ERRORS.noSuchKey);
   } else {
-    reply.simple('Nothing is printed: values have other forms here');
+    reply.simple('Nothing was printed: Holdfast does not use this Redis encoding');
   }
 }
 
@@ -215,7 +215,7 @@ function replyValueDigests(context: CommandContext): void {
   }
 }
 
-/** Makes keys of a count, with a prefix and a length that may be given; keys that are there stay. */
+/** Creates `count` string keys with an optional name prefix and value length. Existing keys are not changed. */
 function populate({ args, keyspace, databaseIndex, reply }: CommandContext): void {
   const count = args.clampedInteger(2);
   const length = args.count === 5 ? args.clampedInteger(4) : 0;
@@ -242,7 +242,7 @@ function populate({ args, keyspace, databaseIndex, reply }: CommandContext): voi
   reply.ok();
 }
 
-/** Does the text of argument 3 match the pattern of argument 2? */
+/** Replies with whether argument 3 matches the pattern in argument 2. */
 function matchPattern({ args, reply }: CommandContext): void {
   const { bytes } = args;
   const matches = globMatches(bytes, args.start(2), args.end(2), bytes, args.start(3), args.end(3));
@@ -251,7 +251,7 @@ function matchPattern({ args, reply }: CommandContext): void {
 
 const RELOAD_OPTIONS = ['MERGE', 'NOFLUSH', 'NOSAVE'];
 
-/** The reply waits until everything has been read anew from the log. */
+/** Rebuilds the keyspace from the log. The reply is pending until the rebuild is complete. */
 function reload({ args, keyspace, node, reply }: CommandContext): void {
   for (let i = 2; i < args.count; i++) {
     if (RELOAD_OPTIONS.some((option) => args.equalsIgnoreCase(i, option))) continue;
@@ -272,8 +272,8 @@ export const debug: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '1.0.0',
-  summary: 'What test suites need, for tests only.',
-  complexity: 'each subcommand has its own',
+  summary: 'Runs debugging subcommands for test suites. Requires the enable-test-commands option.',
+  complexity: 'varies by subcommand',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
   keys: [],

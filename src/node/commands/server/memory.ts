@@ -1,4 +1,4 @@
-/** MEMORY: what keys cost, and how the memory of this member is used. */
+/** Implements MEMORY, which reports the memory usage of individual keys and of this member. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -10,7 +10,7 @@ function runUsage({ args, keyspace, reply }: CommandContext): void {
       reply.error(ERRORS.syntax);
       return;
     }
-    // sizes are known here, so that nothing is sampled
+    // SAMPLES is validated but otherwise ignored.
     const samples = args.clampedInteger(i + 1);
     if (samples === undefined || samples < 0) {
       reply.error(samples === undefined ? ERRORS.notInteger : ERRORS.syntax);
@@ -24,7 +24,7 @@ function runUsage({ args, keyspace, reply }: CommandContext): void {
 
 function runDoctor({ reply }: CommandContext): void {
   const text =
-    'Nothing to report: keys and values are kept in an arena that is compacted as it is used.\n';
+    'Nothing to report: keys and values are stored in an arena that is compacted automatically.\n';
   reply.verbatim('txt', text);
 }
 
@@ -70,7 +70,7 @@ const doctor: CommandSpec = {
   arity: 2,
   group: 'server',
   since: '4.0.0',
-  summary: 'A line that says how memory is looked after.',
+  summary: 'Returns a fixed note on how Holdfast manages memory.',
   complexity: 'O(1)',
   flags: [],
   categories: [],
@@ -85,7 +85,7 @@ const mallocStats: CommandSpec = {
   arity: 2,
   group: 'server',
   since: '4.0.0',
-  summary: 'Says that there are none.',
+  summary: 'Reports that allocator statistics are not supported.',
   complexity: 'O(1)',
   flags: [],
   categories: [],
@@ -100,7 +100,7 @@ const purge: CommandSpec = {
   arity: 2,
   group: 'server',
   since: '4.0.0',
-  summary: 'Does nothing: memory is given back as it gets free.',
+  summary: 'Does nothing, because free memory is released automatically.',
   complexity: 'O(1)',
   flags: [],
   categories: [],
@@ -115,7 +115,7 @@ const stats: CommandSpec = {
   arity: 2,
   group: 'server',
   since: '4.0.0',
-  summary: 'Totals of keys and their memory.',
+  summary: 'Returns the key count and memory totals of this member.',
   complexity: 'O(1)',
   flags: [],
   categories: [],
@@ -130,7 +130,7 @@ const usage: CommandSpec = {
   arity: -3,
   group: 'server',
   since: '4.0.0',
-  summary: 'Bytes that a key and its value take.',
+  summary: 'Returns the number of bytes that a key and its value occupy.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['read'],
@@ -150,15 +150,15 @@ const help = helpOf({
   categories: [],
   lines: [
     'DOCTOR',
-    '    A line that says how memory is looked after.',
+    '    Return a fixed note on how Holdfast manages memory.',
     'MALLOC-STATS',
-    '    Says that there are none.',
+    '    Report that allocator statistics are not supported.',
     'PURGE',
-    '    Does nothing: memory is given back as it gets free.',
+    '    Do nothing. Free memory is released automatically.',
     'STATS',
-    '    Totals of keys and their memory.',
+    '    Return the key count and memory totals.',
     'USAGE <key> [SAMPLES <count>]',
-    '    Bytes that a key and its value take. They are known exactly: SAMPLES changes nothing.',
+    '    Return the number of bytes that a key and its value occupy. SAMPLES is ignored.',
   ],
 });
 
@@ -167,8 +167,8 @@ export const memory: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '4.0.0',
-  summary: 'What keys and their values take.',
-  complexity: 'each subcommand has its own',
+  summary: 'Reports the memory usage of keys and of this member.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

@@ -1,6 +1,6 @@
 /**
- * DEBUG DIGEST-VALUE: 40 hexadecimal digits of what a key holds, whatever its name is; the same for equal values
- * however they are kept. Elements of unordered values are added up, those of lists chained.
+ * Computes DEBUG DIGEST-VALUE: a digest of a value as 40 hexadecimal digits, independent of its key name and encoding.
+ * Element hashes are summed for unordered types and chained for lists.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
@@ -10,15 +10,15 @@ import { formatDouble } from '#node/resp/number.ts';
 
 const LANES = 5;
 
-/** What no key, or an empty keyspace, has for a digest. */
+/** The digest of a missing key or an empty keyspace. */
 export const NO_DIGEST = '0'.repeat(LANES * 8);
 
-/** Mixed into the digest of what has an expiry, whichever that is. */
+/** Mixed into the digest of a key that has an expiry time. The time itself does not affect the digest. */
 const EXPIRES = 0x65787069;
 
 const lanes = new Int32Array(LANES);
 
-/** The digest of what `keyspace` found last. */
+/** Returns the digest of the most recently found key's value. */
 export function valueDigest(keyspace: Keyspace, type: KeyType): string {
   if (type === 'none') return NO_DIGEST;
   lanes.fill(0);
