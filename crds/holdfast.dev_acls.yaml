@@ -131,7 +131,7 @@ spec:
                         maxLength: 40
                         pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 display:
-                  description: The lists as text, for the columns of `kubectl get`.
+                  description: The lists as text, for the columns that kubectl get prints.
                   type: object
                   properties:
                     users:

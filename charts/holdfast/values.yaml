@@ -143,7 +143,7 @@ metrics:
     # Annotations for the ConfigMaps. The default names the folder for the Grafana sidecar of kube-prometheus-stack.
     annotations: {grafana_folder: Holdfast}
 
-# Settings for `helm test`, which writes and reads one key.
+# Settings for the chart's test (helm test), which writes and reads one key.
 test:
   # The name of an existing open-access cluster to test. If empty, the test creates a small cluster and deletes it.
   cluster: ""

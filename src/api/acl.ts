@@ -39,7 +39,7 @@ export const aclStatus = object('The observed state of the ACL.', {
     userNamesToAdd: present(set('Users that are being added.', userName, 100)),
     userNamesToRemove: present(set('Users that are being removed.', userName, 100)),
   }),
-  display: object('The lists as text, for the columns of `kubectl get`.', {
+  display: object('The lists as text, for the columns that kubectl get prints.', {
     users: text('The users in the ACL.', DISPLAY_TEXT),
     clusters: text('The clusters that use the ACL.', DISPLAY_TEXT),
   }),

@@ -53,6 +53,9 @@ export const RELEASED_NAMES: readonly string[] = [
   'pulseLinkUp',
   'votersInTouch',
   'withheldReplies',
+  // A field in the JSON output of `holdfast users`, and a field in the operator's log.
+  'inForce',
+  'log.info({ courier:',
   // The INFO field.
   'withheld_reply_bytes',
   // The admin API: a route, an error code, and the URI in the certificate of a backup job.
@@ -68,12 +71,15 @@ export const RELEASED_NAMES: readonly string[] = [
   "link: 'pulse'",
   "'peer' | 'pulse'",
   "['link'] = 'pulse'",
+  '`pulse`',
+  'a pulse link, not a peer link',
   'tcp-pulse',
   // The labels of backup Jobs, including `holdfast.dev/courier-of`, and their application name.
   'holdfast.dev/courier',
   'holdfast-courier',
   // The container, volume and mount path in the pods of backup Jobs. The pod template of a Job is immutable.
   "name: 'courier'",
+  "name: 'errand'",
   "mount('errand'",
   "secretVolume('errand'",
   "'/errand'",
