@@ -12,7 +12,7 @@ for (const [seed, keys, elements] of [
   [3, 3, 2000],
   [4, 400, 20],
 ]) {
-  test(`values of all types are what a naive keyspace has, and so are a replica's (seed ${seed})`, () => {
+  test(`values of all types match a simple model, on the primary and on a replica (seed ${seed})`, () => {
     const random = new Prng(seed);
     const primary = new Driver('primary', [1, 2]);
     const replica = new Driver('replica', [77, 88]);

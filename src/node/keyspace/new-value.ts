@@ -1,8 +1,8 @@
 /**
- * A value that is made whole before any key has it, so that what turns out to be damaged has changed nothing (RESTORE).
- * Then it becomes that of a new key at once, and effects are recorded for each element as if a command had added it.
+ * Builds a complete value before assigning it to a key, so that a damaged RESTORE payload changes nothing. The finished
+ * value is stored under a new key in one step, and an effect is recorded for each element as if a command had added it.
  *
- * No given bytes lie in the keyspace. Those of a string must stay as they are until it has its key.
+ * The bytes that are passed in must not be in the arena. The bytes of a string must not change until it is stored.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { viewOf } from '#base/copy.ts';
@@ -20,7 +20,7 @@ import type { Strings } from './types/string/api.ts';
 import type { TypeStore } from './types/type-store.ts';
 import type { ValueBuilder } from './types/value-builder.ts';
 
-/** Who would add an element that is there already is told so, and discards the value. */
+/** The methods that add an element return false for a duplicate. The caller then discards the value. */
 export class NewValue {
   readonly #store: TypeStore;
   readonly #strings: Strings;
@@ -40,14 +40,14 @@ export class NewValue {
     return this.#builder?.added ?? 0;
   }
 
-  /** It is this string. */
+  /** Makes the value this string. */
   addString(value: ByteRange): void {
     this.#string = value;
   }
 
-  /** It is a collection, to which elements are added after this. */
+  /** Starts a collection. Its elements are added afterward. */
   begin(name: Exclude<TypeName, 'string'>): void {
-    invariant(this.#builder === null, 'the value before has been put or discarded');
+    invariant(this.#builder === null, 'the previous value was stored or discarded');
     const type = VALUE_TYPES[name];
     const root = this.#store.values.create(type);
     this.#type = type;
@@ -72,19 +72,22 @@ export class NewValue {
     this.#open.addElement(element);
   }
 
-  /** A part of a stream (node/data/stream/parts.ts); false when it is there, or belongs to nothing. */
+  /** Adds a stream part (node/data/stream/parts.ts). Returns false if it is a duplicate or its parent is missing. */
   addPart(part: ByteRange): boolean {
     return this.#open.addPart(part);
   }
 
-  /** It is given up; there may be none. */
+  /** Discards the value, if there is one. */
   discard(): void {
     const builder = this.#builder;
     if (builder !== null) this.#store.discards.releaseCollection(this.#type, builder.root);
     this.#forget();
   }
 
-  /** The key, which is not there, gets this value. @param expiresAtMs milliseconds since the epoch; 0 for never. */
+  /**
+   * Stores the value under the key, which must not exist.
+   * @param expiresAtMs milliseconds since the epoch; 0 for never.
+   */
   putAt(key: Uint8Array, start: number, end: number, expiresAtMs: number): void {
     const value = this.#string;
     if (value === null) {

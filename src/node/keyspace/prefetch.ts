@@ -1,11 +1,11 @@
 /**
- * Looking ahead: what the next commands of a pipeline will read of the index and of their keys' records is read for
- * all of them at once. Finding a key is a chain of reads that are nearly always cache misses, each of which needs
- * what the one before it brought; done for many keys side by side, the processor waits for all of them together.
+ * Prefetches the index entries and records of several keys into the CPU cache, such as the keys of the next commands in
+ * a pipeline. Finding a key is a chain of dependent reads, nearly all of them cache misses. Reading many keys side by
+ * side lets the CPU overlap these misses.
  *
- * It changes nothing and decides nothing: without it commands only wait longer, and compute slot and hash themselves.
+ * Prefetching affects no data and no result. Without it, commands are only slower and compute slot and hash themselves.
  *
- * Invariant: the bytes of keys that were read do not change until {@link LookAhead.forget}.
+ * Invariant: the bytes of prefetched keys do not change until {@link LookAhead.forget}.
  */
 import { tableOf } from './databases.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -13,32 +13,35 @@ import type { Table } from '#node/data/table.ts';
 import { HEADER_BYTES, TYPE_MASK, TYPE_STRING } from './record.ts';
 import type { SlotIndex } from './slot-index.ts';
 
-/** Most keys at once: about as many reads as a processor has under way at the same time. */
+/** Maximum keys per prefetch: about the number of memory reads that a CPU can have in flight. */
 export const MOST_KEYS_AHEAD = 16;
-/** A longer key costs more to hash than there is to gain, or is none: the text of a script, for one. */
+/**
+ * Hashing a longer argument costs more than prefetching saves, and it may not be a key at all (a script's text, for
+ * example).
+ */
 const LONGEST_KEY = 256;
-/** A line of the cache, in words; how many of them of a collection are read. */
+/** The size of a cache line in words, and the number of lines that are read of a collection. */
 const LINE_WORDS = 16;
 const COLLECTION_LINES = 3;
-/** Of a string: from there on the processor sees by itself that it is read from front to back. */
+/** Cache lines that are read of a string. After these, the CPU's own prefetcher detects the sequential access. */
 const STRING_LINES = 4;
 const NONE: Uint8Array = new Uint8Array(0);
 
 export class LookAhead {
-  /** Holds what was read, so that no compiler may leave the reading out. */
+  /** Accumulates the values that were read, so that the compiler cannot eliminate the reads. */
   seen = 0;
   readonly #arena: Arena;
   readonly #table: Table;
-  /** What the keys stand in; they come in the order in which they stand there. */
+  /** The buffer that contains the keys. Keys are added in the order of their offsets. */
   #bytes = NONE;
   readonly #starts = new Int32Array(MOST_KEYS_AHEAD);
   readonly #ends = new Int32Array(MOST_KEYS_AHEAD);
   readonly #slots = new Int32Array(MOST_KEYS_AHEAD);
   readonly #hashes = new Int32Array(MOST_KEYS_AHEAD);
-  /** Of each key what is read next: the root of its slot's table at first, its record at last; 0 for nothing. */
+  /** The next address to read for each key: first the root of its slot's table, finally its record; 0 for none. */
   readonly #places = new Int32Array(MOST_KEYS_AHEAD);
   #count = 0;
-  /** The first key that commands have not passed. */
+  /** The first key that lookups have not moved past. */
   #next = 0;
 
   constructor(arena: Arena, table: Table) {
@@ -46,14 +49,14 @@ export class LookAhead {
     this.#table = table;
   }
 
-  /** The keys that come now stand in these bytes. */
+  /** Starts a prefetch of keys that are in `bytes`. */
   begin(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#count = 0;
     this.#next = 0;
   }
 
-  /** A key that will be looked up soon. */
+  /** Adds a key that will be looked up soon. */
   add(index: SlotIndex, start: number, end: number): void {
     const i = this.#count;
     if (i === MOST_KEYS_AHEAD || end - start > LONGEST_KEY) return;
@@ -67,7 +70,7 @@ export class LookAhead {
     this.#count = i + 1;
   }
 
-  /** Reads what looking up the keys that were added will read. */
+  /** Reads the memory that the lookups of the added keys will need. */
   read(): void {
     let seen = this.#table.findAhead(this.#places, this.#hashes, this.#count);
     seen ^= this.#arena.touch(this.#places, this.#count);
@@ -75,7 +78,7 @@ export class LookAhead {
     this.seen = seen;
   }
 
-  /** The keys' bytes may change. */
+  /** Ends the prefetch. The keys' bytes may change afterward. */
   forget(): void {
     this.begin(NONE);
   }
@@ -90,7 +93,7 @@ export class LookAhead {
     return i === -1 ? this.#table.hashOf(bytes, start, end) : this.#hashes[i];
   }
 
-  /** Which key this is; -1 when it is none of those that were read, or has been passed. */
+  /** Returns the key's position in the prefetch, or -1 if it was not prefetched or lookups have moved past it. */
   #find(bytes: Uint8Array, start: number, end: number): number {
     if (bytes !== this.#bytes) return -1;
     let i = this.#next;
@@ -116,7 +119,7 @@ export class LookAhead {
     return seen;
   }
 
-  /** Reads the beginning of a collection: of a small one, all. */
+  /** Reads the start of a collection, which is all of a small one. */
   #readCollection(root: number): number {
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
     const at = (root & UNIT_MASK) << 1;

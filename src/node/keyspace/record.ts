@@ -1,14 +1,15 @@
 /**
- * How a key and its value lie in the arena: an entry of a Table (node/data) with a prefix of eight bytes.
+ * Defines the layout of a record, which stores a key and its value in the arena. A record is a Table entry (node/data)
+ * with an eight-byte prefix.
  *
- *     word 0   type (3 bits) | encoding (2) | epoch of the last walk that passed it (3) | last access (24)
- *     word 1   place in the expiry heap + 1; 0 when it does not expire
+ *     word 0   type (3 bits) | encoding (2) | epoch of the last snapshot scan that emitted it (3) | last access (24)
+ *     word 1   position in the expiry heap + 1; 0 if it does not expire
  *     word 2   length of the key       word 3   length of the value
  *     then     the key, the value: the bytes of a string, or the root of a collection (4 bytes)
  *
- * A type may have more words of four bytes after the root (`extraWords` of its declaration in `types`): that of a list
- * is how long the listpack would be that Redis keeps such a list in, which decides how OBJECT ENCODING names it. The
- * last access is in seconds, modulo 2^24.
+ * A type may have more four-byte words after the root (`extraWords` of its declaration in `types`). A list stores there
+ * the size of the listpack that Redis would use, which determines its OBJECT ENCODING. The last access is in seconds,
+ * modulo 2^24.
  *
  * The record of an extended type has the tag 7, and the last byte of its value is the type number.
  */
@@ -19,14 +20,14 @@ import { invariant } from '#base/invariant.ts';
  */
 export const VALUE_TYPES = { string: 1, hash: 2, list: 3, set: 4, zset: 5, stream: 6 } as const;
 
-/** As TYPE answers and SCAN asks. */
+/** The names that TYPE returns and SCAN's TYPE option accepts. */
 export type TypeName = keyof typeof VALUE_TYPES;
 export type KeyType = 'none' | TypeName;
 export type ValueType = (typeof VALUE_TYPES)[TypeName];
-/** What is not in its record, but named there by a root. */
+/** The types whose record stores a root and not the value itself. */
 export type CollectionType = Exclude<ValueType, typeof TYPE_STRING>;
 
-/** No string, and no other value or name, is longer: `proto-max-bulk-len` cannot be set higher. */
+/** The maximum length of any string, element or name: `proto-max-bulk-len` cannot be set higher. */
 export const LONGEST_BYTES = 2 ** 31 - 2 ** 20;
 
 export const TYPE_STRING = VALUE_TYPES.string;
@@ -53,7 +54,7 @@ export function namesByNumber(types: Readonly<Record<string, number>>): Record<n
   return names;
 }
 
-/** By the numbers above. */
+/** Type names by type number. */
 export const TYPE_NAMES = namesByNumber(VALUE_TYPES) as Readonly<Record<ValueType, TypeName>>;
 
 /** The three bits that represent a type in a record and in a snapshot op. */
@@ -61,7 +62,7 @@ export function tagOf(type: number): number {
   return type < EXTENDED_TAG ? type : EXTENDED_TAG;
 }
 
-/** Is this number, which somebody else has written, that of a type? */
+/** True if an untrusted number is a known type number. */
 export function isValueType(type: number): type is ValueType {
   return type in TYPE_NAMES;
 }
@@ -76,37 +77,37 @@ export const TIME_SHIFT = 8;
 export const NO_TIME_MASK = 0xff;
 export const TIME_MODULUS = 2 ** 24;
 
-/** A longer string counts, and is stored in a snapshot, as chunks of so many bytes; the last may be shorter. */
+/** A longer string is digested and stored in snapshots as chunks of this size. The last chunk may be shorter. */
 export const CHUNK_BYTES = 16 * 1024;
 
 /** Bytes before the key. */
 export const HEADER_BYTES = 16;
-/** What a Table must leave free before the lengths. */
+/** The prefix that a Table reserves before the lengths. */
 export const PREFIX_BYTES = 8;
 /** Bytes of a root, and of each word after it. */
 export const ROOT_BYTES = 4;
 
-/** A set as an intset, any other collection as a listpack: what every collection starts as. */
+/** The initial encoding: intset for a set, and listpack for any other collection. */
 export const ENCODING_SMALL = 0;
 /** A set as a listpack. */
 export const ENCODING_LISTPACK_SET = 1;
 /** hashtable, skiplist, quicklist. */
 export const ENCODING_LARGE = 2;
 /**
- * A bit besides, of a hash whose fields may expire: each value begins with the time, 64 bits, 0 for never; and the
- * record has more after the root ({@link TIMED_BYTES}).
+ * An additional encoding bit for a hash with field expiry. Each field value then starts with its 64-bit expiry time (0
+ * for never), and the record has extra data after the root ({@link TIMED_BYTES}).
  */
 export const ENCODING_TIMED = 1;
-/** Bytes of that time. */
+/** Size of the expiry time at the start of a field value. */
 export const FIELD_PREFIX_BYTES = 8;
 
-/** In word 0: a hash whose fields may expire. */
+/** Mask and value that identify a hash with field expiry in word 0. */
 export const TIMED_HASH_MASK = TYPE_MASK | (ENCODING_TIMED << ENCODING_SHIFT);
 export const TIMED_HASH = TYPE_HASH | (ENCODING_TIMED << ENCODING_SHIFT);
 /**
- * What such a record holds: the root; when the key expires, and when its first field may be due (64-bit floats): the
- * heap has the earlier of both times; how far the fields have been looked through for those that are due (a cursor),
- * and the first time that was seen among the others.
+ * The record value of a hash with field expiry: the root; the key's expiry time and the earliest time at which a field
+ * may expire (64-bit floats; the heap holds the earlier one); the cursor of the scan for expired fields; and the
+ * earliest time that this scan has seen among unexpired fields.
  */
 export const TIMED_BYTES = 32;
 export const KEY_TIME_AT = 4;
@@ -115,9 +116,9 @@ export const CURSOR_AT = 20;
 export const NEXT_TIME_AT = 24;
 
 /**
- * How OBJECT ENCODING names a string. It follows from the value (`auto`: int, embstr or raw), except that
- * Redis leaves a string that was changed in place `raw`, and does not look for a number in the result of
- * INCRBYFLOAT (`text`: embstr or raw).
+ * Determines the OBJECT ENCODING of a string. Normally it follows from the value (`auto`: int, embstr or raw). However,
+ * Redis keeps a string that was modified in place `raw`, and never encodes the result of INCRBYFLOAT as an integer
+ * (`text`: embstr or raw).
  */
 export type StringEncoding = 'auto' | 'text' | 'raw';
 

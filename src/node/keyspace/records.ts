@@ -1,6 +1,6 @@
 /**
- * The fields of records as they lie in the arena (record.ts). Records are named by their addresses; who uses them, and
- * what a change of one means, is not known here.
+ * Reads and writes the fields of records in the arena (record.ts), given their addresses. It does not update the key
+ * index, effects or any other state that depends on a record.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
@@ -43,8 +43,9 @@ export class Records {
   }
 
   /**
-   * A record in no index, without expiry, whose value is not written yet; at least `room` bytes for that.
-   * @param head is its first word.
+   * Allocates an unlinked record without expiry. Its value is not written yet and has at least `room` bytes of
+   * capacity.
+   * @param head the record's first word.
    */
   make(
     head: number,
@@ -90,13 +91,13 @@ export class Records {
     words[at] = (words[at] & ~(ENCODING_MASK << ENCODING_SHIFT)) | (encoding << ENCODING_SHIFT);
   }
 
-  /** Is it a hash whose fields may expire? */
+  /** True for a hash with field expiry. */
   isTimed(record: number): boolean {
     const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
     return (head & TIMED_HASH_MASK) === TIMED_HASH;
   }
 
-  /** A time of such a record, {@link KEY_TIME_AT} or {@link FIELD_TIME_AT}; 0 for never. */
+  /** Returns the time at {@link KEY_TIME_AT} or {@link FIELD_TIME_AT} of a hash with field expiry; 0 for never. */
   timeOf(record: number, at: number): number {
     return this.#arena.views[record >>> CHUNK_SHIFT].getFloat64(this.#valueAt(record) + at, true);
   }
@@ -105,7 +106,7 @@ export class Records {
     this.#arena.views[record >>> CHUNK_SHIFT].setFloat64(this.#valueAt(record) + at, time, true);
   }
 
-  /** No time is known of such a record yet. */
+  /** Resets the times and the cursor of a hash with field expiry. */
   clearTimes(record: number): void {
     this.setTimeOf(record, KEY_TIME_AT, 0);
     this.setTimeOf(record, FIELD_TIME_AT, 0);
@@ -113,7 +114,7 @@ export class Records {
     this.setCursorOf(record, 0);
   }
 
-  /** How far the fields of such a record have been looked through for what is due. */
+  /** Returns the cursor of the hash's scan for expired fields. */
   cursorOf(record: number): number {
     const view = this.#arena.views[record >>> CHUNK_SHIFT];
     return view.getUint32(this.#valueAt(record) + CURSOR_AT, true);
@@ -124,7 +125,7 @@ export class Records {
     view.setUint32(this.#valueAt(record) + CURSOR_AT, cursor, true);
   }
 
-  /** Its place in the expiry heap + 1; 0 when it does not expire. */
+  /** Returns the record's position in the expiry heap + 1, or 0 if it does not expire. */
   heapPlaceOf(record: number): number {
     return this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1];
   }
@@ -141,7 +142,7 @@ export class Records {
     range.set(this.#arena.bytes[chunk], this.#arena.views[chunk], start, end);
   }
 
-  /** Of a collection. */
+  /** Returns the root of the record's collection. */
   rootOf(record: number): number {
     return this.#arena.views[record >>> CHUNK_SHIFT].getInt32(this.#valueAt(record), true);
   }
@@ -150,7 +151,7 @@ export class Records {
     this.#arena.views[record >>> CHUNK_SHIFT].setInt32(this.#valueAt(record), root, true);
   }
 
-  /** The word at `index` of those that the type of a collection has after the root. */
+  /** Returns the type-specific word at `index` after the root. */
   extraWordOf(record: number, index: number): number {
     const at = this.#valueAt(record) + (index + 1) * ROOT_BYTES;
     return this.#arena.views[record >>> CHUNK_SHIFT].getInt32(at, true);

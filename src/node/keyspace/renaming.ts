@@ -1,4 +1,6 @@
-/** RENAME and COPY of whole values, of any type. A collection is moved by its root, whatever its size. */
+/**
+ * Implements RENAME and COPY for values of any type. Renaming a collection moves only its root, regardless of its size.
+ */
 import { copyBytes } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -31,7 +33,7 @@ type RenamingStore = Pick<
   | 'values'
 >;
 
-/** Gives a key, which is there, another name, with value and expiry; what has that name goes. */
+/** Renames an existing key, keeping its value and expiry. Overwrites the destination. */
 export function rename(
   store: RenamingStore,
   from: Uint8Array,
@@ -44,7 +46,7 @@ export function rename(
   store.admitted.check(from, fromStart, fromEnd);
   if (store.locate(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
-  invariant(old !== 0, 'the key that is renamed is there');
+  invariant(old !== 0, 'the key to rename exists');
   store.beforeChange();
   const { encoding, keeping } = store;
   const expiresAtMs = store.expiryOf(old);
@@ -66,7 +68,7 @@ export function rename(
   store.recorder.bytes(to, toStart, toEnd);
 }
 
-/** Gives another name a copy of value and expiry of a key, which is there; what has that name goes. */
+/** Copies an existing key with its value and expiry. Overwrites the destination. */
 export function copy(
   store: RenamingStore,
   from: Uint8Array,
@@ -79,7 +81,7 @@ export function copy(
   store.admitted.check(from, fromStart, fromEnd);
   if (store.locate(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
-  invariant(old !== 0, 'the key that is copied is there');
+  invariant(old !== 0, 'the key to copy exists');
   const expiresAtMs = store.expiryOf(old);
   const type = store.records.typeOf(old);
   const root = type === TYPE_STRING ? 0 : store.values.copy(type, store.records.rootOf(old));
@@ -93,7 +95,7 @@ export function copy(
   store.recorder.bytes(to, toStart, toEnd);
 }
 
-/** Puts a record with the type, encoding and value bytes of `old` under the key located last, not there yet. */
+/** Inserts a record with the type, encoding and value bytes of `old` under the absent key located last. */
 function insertLike(
   store: RenamingStore,
   old: number,
@@ -115,7 +117,7 @@ function insertLike(
     (at << 2) + HEADER_BYTES + words[at + 2],
     length,
   );
-  // given anew by the caller
+  // The caller sets the expiry again.
   if (store.records.isTimed(record)) store.records.setTimeOf(record, KEY_TIME_AT, 0);
   store.insert(record);
 }

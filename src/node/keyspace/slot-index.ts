@@ -1,10 +1,11 @@
 /**
- * Which keys there are: a table for each slot and each further database, so that counting, listing and dropping one
- * are plain walks, with the counts and the expiry heap that belong to them. FLUSHALL puts a new one in its place.
+ * The key index: one table for each slot and for each database other than 0, with their key counts and the expiry heap.
+ * Counting, listing or dropping a slot or database therefore touches only its own tables. FLUSHALL replaces the whole
+ * index.
  *
- * Invariants: `size` is the sum of `counts`, `expiringCount` that of `expiring`; a record is in the heap if and
- * only if it has an expiry, or is a hash of which a field has one. The heap may also hold records of slots that were
- * dropped and not freed yet.
+ * Invariants: `size` is the sum of `counts`, and `expiringCount` is the sum of `expiring`. A record is in the heap if
+ * and only if it has an expiry or is a hash with an expiring field. The heap may also hold records of dropped slots
+ * that are not freed yet.
  */
 import { TABLE_COUNT } from './databases.ts';
 import type { Arena } from '#node/data/arena.ts';
@@ -29,7 +30,7 @@ export class SlotIndex {
     for (let slot = 0; slot < TABLE_COUNT; slot++) table.initialize(this.rootOf(slot));
   }
 
-  /** A table has so many keys now, of which so many expire. */
+  /** Sets a table's number of keys and number of keys with an expiry. */
   setCounts(table: number, count: number, expiring: number): void {
     this.size += count - this.counts[table];
     this.counts[table] = count;

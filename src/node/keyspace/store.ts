@@ -1,13 +1,13 @@
 /**
- * The keys and values themselves: finding, making, replacing and removing records, with all that hangs on a
- * change: expiry, counts, watches, the digest's marks, the running walk, hazards, and what an undo needs. Which
- * effect a change has is written by those who make it: string/api.ts and the facets of the collections.
+ * Holds the state of the keyspace and finds, creates, replaces and removes records. It updates everything that depends
+ * on a change: expiry, key counts, watches, the digest cache, the running snapshot scan, hazards and undo data. The
+ * type APIs (types/<name>/api.ts) write the effect of each change.
  *
- * A change is about the key located last; `record`, `slot` and `hash` say which, so that finding a key and then
- * changing it looks it up once. Before a record or its collection changes, `beforeChange` is called.
+ * A change applies to the key located last, which `record`, `slot` and `hash` identify, so reading and then changing a
+ * key needs only one lookup. Call `beforeChange` before a record or its collection changes.
  *
- * Invariants: a record is in the table of its key's slot; a collection without elements does not exist; what is
- * recorded is noted for undo as long as its batch can be undone.
+ * Invariants: a record is in the table of its key's slot; no collection except a stream is empty; every recorded change
+ * has undo data as long as its batch is undoable.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -55,7 +55,7 @@ import type { TypeStore } from './types/type-store.ts';
 import { Values } from './values.ts';
 import type { Watches } from './watches.ts';
 
-/** Keys up to this length that are not there are remembered for a command. */
+/** The lookup of an absent key is cached within a command if the key is at most this long. */
 const MOST_REMEMBERED_BYTES = 64;
 const NONE = new Uint8Array(0);
 
@@ -65,7 +65,7 @@ export class Store implements TypeStore {
   readonly accessTimes = new AccessTimes(this.arena);
   readonly table: Table;
   readonly values: Values;
-  /** Reads records apart from where commands stand. */
+  /** Reads records without disturbing the cursors that commands use. */
   readonly reader: RecordReader;
   readonly limits = defaultLimits();
   readonly hazards = new Hazards();
@@ -73,7 +73,7 @@ export class Store implements TypeStore {
   readonly conflicts = new Conflicts();
   watches: Watches;
   readonly events = new KeyEvents();
-  /** The large values that the running walk is handing out. */
+  /** The large values that the running snapshot scan is emitting. */
   readonly large: LargeValues = new LargeValues(this);
   readonly discards: Discards;
   readonly undo: UndoLog;
@@ -87,33 +87,33 @@ export class Store implements TypeStore {
   readonly recorder = new EffectWriter(this.effects);
   index: SlotIndex;
   /**
-   * Of the keys that lie aside (transfer/staged-keys.ts), null when there are none; while these are changed, the other
-   * index.
+   * The index of the staged keys (transfer/staged-keys.ts), or null if there are none. While staged keys are being
+   * changed, the two indexes are swapped and this is the main one.
    */
   beside: SlotIndex | null = null;
-  /** Effects are recorded; true on a primary. */
+  /** Whether effects are recorded; true on a primary. */
   recording = true;
-  /** Changed keys become hazards; no reply waits for one where replies do not wait for commits. */
+  /** Whether changed keys become hazards. False if replies do not wait for commits. */
   notesHazards = true;
   awaitedBatch = 0;
   /** Shard time, in milliseconds since the Unix epoch. */
   nowMs = 0;
 
-  // Of the key located last.
-  /** 0 when it is not there. */
+  // The following fields describe the key located last.
+  /** 0 if the key does not exist. */
   record = 0;
   slot = 0;
   hash = 0;
-  /** Its encoding, after {@link openForChange}. */
+  /** The key's encoding, set by {@link openForChange}. */
   encoding = 0;
-  /** What it was is to be noted for an undo, after {@link openForChange}. */
+  /** Whether the change must record undo data, set by {@link openForChange}. */
   keeping = false;
 
   #openBatch = 1;
   #keyBytes: Uint8Array = NONE;
   #keyStart = 0;
   #keyEnd = 0;
-  /** The key of some record, as it lies there. */
+  /** A reusable range that points to a record's key in the arena. */
   readonly #ownKey = new ByteRange();
   readonly #absentKey = new DataView(new ArrayBuffer(MOST_REMEMBERED_BYTES));
 
@@ -142,15 +142,15 @@ export class Store implements TypeStore {
     this.undo.openBatch(index);
   }
 
-  /** The key located last is not remembered any more: its bytes, or records, have moved. */
+  /** Invalidates the cached lookup, because the key's bytes or records have moved. */
   forget(): void {
     this.#keyBytes = NONE;
   }
 
-  // Finding
+  // Lookups
 
   /**
-   * Goes to the key bytes[start, end), expired or not, and returns its record, or 0 if it does not exist. Throws if the
+   * Locates the key bytes[start, end), expired or not, and returns its record, or 0 if it does not exist. Throws if the
    * key is not admitted for the running command (admitted-keys.ts).
    */
   locate(bytes: Uint8Array, start: number, end: number): number {
@@ -173,7 +173,7 @@ export class Store implements TypeStore {
     return record;
   }
 
-  /** Goes to a record that is in the index, in the table of this slot. */
+  /** Makes a record in this slot's table the key located last. */
   goTo(record: number, slot: number): void {
     const key = this.#ownKey;
     this.records.keyOf(record, key);
@@ -183,13 +183,13 @@ export class Store implements TypeStore {
     this.hash = this.table.hashOf(key.bytes, key.start, key.end);
   }
 
-  /** The root of the collection that the key is; 0 when it is not there. */
+  /** Locates the key and returns the root of its collection, or 0 if the key does not exist. */
   locateRoot(bytes: Uint8Array, start: number, end: number): number {
     const record = this.locate(bytes, start, end);
     return record === 0 ? 0 : this.records.rootOf(record);
   }
 
-  /** Does the array hold the same key as when it was located? A buffer may have been filled anew. */
+  /** True if the bytes still hold the key that was located. The buffer may have been overwritten since. */
   #isSame(bytes: Uint8Array, start: number, end: number): boolean {
     const { record } = this;
     const view = viewOf(bytes);
@@ -222,7 +222,10 @@ export class Store implements TypeStore {
 
   // Changing collections
 
-  /** Goes to the key, making it of this type when it is not there, to change it; the root of its collection. */
+  /**
+   * Locates the key for a change and returns the root of its collection. Creates an empty one if the key does not
+   * exist.
+   */
   openForChange(key: Uint8Array, start: number, end: number, type: CollectionType): number {
     const record = this.locate(key, start, end);
     if (record === 0) return this.#makeCollection(key, start, end, type);
@@ -231,7 +234,7 @@ export class Store implements TypeStore {
     return this.records.rootOf(record);
   }
 
-  /** The record located last is about to be changed. */
+  /** Must be called before the record located last is changed. */
   beforeChange(): void {
     const { record } = this;
     this.encoding = this.records.encodingOf(record);
@@ -240,7 +243,7 @@ export class Store implements TypeStore {
     if (this.walk.active) this.walk.beforeChange(record);
   }
 
-  /** The collection of the record located last was changed and is at `root`. As {@link changedKey}. */
+  /** Like {@link changedKey}, after a change to the collection of the key located last. `root` is its new root. */
   changed(root: number): boolean {
     const { record } = this;
     this.records.setRootOf(record, root);
@@ -248,9 +251,7 @@ export class Store implements TypeStore {
     return this.changedKey();
   }
 
-  /**
-   * As {@link changed}, but who watches the key, or waits for it, does not hear of it: it is about groups of a stream.
-   */
+  /** Like {@link changed}, but does not notify watchers or blocked clients. Used for a stream's consumer groups. */
   changedAside(root: number): boolean {
     this.records.setRootOf(this.record, root);
     this.accessTimes.touch(this.record);
@@ -258,7 +259,7 @@ export class Store implements TypeStore {
     return this.note();
   }
 
-  /** Of the record located last, after {@link beforeChange}. */
+  /** Sets the encoding of the record located last. Call {@link beforeChange} first. */
   setEncoding(encoding: number): void {
     if (encoding === this.encoding) return;
     this.records.setEncodingOf(this.record, encoding);
@@ -276,7 +277,7 @@ export class Store implements TypeStore {
 
   // Changing records
 
-  /** A record in no index, without expiry, of a collection that is new. */
+  /** Allocates an unlinked record, without expiry, for a new collection. */
   makeCollectionRecord(
     key: Uint8Array,
     start: number,
@@ -299,7 +300,10 @@ export class Store implements TypeStore {
     return record;
   }
 
-  /** A record in no index, without expiry, whose value is not written yet; at least `room` bytes for that. */
+  /**
+   * Allocates an unlinked record without expiry. Its value is not written yet and has at least `room` bytes of
+   * capacity.
+   */
   makeRecord(
     key: Uint8Array,
     start: number,
@@ -317,7 +321,7 @@ export class Store implements TypeStore {
     return this.records.make(head, key, start, end, valueLength, room);
   }
 
-  /** Puts a record into the index under the key located last, which is not there. */
+  /** Inserts a record into the index under the absent key located last. */
   insert(record: number): void {
     const { index, slot } = this;
     this.table.insert(index.rootOf(slot), this.hash, record);
@@ -327,7 +331,7 @@ export class Store implements TypeStore {
     if (this.events.classes !== 0 && this.recording) this.#tellNew();
   }
 
-  /** Puts a record in the place of the one located last; the expiry goes on. */
+  /** Replaces the record located last, keeping its expiry. */
   replace(record: number): void {
     const old = this.record;
     this.table.replace(this.index.rootOf(this.slot), this.hash, old, record);
@@ -347,15 +351,15 @@ export class Store implements TypeStore {
     this.record = record;
   }
 
-  /** Neither the record located last nor a field of it expires any more. */
+  /** Removes the record located last from the expiry heap. */
   #leaveHeap(): void {
     this.setExpiry(0);
-    // that of a field
+    // A hash with field expiry may still be in the heap.
     const place = this.records.heapPlaceOf(this.record);
     if (place !== 0) this.index.heap.remove(place - 1);
   }
 
-  /** Gives the record located last an expiry, in milliseconds since the Unix epoch; 0 for never. */
+  /** Sets the expiry of the record located last, in milliseconds since the Unix epoch; 0 for never. */
   setExpiry(expiresAtMs: number): void {
     const { index, record, slot } = this;
     const place = this.records.heapPlaceOf(record);
@@ -375,7 +379,7 @@ export class Store implements TypeStore {
     }
   }
 
-  /** As {@link setExpiry}, of a hash whose fields may expire. */
+  /** Like {@link setExpiry}, for a hash with field expiry. */
   #setTimedExpiry(expiresAtMs: number): void {
     const { index, record, slot, records } = this;
     const had = records.timeOf(record, KEY_TIME_AT) === 0 ? 0 : 1;
@@ -386,7 +390,10 @@ export class Store implements TypeStore {
     this.scheduleFields(record, 0);
   }
 
-  /** Puts such a hash into the heap by what is due first: the key, or a field; none of these before a time. */
+  /**
+   * Schedules a hash with field expiry in the heap, at the earlier of the key's and the fields' time. Fields are not
+   * scheduled before `notBeforeMs`.
+   */
   scheduleFields(record: number, notBeforeMs: number): void {
     const { records } = this;
     const { heap } = this.index;
@@ -404,7 +411,7 @@ export class Store implements TypeStore {
     }
   }
 
-  /** Removes the key located last, which is there. True when the effect is to be recorded. */
+  /** Removes the existing key located last. Returns true if the caller must record the effect. */
   removeLocated(): boolean {
     this.beforeChange();
     if (this.watches.hears(this.hash)) this.#tellWatches(false);
@@ -415,7 +422,7 @@ export class Store implements TypeStore {
     return this.note();
   }
 
-  /** The keyspace itself removes the key located last, which is there: logs this effect, and tells of the event. */
+  /** Removes the existing key located last because it expired or was evicted. Records `effect` and raises `event`. */
   removeFor(effect: number, event: KeyEvent): void {
     const { events, record } = this;
     if (this.recording) this.recordKey(effect);
@@ -430,7 +437,7 @@ export class Store implements TypeStore {
     events.raise(event, name, 0, name.length);
   }
 
-  /** Puts back a record that was taken out, with this expiry, in the place of what has its key now. */
+  /** Reinserts an unlinked record with this expiry, replacing any key of the same name. */
   restore(record: number, expiresAtMs: number): void {
     const key = this.#ownKey;
     this.records.keyOf(record, key);
@@ -441,7 +448,7 @@ export class Store implements TypeStore {
     this.changedKey();
   }
 
-  /** Takes the record located last out of index and heap; the key is not there any more. */
+  /** Unlinks the record located last from the index and the heap, and returns it. */
   takeOut(): number {
     const { index, record, slot } = this;
     this.#leaveHeap();
@@ -454,14 +461,16 @@ export class Store implements TypeStore {
     return record;
   }
 
-  /** The key located last, which is there, has been changed. True when the effect is to be recorded. */
+  /**
+   * Must be called after the existing key located last has changed. Returns true if the caller must record the effect.
+   */
   changedKey(): boolean {
     this.digest.markKey(this.slot, this.hash);
     if (this.watches.hears(this.hash)) this.#tellWatches(true);
     return this.note();
   }
 
-  /** The key located last has an effect: makes it a hazard. True when the effect is to be recorded. */
+  /** Raises a hazard on the key located last. Returns true if the caller must record the effect. */
   note(): boolean {
     if (!this.recording) return false;
     if (this.notesHazards) this.hazards.raise(this.hash, this.#openBatch);
@@ -469,7 +478,7 @@ export class Store implements TypeStore {
     return true;
   }
 
-  /** Notes for an undo that the key was not there before. */
+  /** Writes an undo row that deletes the key, which did not exist before. */
   keepAbsence(key: Uint8Array, start: number, end: number): void {
     if (!this.recording || !this.undo.possible) return;
     this.undo.encoding = 0;
@@ -477,7 +486,9 @@ export class Store implements TypeStore {
     this.undo.end();
   }
 
-  /** Goes to the next key that is past its time; `record` is 0 if it is of a slot that was dropped. */
+  /**
+   * Locates the next key that is due, or returns false if there is none. `record` is 0 if the key's slot was dropped.
+   */
   goToDue(nowMs: number): boolean {
     const { heap } = this.index;
     if (heap.size === 0 || heap.timeAt(0) >= nowMs) return false;
@@ -499,7 +510,7 @@ export class Store implements TypeStore {
     this.recorder.begin(op, this.#ownKey.bytes, this.#ownKey.start, this.#ownKey.end);
   }
 
-  /** Forgets all keys and libraries, and what was kept of them. */
+  /** Discards all keys and libraries, with their undo data. */
   clear(): void {
     this.walk.forget();
     this.undo.forget();
@@ -513,7 +524,7 @@ export class Store implements TypeStore {
     this.forget();
   }
 
-  /** Nothing in the arena is in use but an empty index: all memory is given back. */
+  /** Releases all arena memory and creates an empty index. Nothing in the arena may be in use. */
   startAnew(): void {
     this.discards.clear();
     this.large.forget();
@@ -529,7 +540,7 @@ export class Store implements TypeStore {
     events.replacing = false;
   }
 
-  /** Tells of an event on the key of the record located last. */
+  /** Raises an event on the key located last. */
   raise(event: KeyEvent): void {
     const key = this.#ownKey;
     this.records.keyOf(this.record, key);

@@ -14,7 +14,10 @@ interface DroppedTables {
   readonly hash: number;
 }
 
-/** The first record of the heap, whose key was located last, is of a table that was put aside: it leaves the heap. */
+/**
+ * Removes the top record from the expiry heap and keeps its time with its dropped table. Its key must be the one
+ * located last.
+ */
 export function letGoFirst(store: DroppedTables, key: ByteRange): void {
   const { table, undo, slot, hash } = store;
   const { heap } = store.index;

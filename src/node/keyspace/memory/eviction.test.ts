@@ -10,7 +10,7 @@ function follow(keyspace: Keyspace, policy: EvictionPolicy, decayMinutes = 1): v
   keyspace.eviction.rules = { policy, samples: 5, logFactor: 10, decayMinutes };
 }
 
-/** Keys `0` to `KEYS - 1`; every second one expires, the lower the sooner. */
+/** Creates keys `0` to `KEYS - 1`. Even keys expire, and lower keys expire sooner. */
 function filled(policy: EvictionPolicy): Driver {
   const driver = new Driver('primary');
   const { keyspace } = driver;
@@ -27,19 +27,19 @@ function isThere(driver: Driver, i: number): boolean {
   return driver.keyspace.peek(name, 0, name.length) !== 'none';
 }
 
-/** Evicts about this share of what there is; the numbers of the keys that went. */
+/** Evicts about this share of the used memory and returns the numbers of the evicted keys. */
 function evict(driver: Driver, share: number): number[] {
   const { keyspace } = driver;
   const limit = keyspace.memoryBytes * (1 - share);
   expect(keyspace.evictSlice(limit, Infinity)).toBe(true);
   expect(keyspace.memoryBytes).toBeLessThanOrEqual(limit);
-  // no more than was missing
+  // It evicts no more than necessary.
   expect(keyspace.memoryBytes).toBeGreaterThan(limit - 1000);
   return Array.from({ length: KEYS }, (_, i) => i).filter((i) => !isThere(driver, i));
 }
 
 for (const policy of EVICTION_POLICIES.filter((name) => name !== 'noeviction')) {
-  test(`${policy} evicts what is missing, though nothing is committed, and replicas do the same`, () => {
+  test(`${policy} evicts just enough without waiting for a commit, and replicas delete the same keys`, () => {
     const driver = filled(policy);
     const { keyspace } = driver;
     keyspace.committed(keyspace.openBatch);
@@ -60,7 +60,7 @@ for (const policy of EVICTION_POLICIES.filter((name) => name !== 'noeviction')) 
   });
 }
 
-test('when no key may go, that is said, and all others stay', () => {
+test('eviction reports failure if no key is evictable, and keeps the other keys', () => {
   const driver = filled('volatile-lru');
   const { keyspace } = driver;
   expect(keyspace.evictSlice(0, Infinity)).toBe(false);
@@ -73,18 +73,18 @@ test('when no key may go, that is said, and all others stay', () => {
   expect(keyspace.size).toBe(0);
 });
 
-test('volatile-ttl evicts what would end first', () => {
+test('volatile-ttl evicts the keys that expire first', () => {
   const gone = evict(filled('volatile-ttl'), 0.25);
   expect(gone).toEqual(gone.map((_, at) => at * 2));
 });
 
-test('no more keys go at once than is said', () => {
+test('one slice evicts no more keys than its limit', () => {
   const { keyspace } = filled('allkeys-random');
   expect(keyspace.evictSlice(0, 200)).toBe(true);
   expect(keyspace.size).toBe(KEYS - 200);
 });
 
-/** Uses the keys from `from` to `to`, `times` times. */
+/** Accesses each of the keys from `from` to `to` this many `times`. */
 function use({ keyspace }: Driver, from: number, to: number, times = 1): void {
   for (let i = from * times; i < to * times; i++) {
     const name = new TextEncoder().encode(String(Math.floor(i / times)));
@@ -93,21 +93,21 @@ function use({ keyspace }: Driver, from: number, to: number, times = 1): void {
 }
 
 for (const policy of ['allkeys-lru', 'volatile-lru'] as const) {
-  test(`${policy} spares what was used lately`, () => {
+  test(`${policy} keeps recently used keys`, () => {
     const driver = filled(policy);
     for (let from = 0; from < KEYS; from += KEYS / 40) {
       driver.keyspace.nowMs += 5000;
       use(driver, from, from + KEYS / 40);
     }
     const gone = evict(driver, 0.1);
-    // of the half that was used last
+    // Evicted keys from the more recently used half.
     const late = gone.filter((i) => i >= KEYS / 2);
     expect(late.length).toBeLessThan(gone.length / 20);
   });
 }
 
 for (const policy of ['allkeys-lfu', 'volatile-lfu'] as const) {
-  test(`${policy} spares what is used often, whenever that was`, () => {
+  test(`${policy} keeps frequently used keys, even if others were used more recently`, () => {
     const driver = filled(policy);
     use(driver, 0, KEYS / 2, 60);
     driver.keyspace.nowMs += 30_000;
@@ -118,7 +118,7 @@ for (const policy of ['allkeys-lfu', 'volatile-lfu'] as const) {
   });
 }
 
-test('a count of uses grows ever more rarely, and shrinks with time', () => {
+test('the LFU counter grows logarithmically and decays over time', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   keyspace.nowMs = 1_000_000_000;
@@ -137,7 +137,7 @@ test('a count of uses grows ever more rarely, and shrinks with time', () => {
   const many = count();
   expect(many).toBeGreaterThan(30);
   expect(many).toBeLessThan(80);
-  // a new value is another use
+  // Setting a new value counts as an access.
   driver.set('0', 'another value, which is longer');
   expect(count()).toBeGreaterThanOrEqual(many);
   const before = count();
@@ -145,7 +145,7 @@ test('a count of uses grows ever more rarely, and shrinks with time', () => {
   expect(count()).toBe(before - 5);
 });
 
-test('a hash of which only fields expire is not volatile', () => {
+test('a hash with only field expiry is not volatile', () => {
   const driver = filled('volatile-ttl');
   const { keyspace } = driver;
   const key = new TextEncoder().encode('hash');

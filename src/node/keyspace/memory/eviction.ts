@@ -1,10 +1,10 @@
 /**
- * Which keys go when memory ends (`maxmemory-policy`). A primary deletes them and logs that as it does any delete, so
- * replicas never choose.
+ * Chooses the keys to evict when memory is full (`maxmemory-policy`). The primary deletes them and logs ordinary delete
+ * effects, so replicas never choose.
  *
- * Of some keys by chance those that are used least are remembered, and the worst of all remembered goes, if it has not
- * been used since: so a few samples for each eviction come near to the order of all keys. They are remembered by slot
- * and hash, since records move. Nothing is allocated.
+ * Random samples feed a small pool of the best candidates. The best candidate is evicted unless it was accessed since
+ * it was sampled. A few samples per eviction thus approximate the order of all keys. The pool identifies keys by slot
+ * and hash, because records can move. Eviction allocates nothing.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { Prng } from '#base/prng.ts';
@@ -26,23 +26,23 @@ export const EVICTION_POLICIES = [
 
 export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
 
-/** Keys that are remembered. */
+/** Size of the candidate pool. */
 const REMEMBERED = 16;
-/** How many keys each slot has is looked at once in so many samples. */
+/** The key counts of the slots are refreshed after this many samples. */
 const SAMPLES_BY_ONE_COUNT = 4096;
-/** Slots that have become empty, and records of slots that are gone, are passed over. */
+/** Limit on retries, which skip slots that have become empty and records of dropped slots. */
 const MOST_ATTEMPTS = 64;
 
 export interface EvictionRules {
   readonly policy: EvictionPolicy;
-  /** Keys that are looked at for each that goes. */
+  /** Number of keys that are sampled for each eviction. */
   readonly samples: number;
   /** `lfu-log-factor` and `lfu-decay-time`: see access-times.ts. */
   readonly logFactor: number;
   readonly decayMinutes: number;
 }
 
-/** Is this, which somebody has written, a policy? */
+/** True if `name` is a valid eviction policy. */
 export function isEvictionPolicy(name: string): name is EvictionPolicy {
   return (EVICTION_POLICIES as readonly string[]).includes(name);
 }
@@ -68,16 +68,16 @@ export class Eviction {
   #samples = 5;
   readonly #random: Prng;
   #policy: EvictionPolicy = 'noeviction';
-  /** Only keys with an expiry go. */
+  /** If true, only keys with an expiry are evicted. */
   #onlyVolatile = false;
 
-  // The remembered keys, by how much they are out of use, the worst last.
+  // The candidate pool, sorted by eviction score. The last entry is evicted first.
   readonly #disuses = new Float64Array(REMEMBERED);
   readonly #slots = new Int32Array(REMEMBERED);
   readonly #hashes = new Int32Array(REMEMBERED);
   #count = 0;
 
-  /** How many keys there are in a slot and all before it, as of some samples ago. */
+  /** Cumulative key counts by slot, as of the last refresh. */
   readonly #sums = new Int32Array(TABLE_COUNT);
   #index: SlotIndex | null = null;
   #samplesLeft = 0;
@@ -88,14 +88,14 @@ export class Eviction {
   readonly #place = new Int32Array(1);
   readonly #hash = new Int32Array(1);
 
-  /** @param statistics counts the keys that went. */
+  /** @param statistics counts the evicted keys. */
   constructor(store: EvictionStore, statistics: { evicted: number }, seed: number) {
     this.#store = store;
     this.#statistics = statistics;
     this.#random = new Prng(seed);
   }
 
-  /** No key may go. */
+  /** True under the `noeviction` policy. */
   get isOff(): boolean {
     return this.#policy === 'noeviction';
   }
@@ -112,7 +112,7 @@ export class Eviction {
     accessTimes.counting = policy.endsWith('lfu');
   }
 
-  /** Deletes up to `most` keys, until all take no more than `limitBytes`; false when there is none that may go. */
+  /** Evicts up to `most` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
   slice(limitBytes: number, most: number): boolean {
     const { memory } = this.#store;
     for (let left = most; left > 0 && memory.usedBytes > limitBytes; left--) {
@@ -128,7 +128,7 @@ export class Eviction {
     return true;
   }
 
-  /** Goes to the record that is to go; 0 when there is none. */
+  /** Locates and returns the record to evict; 0 if there is none. */
   #choose(): number {
     const { index } = this.#store;
     const keyCount = index.size - index.counts[PLACES_TABLE];
@@ -159,13 +159,13 @@ export class Eviction {
     while (store.goToDue(Infinity)) {
       if (store.record === 0) continue;
       if (store.expiryOf(store.record) !== 0) return store.record;
-      // of this one only fields expire, and it stays the first
+      // This hash has only field expiry and would stay at the top of the heap.
       break;
     }
     return this.#goToWorst();
   }
 
-  /** Goes to a record; false when its slot was dropped: then it is in the heap, and nowhere else. */
+  /** Locates a record. Returns false if its slot was dropped, so that it remains only in the heap. */
   #goTo(record: number): boolean {
     const store = this.#store;
     const key = this.#key;
@@ -187,7 +187,7 @@ export class Eviction {
     return 0;
   }
 
-  /** The record in the slot whose key has this hash, 0 when there is none that may go. */
+  /** Returns the evictable record with this key hash in the slot, or 0. */
   #find(slot: number, hash: number): number {
     const { table, index } = this.#store;
     this.#place[0] = index.rootOf(slot);
@@ -203,7 +203,9 @@ export class Eviction {
     return this.#store.accessTimes.disuseOf(record);
   }
 
-  /** Takes the place of a remembered one that is used more, unless it is remembered itself. */
+  /**
+   * Adds the record to the pool unless it is already there. In a full pool it replaces a candidate with a lower score.
+   */
   #remember(record: number): void {
     if (record === 0) return;
     const disuse = this.#disuseOf(record);
@@ -231,7 +233,7 @@ export class Eviction {
     this.#hashes[to] = this.#hashes[from];
   }
 
-  /** Some record that may go, each about as likely as any other; 0 for none. Its slot is in `#slot`. */
+  /** Returns an approximately uniform random evictable record, or 0. Sets `#slot` to its slot. */
   #sample(): number {
     const { table, index, records } = this.#store;
     const random = this.#random;
@@ -268,7 +270,7 @@ export class Eviction {
     this.#samplesLeft = SAMPLES_BY_ONE_COUNT;
     let sum = 0;
     for (let slot = 0; slot < TABLE_COUNT; slot++) {
-      // which place holds which database is no key, and stays
+      // The database map is not a client key and is never evicted.
       if (slot !== PLACES_TABLE) sum += index.counts[slot];
       this.#sums[slot] = sum;
     }

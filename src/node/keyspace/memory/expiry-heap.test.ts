@@ -3,7 +3,7 @@ import { Prng } from '#base/prng.ts';
 import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { ExpiryHeap } from './expiry-heap.ts';
 
-test('the top is always the earliest, and every record knows its place', () => {
+test('the top is always the earliest time, and every record stores its heap position', () => {
   for (const seed of [1, 2]) {
     const random = new Prng(seed);
     const arena = new Arena();

@@ -1,9 +1,9 @@
 /**
- * When keys end: a heap of (time, record) with four children a node, so that what is due next is at its top and
- * nothing has to be looked for. Each record knows its place (word 1), so its time can be read and changed.
+ * A 4-ary min-heap of (expiry time, record). The next key to expire is at the top, so active expiry never searches.
+ * Each record stores its heap position (word 1), so its time can be read and changed.
  *
- * Pages of typed arrays: growing copies nothing. Invariants: no node is later than its children; word 1 of the
- * record at place p is p + 1.
+ * The heap is stored in pages of typed arrays, so growing copies nothing. Invariants: no node is later than its
+ * children; word 1 of the record at position p is p + 1.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
@@ -16,8 +16,8 @@ const PAGE_BYTES = PAGE_ENTRIES * 12;
 export class ExpiryHeap {
   size = 0;
   /**
-   * Whether its index is in use, or was flushed and may come back (an undo), or is only to be freed: its records
-   * go then without being taken out.
+   * The state of the heap's key index: in use (`live`), flushed but restorable by an undo (`kept`), or waiting to be
+   * freed (`dead`). Records of a dead index are freed without being removed from the heap.
    */
   use: 'live' | 'kept' | 'dead' = 'live';
   readonly #words: readonly Int32Array[];
@@ -32,12 +32,12 @@ export class ExpiryHeap {
     return this.#times.length * PAGE_BYTES;
   }
 
-  /** The time at a place, in milliseconds since the Unix epoch. */
+  /** The time at a position, in milliseconds since the Unix epoch. */
   timeAt(place: number): number {
     return this.#times[place >>> PAGE_SHIFT][place & PAGE_MASK];
   }
 
-  /** The mean of the times, estimated from some of many; 0 when there are none. */
+  /** The mean of the times, estimated from a sample; 0 if the heap is empty. */
   meanTime(): number {
     let sum = 0;
     const samples = Math.min(this.size, MOST_SAMPLED);
@@ -49,12 +49,12 @@ export class ExpiryHeap {
     return this.#records[place >>> PAGE_SHIFT][place & PAGE_MASK];
   }
 
-  /** The record at `place` has been moved in the arena; it says the place itself already. */
+  /** Updates the address of a record that moved in the arena. The new record must already store its position. */
   moved(place: number, record: number): void {
     this.#records[place >>> PAGE_SHIFT][place & PAGE_MASK] = record;
   }
 
-  /** Adds a record that has no expiry. */
+  /** Adds a record that is not in the heap yet. */
   insert(record: number, time: number): void {
     const place = this.size++;
     if (place >>> PAGE_SHIFT === this.#times.length) {
@@ -64,7 +64,7 @@ export class ExpiryHeap {
     this.#up(place, record, time);
   }
 
-  /** Takes over all that is in another heap: the smaller one is added to the larger. */
+  /** Moves all entries of another heap into this one. The smaller heap is inserted into the larger. */
   takeAll(other: ExpiryHeap): void {
     if (other.size > this.size) {
       [this.size, other.size] = [other.size, this.size];
@@ -79,14 +79,14 @@ export class ExpiryHeap {
     other.#records = [];
   }
 
-  /** Changes the time at a place. */
+  /** Changes the time at a position. */
   change(place: number, time: number): void {
     const record = this.recordAt(place);
     if (time < this.timeAt(place)) this.#up(place, record, time);
     else this.#down(place, record, time);
   }
 
-  /** Takes the record at a place out; it has no expiry then. */
+  /** Removes the record at a position, which then has no expiry. */
   remove(place: number): void {
     this.#setPlace(this.recordAt(place), 0);
     const last = --this.size;
@@ -96,7 +96,7 @@ export class ExpiryHeap {
       if (time < this.timeAt(place)) this.#up(place, record, time);
       else this.#down(place, record, time);
     }
-    // one page is kept in reserve, so that going to and fro over the edge of a page costs nothing
+    // Keep one spare page, so that growing and shrinking across a page boundary allocates nothing.
     const pages = ((last + PAGE_MASK) >>> PAGE_SHIFT) + 1;
     if (this.#times.length > pages) {
       this.#times.length = pages;

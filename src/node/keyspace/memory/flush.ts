@@ -1,6 +1,7 @@
 /**
- * FLUSHALL, FLUSHDB and slot drops: what goes is put aside as it is, in a step that does not depend on how much it is,
- * and freed in slices; or put back, when the change is undone. A walk goes on over what it has not passed of it.
+ * Implements FLUSHALL, FLUSHDB and slot drops. The affected tables are detached in a step whose cost does not depend on
+ * the number of keys. They are later freed in slices, or reattached if the change is undone. A running snapshot scan
+ * continues over the detached keys that it has not emitted yet.
  */
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -12,10 +13,10 @@ import type { Store } from '#node/keyspace/store.ts';
 
 const NO_KEYS = new Int32Array(TABLE_COUNT);
 
-/** Deletes all keys; every key, there or not, becomes a hazard. */
+/** Deletes all keys. Every key, present or absent, becomes a hazard. */
 export function flushAll(store: Store): void {
   store.watches.manyChanged();
-  // keys aside may be taken that this has deleted already: they go where the others are
+  // Keep even an empty index if keys are staged: an import that precedes this flush in the log adds its keys to it.
   if (store.index.size > 0 || (store.recording && store.beside !== null)) putAsideAll(store);
   if (!store.recording) return;
   if (!store.undo.possible) {
@@ -39,7 +40,7 @@ function putAsideAll(store: Store): void {
   putAside(store, partOf(store, index, deadBytes));
 }
 
-/** All of an index. */
+/** Describes a whole key index as a dropped part. */
 function partOf({ openBatch: number }: Store, index: SlotIndex, deadBytes: number): DroppedPart {
   const { roots: root, counts, expiring, heap } = index;
   return { number, index, first: 0, root, counts, expiring, heap, due: [], deadBytes };
@@ -52,7 +53,7 @@ export function dropSlot(store: Store, slot: number): number {
   return count;
 }
 
-/** Deletes all keys of the database in this place. */
+/** Deletes all keys of a physical database. */
 export function dropDatabase(store: Store, place: number): void {
   dropTables(store, SLOT_COUNT + place, firstTableOf(place), endOfTables(place));
   if (!store.recording) return;
@@ -66,7 +67,7 @@ export function applyDrop(store: Store, number: number): void {
   else dropDatabase(store, number - SLOT_COUNT);
 }
 
-/** Deletes all keys in these tables; `number` is what the effect says. */
+/** Deletes all keys in these tables. `number` is the operand of the effect. */
 function dropTables(store: Store, number: number, first: number, end: number): number {
   const { index } = store;
   const count = countOf(index, first, end);
@@ -83,9 +84,8 @@ function dropTables(store: Store, number: number, first: number, end: number): n
 }
 
 /**
- * Lets the keys in these tables of an index go, without a change that is recorded or can be undone; returns how many
- * there were.
- * @param bytes that all keys of the index take.
+ * Frees the keys in these tables of an index, without recording an effect or undo data. Returns their number.
+ * @param bytes the memory of all keys in the index.
  */
 export function letTablesGo(
   store: Store,
@@ -101,11 +101,11 @@ export function letTablesGo(
   return count;
 }
 
-/** Deletes the keys of slots that are another shard's now: see `KeyspaceCore.dropSlots`. */
+/** Deletes the keys of slots that another shard now owns. See `KeyspaceCore.dropSlots`. */
 export function dropGivenAway(store: Store, first: number, last: number): number {
   const { index, memory, undo, watches } = store;
   watches.manyChanged();
-  // an undo of a FLUSHALL does not bring them back
+  // Undoing a FLUSHALL must not restore these keys.
   for (const part of undo.parts) {
     if (part.index === null) continue;
     const { index: flushed, deadBytes } = part;
@@ -134,7 +134,7 @@ export function dropStrays(store: Store, arriving: SlotIndex, first: number, las
   }
 }
 
-/** Puts these tables of an index, which have keys, aside; they take so many bytes. */
+/** Detaches these tables, which are not all empty, from an index. `deadBytes` is their memory size. */
 function takeOutTables(
   store: Store,
   index: SlotIndex,
@@ -160,8 +160,8 @@ function takeOutTables(
 }
 
 /**
- * The keys that lie aside in these slots become keys like any other. A FLUSHALL of a batch after `committed` comes
- * after that in the log: it has deleted them, and they come back when it is undone.
+ * Moves the staged keys of these slots into the keyspace. A FLUSHALL in a batch after `committed` follows the import in
+ * the log, so it deletes these keys too, and undoing it restores them.
  */
 export function takeIn(
   store: Store,
@@ -183,7 +183,7 @@ export function takeIn(
   }
 }
 
-/** The keys in these tables of an index go into the same of another, which are empty. */
+/** Moves these tables from one index to another, in which they must be empty. */
 function moveTables(
   store: Store,
   from: SlotIndex,
@@ -195,7 +195,7 @@ function moveTables(
   for (let slot = first; slot < end; slot++) {
     const count = from.counts[slot];
     if (count === 0) continue;
-    invariant(to.counts[slot] === 0, 'a table whose keys come from elsewhere is empty');
+    invariant(to.counts[slot] === 0, 'the destination table of moved keys is empty');
     copyRoot(store, from.rootOf(slot), to.rootOf(slot));
     table.initialize(from.rootOf(slot));
     to.setCounts(slot, count, from.expiring[slot]);
@@ -210,7 +210,7 @@ function moveTables(
   store.forget();
 }
 
-/** The keys of a slot, which are in `to` now, expire there. */
+/** Moves the heap entries of a slot whose keys were just moved to `to`. */
 function moveExpiries(
   { table, records }: Store,
   from: SlotIndex,
@@ -234,11 +234,11 @@ export function countOf({ counts }: SlotIndex, first: number, end: number): numb
   return count;
 }
 
-/** Undoes the newest {@link flushAll}: everything since has been undone. */
+/** Undoes the newest {@link flushAll}. All later changes must already be undone. */
 export function unflush(store: Store): void {
   const part = store.undo.takePart();
   invariant(part !== undefined && part.index !== null, 'a FLUSHALL that is undone was kept');
-  invariant(store.index.size === 0, 'what came after a FLUSHALL is undone first');
+  invariant(store.index.size === 0, 'changes after a FLUSHALL are undone first');
   store.discards.releasePart({ ...partOf(store, store.index, 0), number: 0 });
   part.heap.use = 'live';
   store.index = part.index;
@@ -257,7 +257,7 @@ export function undrop(store: Store): void {
   const { first } = part;
   const { length } = part.counts;
   for (let i = 0; i < length; i++) {
-    invariant(index.counts[first + i] === 0, 'what came after a drop is undone first');
+    invariant(index.counts[first + i] === 0, 'changes after a drop are undone first');
     copyRoot(store, part.root + i * (TABLE_ROOT_BYTES / 8), index.rootOf(first + i));
   }
   arena.free(part.root);
@@ -268,7 +268,7 @@ export function undrop(store: Store): void {
   tellWatches(store, first, first + length, true);
 }
 
-/** Keeps the part until it is committed, or lets it be freed. */
+/** Keeps the dropped tables for undo until their batch is committed, or queues them to be freed. */
 function putAside(store: Store, part: DroppedPart): void {
   if (store.recording && store.undo.possible) store.undo.keepPart(part);
   else store.discards.releasePart(part);
@@ -298,7 +298,7 @@ function setCounts(
   }
 }
 
-/** All keys in these tables were put back, or are to go: tells of those that are watched. */
+/** Notifies the watchers of keys in these tables, which were just restored or are about to be dropped. */
 function tellWatches(store: Store, first: number, end: number, areBack: boolean): void {
   const { watches } = store;
   if (!watches.any) return;

@@ -1,8 +1,9 @@
 /**
- * What is out of use and is to be freed. Small things are freed at once; large collections, the tables of
- * dropped slots and whole indexes (FLUSHALL) wait here and are freed in slices, so that nothing stops for them.
+ * Frees deleted data. Small values are freed immediately. Large collections, the tables of dropped slots and whole key
+ * indexes (FLUSHALL) are queued and freed in slices, so that they do not stall commands.
  *
- * Tables wait while a walk is on its way: it may not have passed them. So do large values that it is handing out.
+ * Tables are not freed while a snapshot scan runs, because it may not have emitted their keys yet. The same applies to
+ * large values that the scan is emitting.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';
@@ -14,41 +15,41 @@ import type { LargeValues } from '#node/keyspace/transfer/large-values.ts';
 import type { Values } from '#node/keyspace/values.ts';
 import type { ExpiryHeap } from './expiry-heap.ts';
 
-/** A collection of no more elements is freed at once. */
+/** A collection with at most this many elements is freed immediately. */
 const FREED_AT_ONCE = 64;
-/** Going to a table costs about as much as so many entries. */
+/** Opening a table costs about as much as this many entries. */
 const TABLE_COST = 4;
-/** Of every so many slots of a dead index one is looked at per unit of budget. */
+/** Skipping this many empty slots costs one unit of the budget. */
 const EMPTY_SLOTS_PER_UNIT = 16;
 
 interface DeadCollection {
   readonly type: CollectionType;
   root: number;
-  /** That it takes. */
+  /** Estimated memory size. */
   bytes: number;
 }
 
 export class Discards implements KeptReceiver {
-  /** A walk is on its way. */
+  /** True while a snapshot scan runs. */
   walking = false;
   readonly #arena: Arena;
   readonly #table: Table;
   readonly #values: Values;
   readonly #measured: Values;
   readonly #large: LargeValues;
-  /** Large ones; the last goes first. */
+  /** Large collections to free, last in first out. */
   readonly #collections: DeadCollection[] = [];
-  /** The sum of those bytes, which are estimates. */
+  /** The sum of their estimated sizes. */
   #collectionBytes = 0;
   readonly #parts: DroppedPart[] = [];
-  /** Where freeing of the first part is: its slot, and the cursor of the pass that frees the values. */
+  /** Progress in the first part: the slot, and the cursor of the pass that frees the values. */
   #slot = 0;
   #cursor = 0;
   #valuesFreed = false;
   #heap: ExpiryHeap | null = null;
   readonly #visit = (record: number): void => this.#freeValueOf(record);
 
-  /** @param measured for measuring, which goes over collections. */
+  /** @param measured separate cursors for measuring, which iterates over collections. */
   constructor(arena: Arena, table: Table, values: Values, measured: Values, large: LargeValues) {
     this.#measured = measured;
     this.#large = large;
@@ -61,7 +62,7 @@ export class Discards implements KeptReceiver {
     return this.#collections.length === 0 && this.#parts.length === 0;
   }
 
-  /** Bytes in the arena that belong to what waits here. */
+  /** Arena bytes that are waiting to be freed. */
   get deadBytes(): number {
     let bytes = this.#collectionBytes;
     for (const part of this.#parts) bytes += part.deadBytes;
@@ -74,7 +75,7 @@ export class Discards implements KeptReceiver {
     this.releaseBlock(record);
   }
 
-  /** Frees the block of a record, not its value if that is a collection. */
+  /** Frees the block of a record, but not its collection. */
   releaseBlock(record: number): void {
     if (!this.#large.takesOver(record)) this.#arena.free(record);
   }
@@ -84,12 +85,12 @@ export class Discards implements KeptReceiver {
     this.#parts.push(part);
   }
 
-  /** All that was in one heap is in another. */
+  /** Updates the queued parts after all entries of one heap were moved to another. */
   heapTaken(from: ExpiryHeap, to: ExpiryHeap): void {
     for (const part of this.#parts) if (part.heap === from) part.heap = to;
   }
 
-  /** Frees a collection that no record names. */
+  /** Frees a collection that no record refers to. */
   releaseCollection(type: CollectionType, root: number): void {
     if (this.#large.takesOver(root)) return;
     const rest = this.#values.freeSlice(type, root, FREED_AT_ONCE);
@@ -99,7 +100,7 @@ export class Discards implements KeptReceiver {
     this.#collectionBytes += bytes;
   }
 
-  /** Forgets everything: the arena has been cleared. */
+  /** Empties the queues after the arena was cleared. */
   clear(): void {
     this.#collections.length = 0;
     this.#collectionBytes = 0;
@@ -107,7 +108,7 @@ export class Discards implements KeptReceiver {
     this.#startPart();
   }
 
-  /** Frees about so many elements or records; true when there is more to free. */
+  /** Frees about `budget` elements or records. Returns true if more can be freed. */
   freeSlice(budget: number): boolean {
     let left = budget;
     const collections = this.#collections;
@@ -151,7 +152,7 @@ export class Discards implements KeptReceiver {
     }
     const done = this.#slot >= slots;
     if (done) this.#arena.free(part.root);
-    // what large collections take is counted with them from now on
+    // The bytes of queued large collections now count in `#collectionBytes`, not in the part.
     const after = this.#arena.usedBytes - this.#collectionBytes;
     part.deadBytes = Math.max(0, part.deadBytes - before + after);
     if (done) {

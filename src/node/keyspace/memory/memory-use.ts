@@ -1,8 +1,8 @@
 /**
- * The memory that keys and values take, as `maxmemory`, INFO and MEMORY USAGE see it; libraries of functions too.
+ * Accounts for the memory of keys, values and function libraries, for `maxmemory`, INFO and MEMORY USAGE.
  *
- * What is deleted or replaced counts as free at once, though its blocks stay in use until its batch is committed, a
- * walk has passed it, and the slices that free have come to it. How much that is of a large collection is estimated.
+ * Deleted or replaced data counts as free immediately. Its blocks stay allocated until its batch is committed, a
+ * running snapshot scan has emitted it, and lazy freeing has reached it. The size of a large collection is estimated.
  */
 import type { Arena } from '#node/data/arena.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
@@ -11,22 +11,25 @@ import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import type { Discards } from './lazy-free.ts';
 
-/** Share of the index: a slot of eight bytes in tables that are 40 to 80 % full. */
+/** A key's share of the index: an eight-byte entry in tables that are 40 to 80% full. */
 const INDEX_BYTES = 13;
-/** Elements that one command frees to get below the limit, in steps of so many: half a millisecond. */
+/** Elements that one command frees to get below the limit (about half a millisecond), and the step size. */
 const MOST_FREED = 2000;
 const FREED_IN_A_STEP = 50;
-/** What is out of use may take this part of the limit on top of it; beyond that a command frees as much as it must. */
+/** Deleted data may exceed the limit by this fraction. Beyond that, a command frees as much as necessary. */
 const DEAD_SHARE = 0.25;
-/** Besides, what was evicted: a small limit would be reached by what is on its way to the disks alone. */
+/** Extra allowance for evicted data. Without it, uncommitted evictions alone could exceed a small limit. */
 const DEAD_BYTES = 16 * 1024 * 1024;
 /**
- * Chunks that stay free for what is under way when writes are refused: a command of 1 GiB may take 256 of them, and a
- * replica is fragmented otherwise than its primary.
+ * Chunks that are still free when writes are refused, for work in progress: a 1 GiB command may need 256, and a
+ * replica's fragmentation differs from its primary's.
  */
 const SPARE_CHUNKS = 288;
 
-/** Below this nothing fits, as in Redis, which takes more when it is empty: a limit of 1 forbids to write. */
+/**
+ * Below this limit all writes are refused. This matches Redis, which uses more even when empty, so a limit of 1 forbids
+ * writes.
+ */
 const LEAST_LIMIT_BYTES = 1024;
 
 /** The most that keys and values may take together with those that are deleted but not freed yet. */
@@ -49,9 +52,9 @@ interface MemoryStore {
 
 export class MemoryUse {
   readonly #store: MemoryStore;
-  /** What an empty index takes. */
+  /** The arena bytes of an empty key index. */
   readonly #emptyBytes: number;
-  /** What is counted in the arena and belongs to no key, less what keys aside take outside of it. */
+  /** Arena bytes that belong to no key, minus the memory that staged keys use outside the arena. */
   #baseBytes: number;
 
   constructor(store: MemoryStore) {
@@ -60,7 +63,7 @@ export class MemoryUse {
     this.#baseBytes = this.#emptyBytes;
   }
 
-  /** Keys aside, which count as all others do, have changed. */
+  /** Updates the accounting after the staged keys changed. They count like all other keys. */
   besideChanged(): void {
     const { arena, beside } = this.#store;
     this.#baseBytes = this.#emptyBytes;
@@ -68,34 +71,34 @@ export class MemoryUse {
     this.#baseBytes += arena.capacity(beside.roots) - beside.heap.memoryBytes;
   }
 
-  /** What so many keys in use take, about. */
+  /** Estimates the memory of `count` live keys. */
   ofKeys(count: number): number {
     const { arena, index, beside } = this.#store;
     const all = index.size + (beside === null ? 0 : beside.size);
     return Math.floor((arena.usedBytes - this.deadBytes) * (count / all));
   }
 
-  /** All that is not free, in bytes. */
+  /** All allocated bytes, including deleted data that is not freed yet. */
   get heldBytes(): number {
     const { arena, index, libraries } = this.#store;
     return arena.usedBytes + index.heap.memoryBytes + libraries.bytes - this.#baseBytes;
   }
 
-  /** What of it is out of use. */
+  /** Bytes of deleted data that is not freed yet. */
   get deadBytes(): number {
     const { discards, undo, large } = this.#store;
     return discards.deadBytes + undo.deadBytes + large.deadBytes;
   }
 
-  /** What keys and values take, in bytes. */
+  /** Bytes of live keys and values. */
   get usedBytes(): number {
     return Math.max(0, this.heldBytes - this.deadBytes);
   }
 
   /**
-   * Do keys and values take no more than `limitBytes`? Asked before each command that takes memory: what is out of
-   * use is freed here when no more may be held, so that writers cannot outrun the slices. Whatever the limit, they must
-   * leave room in what the arena can address.
+   * True if keys and values use at most `limitBytes`. Called before each command that allocates memory. If too much
+   * memory is held, it frees deleted data itself, so that writers cannot outpace the background slices. Regardless of
+   * the limit, it returns false if the arena is running out of addresses.
    */
   isWithin(limitBytes: number): boolean {
     if (limitBytes < LEAST_LIMIT_BYTES) return false;
@@ -112,10 +115,7 @@ export class MemoryUse {
     return this.usedBytes <= limitBytes && this.heldBytes <= mostHeld;
   }
 
-  /**
-   * May more be taken though keys had to be evicted for it? What those took may still be held until their batch is
-   * committed.
-   */
+  /** True if a command may allocate after evicting keys. The evicted data may be held until its batch is committed. */
   mayGoOn(limitBytes: number): boolean {
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
     return this.heldBytes <= mostHeldBytes(limitBytes);

@@ -7,7 +7,7 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 import { Watches } from '#node/keyspace/watches.ts';
 
-/** Everything up to now is committed. */
+/** Commits all changes so far. */
 function commit({ keyspace }: Driver): void {
   const index = keyspace.openBatch;
   keyspace.effects.clear();
@@ -15,7 +15,7 @@ function commit({ keyspace }: Driver): void {
   keyspace.committed(index);
 }
 
-test('compaction gives scattered memory back and changes nothing else', () => {
+test('compaction releases fragmented memory and changes no data', () => {
   const seed = 5;
   const random = new Prng(seed);
   const driver = new Driver('primary');
@@ -36,7 +36,7 @@ test('compaction gives scattered memory back and changes nothing else', () => {
   const { memoryBytes } = keyspace;
   expect(keyspace.reservedBytes).toBeGreaterThan(memoryBytes * 2.5);
   for (let changes = 0; keyspace.compactSlice(500); changes++) {
-    // commands run in between
+    // Commands run between the slices.
     driver.set(`new ${changes % 10}`, text);
     driver.delete(`new ${(changes + 5) % 10}`);
     commit(driver);
@@ -83,7 +83,7 @@ test('a large collection that is deleted counts as free at once and is freed in 
   expect(keyspace.memoryBytes).toBe(0);
 });
 
-test('what is deleted or replaced counts as free before it is committed', () => {
+test('deleted or replaced data counts as free before it is committed', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const value = 'v'.repeat(100_000);
@@ -100,7 +100,7 @@ test('what is deleted or replaced counts as free before it is committed', () => 
   expect(keyspace.memoryBytes).toBeGreaterThan(one * 20);
 });
 
-test('writers at the limit free what was deleted themselves', () => {
+test('at the limit, writers free deleted data themselves', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('kept', 'v');
@@ -110,7 +110,7 @@ test('writers at the limit free what was deleted themselves', () => {
     for (const key of ['set', 'hash', 'zset', 'list']) driver.delete(key);
     commit(driver);
     expect(keyspace.isWithin(limit)).toBe(true);
-    // nothing is freed but by those who ask
+    // Only `isWithin` frees memory here.
     for (let i = 0; i < 1000; i++) {
       driver.set(`${round}:${i}`, 'v'.repeat(500));
       commit(driver);
@@ -124,7 +124,7 @@ test('writers at the limit free what was deleted themselves', () => {
   expect(keyspace.isWithin(limit)).toBe(false);
 });
 
-test('however much was deleted and is not freed yet, there is room at once', () => {
+test('writes are allowed immediately, however much deleted data is not freed yet', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('kept', 'v');
@@ -140,7 +140,7 @@ test('however much was deleted and is not freed yet, there is room at once', () 
   expect(keyspace.heldBytes).toBeLessThan(limit * 1.5);
 });
 
-test('FLUSHALL counts as freed at once, and leaves nothing behind', () => {
+test('flushed keys count as free immediately, and all their memory is eventually freed', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const changes = new RandomChanges(driver, new Prng(9), {
@@ -182,7 +182,7 @@ test('a string that grows piece by piece is copied a bounded number of times', (
   expect(keyspace.memoryBytes).toBe(0);
 });
 
-test('names of encodings are those of Redis 7.2, and mostly do not come back', () => {
+test('encoding names match Redis 7.2, and only lists return to a smaller encoding', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const names: string[] = [];
@@ -222,10 +222,10 @@ test('names of encodings are those of Redis 7.2, and mostly do not come back', (
   expect(names).toEqual(['listpack', 'skiplist', 'listpack', 'quicklist', 'listpack', 'quicklist']);
 });
 
-test('writes are refused before the arena has no address left, whatever maxmemory is', () => {
+test('writes are refused before the arena runs out of addresses, regardless of maxmemory', () => {
   const { arena, memory } = new Store([1, 2], new Watches());
   const blocks: number[] = [];
-  // memory that nobody touches is not taken from the system
+  // The system does not back memory that is never touched.
   while (memory.isWithin(Infinity)) blocks.push(arena.alloc(LARGEST_CLASS_BYTES + 1));
   expect(blocks.length).toBeGreaterThan(1700);
   for (let more = 0; more < 256; more++) blocks.push(arena.alloc(LARGEST_CLASS_BYTES + 1));
@@ -233,7 +233,7 @@ test('writes are refused before the arena has no address left, whatever maxmemor
   expect(memory.isWithin(Infinity)).toBe(true);
 });
 
-test('a limit of 1 forbids to write from the first key on', () => {
+test('a limit of 1 refuses writes even in an empty keyspace', () => {
   const { keyspace } = new Driver('primary');
   expect([keyspace.isWithin(1), keyspace.isWithin(100_000)]).toEqual([false, true]);
 });

@@ -9,7 +9,7 @@ function slotOf(key: string): number {
   return tableOf(fromLatin1(key), 0, key.length);
 }
 
-test('each slot has the bytes of its keys, and all together those that maxmemory counts', () => {
+test('each slot reports the size of its keys, and the sizes add up to the used memory', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 3000; i++) driver.set(`small:${i}`, 'x'.repeat(i % 300));
   for (let i = 0; i < 500; i++) driver.set(`{one}:${i}`, 'x'.repeat(2000));
@@ -28,7 +28,7 @@ test('each slot has the bytes of its keys, and all together those that maxmemory
   expect(text).toBeGreaterThanOrEqual(3000 * 400);
 });
 
-test('keys that come and go between the steps end it no later', () => {
+test('measuring ends even if keys are added and deleted between steps', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 2000; i++) driver.set(`{one}:${i}`, 'x');
   const sizes = driver.keyspace.measureSlots();

@@ -1,15 +1,15 @@
 /**
- * How many bytes the keys of each slot take. Nothing is kept of that while commands run: who wants to know has all keys
- * looked at, in steps between them. What changes meanwhile is counted or not, and large collections are estimated by a
- * part of them; `memoryBytes` of the keyspace is what all of it should come to.
+ * Measures how many bytes the keys of each slot use. Commands do not track this, so a measurement scans all keys, in
+ * steps between commands. Concurrent changes may or may not be counted, and large collections are estimated from a
+ * sample. The sizes should add up to about the keyspace's `memoryBytes`.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 
-/** The hashes of a slot are gone through in steps of so many keys. */
+/** Number of keys that one table scan call visits. */
 const KEYS_AT_A_TIME = 32;
-/** Looking at a large collection takes as long as at so many small keys. */
+/** Measuring a large collection takes as long as measuring this many small keys. */
 const LARGE_COST = 60;
 
 type SlotSizeStore = Pick<Store, 'index' | 'memory' | 'reader' | 'records' | 'table'>;
@@ -19,7 +19,7 @@ export class SlotSizes {
   readonly #store: SlotSizeStore;
   #slot = 0;
   #cursor = 0;
-  /** In small keys, of the step under way. */
+  /** The cost of the current step, in small keys. */
   #cost = 0;
   readonly #add = (record: number): void => {
     const { memory, reader, records } = this.#store;
@@ -33,12 +33,12 @@ export class SlotSizes {
     this.#store = store;
   }
 
-  /** The slots that are through, in percent. */
+  /** The percentage of slots that are measured. */
   get measuredPercentage(): number {
     return Math.floor((this.#slot / SLOT_COUNT) * 100);
   }
 
-  /** Looks at about so many keys; true when all have been looked at. */
+  /** Measures about `maxKeys` keys. Returns true when all slots are measured. */
   step(maxKeys: number): boolean {
     const { table, index } = this.#store;
     this.#cost = 0;

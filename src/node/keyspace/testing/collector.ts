@@ -1,4 +1,6 @@
-/** Puts together what a walk hands out, and complains about what comes twice or is not whole. */
+/**
+ * A snapshot scan visitor for tests. It reassembles the emitted values and throws if a key or element is emitted twice.
+ */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -25,7 +27,7 @@ interface Begun {
 }
 
 export class Collector implements WalkVisitor {
-  /** How much was handed out in parts, and how many records were not. */
+  /** The number of emitted parts of large values, and the number of records that were emitted in one piece. */
   parts = 0;
   wholes = 0;
   readonly #whole = new Map<string, string>();
@@ -33,7 +35,7 @@ export class Collector implements WalkVisitor {
   readonly #types: TypeName[] = [];
   readonly #names = new Set<string>();
 
-  /** Each key with what it held, as `Driver.describeAll` has it; without those that are not whole. */
+  /** Each key with its content, in the format of `Driver.describeAll`. Incomplete values are omitted. */
   get seen(): Map<string, string> {
     const seen = new Map(this.#whole);
     for (const [number, begun] of this.#begun.entries()) {
@@ -99,7 +101,7 @@ export class Collector implements WalkVisitor {
   }
 }
 
-/** Null when it is not whole. */
+/** Returns null if the value is incomplete. */
 function valueOf(type: TypeName, { parts, size, isTimed }: Begun): ModelValue | null {
   const ordered = [...parts].sort(([a], [b]) => Number(a) - Number(b));
   const texts = ordered.map(([, content]) => String(content));

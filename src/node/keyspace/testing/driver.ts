@@ -1,4 +1,4 @@
-/** A keyspace with string arguments, for tests: one character a byte. */
+/** Wraps a keyspace for tests, with Latin-1 strings as keys and values. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { StreamPartWriter } from '#node/data/stream/parts.ts';
@@ -20,7 +20,7 @@ export class Driver {
     this.keyspace.nowMs = 1_000_000;
   }
 
-  /** What the key holds; null when it is not there. */
+  /** Returns the key's value and expiry, or null if it does not exist. */
   find(key: string): ModelKey | null {
     const { keyspace } = this;
     const type = keyspace.find(fromLatin1(key), 0, key.length);
@@ -34,7 +34,7 @@ export class Driver {
     return { value, expiresAtMs: keyspace.expiresAtMs };
   }
 
-  /** The hash found last, without what is past its time. */
+  /** Returns the hash that was found last, without expired fields. */
   #hash(): ModelValue {
     const { hashes } = this.keyspace;
     const hash: ModelValue = { type: 'hash', fields: new Map(), times: new Map() };
@@ -46,13 +46,13 @@ export class Driver {
     return hash;
   }
 
-  /** The string that the key is; null when it is none. */
+  /** Returns the key's string value, or null if it does not hold a string. */
   get(key: string): string | null {
     const value = this.find(key)?.value;
     return value?.type === 'string' ? value.text : null;
   }
 
-  /** Every key that is not past its time, with what it holds. */
+  /** Describes every unexpired key and its content. */
   describeAll(): Map<string, string> {
     const keys: string[] = [];
     for (let place = 0; place < DATABASE_COUNT; place++) {
@@ -178,7 +178,7 @@ export class Driver {
     return effects;
   }
 
-  /** The index that a reader of `key` waits for. */
+  /** Returns the batch that a reader of `key` waits for. */
   waitOf(key: string): number {
     this.keyspace.beginCommand();
     this.find(key);
@@ -186,7 +186,7 @@ export class Driver {
   }
 }
 
-/** What a walk hands out, as {@link Driver.describeAll} has it. */
+/** Describes a record that a snapshot scan emits, in the format of {@link Driver.describeAll}. */
 export function describeRecord(reader: RecordReader): [string, string] {
   const { values } = reader;
   const stream = (visit: (part: ByteRange) => void): void => {
@@ -204,7 +204,7 @@ interface Readers {
   readonly list: Pick<Values['list'], 'seek' | 'next' | 'element'>;
   readonly set: Pick<Values['set'], 'first' | 'next' | 'member'>;
   readonly sortedSet: Pick<Values['sortedSet'], 'seek' | 'next' | 'member' | 'score'>;
-  /** Gives all its parts. */
+  /** Visits all parts of the stream. */
   readonly stream: (visit: (part: ByteRange) => void) => void;
 }
 

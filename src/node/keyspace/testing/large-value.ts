@@ -1,10 +1,10 @@
-/** Makes large values of each type, of elements that {@link RandomChanges} changes. */
+/** Creates large values of each type for tests, with the element names that {@link RandomChanges} uses. */
 import type { Driver } from './driver.ts';
 import { addEntry, makePending } from './stream-model.ts';
 
 export const LARGE_TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'] as const;
 
-/** Makes the key a large value of this type. */
+/** Replaces the key with a large value of this type. */
 export function makeLarge(
   driver: Driver,
   key: string,

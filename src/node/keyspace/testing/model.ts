@@ -1,4 +1,7 @@
-/** A naive keyspace of JavaScript objects, to compare the real one with. Bytes are characters below 256. */
+/**
+ * A reference model of the keyspace, made of JavaScript objects, that tests compare the real keyspace with. Bytes are
+ * Latin-1 characters.
+ */
 import { fromLatin1 } from '#base/bytes.ts';
 import { copyOfStream, describeStream, type ModelStream } from './stream-model.ts';
 
@@ -13,7 +16,7 @@ export type ModelValue =
 export interface ModelHash {
   readonly type: 'hash';
   readonly fields: Map<string, string>;
-  /** When fields expire, of those that do. */
+  /** The expiry times of the fields that have one. */
   readonly times: Map<string, number>;
 }
 
@@ -24,12 +27,12 @@ export interface ModelKey {
 
 export type Model = Map<string, ModelKey>;
 
-/** One text for equal values, whatever their history. */
+/** Returns a canonical description: equal values have equal text. */
 export function describe({ value, expiresAtMs }: ModelKey): string {
   return `${value.type} until ${expiresAtMs}: ${content(value)}`;
 }
 
-/** Every key with what it holds. */
+/** Describes every key and its content. */
 export function describeAll(model: Model): Map<string, string> {
   return new Map([...model].map(([key, held]) => [key, describe(held)]));
 }
@@ -72,7 +75,7 @@ export function copyOf(value: ModelValue): ModelValue {
   }
 }
 
-/** A hash as it lies in the arena: values begin with a time if its fields may expire. */
+/** Builds a model hash from stored field values, which start with an expiry time if `isTimed`. */
 export function hashOf(values: Iterable<readonly [string, string]>, isTimed: boolean): ModelHash {
   const hash: ModelHash = { type: 'hash', fields: new Map(), times: new Map() };
   for (const [field, value] of values) {

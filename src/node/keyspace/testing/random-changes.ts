@@ -1,4 +1,4 @@
-/** Random changes of every kind to a keyspace and to a model of it, comparing what they answer. */
+/** Applies random changes of every kind to a keyspace and to its reference model, and compares their results. */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
@@ -8,15 +8,15 @@ import type { Driver } from './driver.ts';
 import { copyOf, type Model, type ModelHash, type ModelKey } from './model.ts';
 import { addEntry, changeStream, emptyStream } from './stream-model.ts';
 
-/** How many names there are, and how large values get. */
+/** The number of distinct key names and element names. */
 export interface ChangeOptions {
   readonly keys: number;
   readonly elements: number;
-  /** FLUSHALL, FLUSHDB and slot drops happen. */
+  /** Whether to include FLUSHALL, FLUSHDB and slot drops. */
   readonly drops: boolean;
 }
 
-/** Of five keys, three are in database 0. */
+/** Three out of five keys are in database 0. */
 const PREFIXES = ['', '', '', latin1(prefixOf(1)), latin1(prefixOf(2))];
 
 export class RandomChanges {
@@ -32,7 +32,7 @@ export class RandomChanges {
     this.#options = options;
   }
 
-  /** Takes over what the keyspace holds. */
+  /** Resets the model to the current content of the keyspace. */
   adopt(): void {
     this.model.clear();
     for (const key of this.#driver.describeAll().keys()) {
@@ -41,7 +41,7 @@ export class RandomChanges {
     }
   }
 
-  /** One change, or an attempt at one. */
+  /** Attempts one random change. */
   change(): void {
     this.#step++;
     this.#driver.keyspace.beginCommand();
@@ -62,7 +62,7 @@ export class RandomChanges {
     return `${PREFIXES[number % PREFIXES.length]}k${number}`;
   }
 
-  /** As commands do: a key past its time is deleted when it is looked up. */
+  /** Looks up the key as a command would, which deletes it if it has expired. */
   #look(key: string): void {
     const held = this.model.get(key);
     if (held !== undefined && this.#isPast(held)) this.model.delete(key);
@@ -87,7 +87,7 @@ export class RandomChanges {
     }
   }
 
-  /** Removes fields that are past their time from the model; true when there were some. */
+  /** Removes expired fields from the model. Returns true if there were any. */
   #dropFields({ value }: ModelKey): boolean {
     if (value.type !== 'hash') return false;
     const { fields, times } = value;

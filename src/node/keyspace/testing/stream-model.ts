@@ -1,4 +1,7 @@
-/** Streams as JavaScript objects, and random changes of one in a keyspace and in such an object. Ids are numbers. */
+/**
+ * A reference model of streams for tests, with random changes that are applied to both the model and a keyspace. Stream
+ * IDs are represented as numbers.
+ */
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -62,10 +65,10 @@ function byId(a: readonly [number, unknown], b: readonly [number, unknown]): num
   return a[0] - b[0];
 }
 
-/** Where parts are put together; one for all, because an arena takes 16 MiB. */
+/** The stream in which parts are assembled. It is shared, because an arena takes 16 MiB. */
 const stream = new Stream(new Arena());
 
-/** What the parts of a stream say, in the order in which they were handed out. */
+/** Builds a model stream from its parts, in the order in which they were emitted. */
 export function streamOf(parts: readonly string[]): ModelStream {
   stream.open(stream.create());
   for (const part of parts) {
@@ -143,7 +146,7 @@ export function addEntry(keyspace: Keyspace, key: string, id: number, text: stri
   streams.append(k, 0, k.length, idAt(id));
 }
 
-/** Makes a group to which the first `count` entries have been delivered. */
+/** Creates a group and delivers the first `count` entries to it. */
 export function makePending(keyspace: Keyspace, key: string, count: number): void {
   const { streamGroups: groups, nowMs } = keyspace;
   const k = fromLatin1(key);
@@ -152,7 +155,7 @@ export function makePending(keyspace: Keyspace, key: string, count: number): voi
   groups.deliver(k, 0, k.length, count, false, nowMs);
 }
 
-/** One random change of the key, which is there, is open, and is what the model says. */
+/** Applies one random change to a stream. The key must exist, be open and match the model. */
 export function changeStream(
   keyspace: Keyspace,
   random: Prng,
@@ -182,7 +185,7 @@ export function changeStream(
     if (exactly) same(count, ids.length - maxLength);
     for (const id of ids.slice(0, count)) model.entries.delete(id);
   } else if (choice < 58) {
-    // back to the last entry, so that ids come again
+    // Reset the last ID to that of the last entry, so that IDs are reused.
     model.lastId = ids.at(-1) ?? 0;
     model.entriesAdded += random.below(3);
     const { lastId, entriesAdded, maxDeletedId } = model;
@@ -238,7 +241,7 @@ function changeGroup(keyspace: Keyspace, random: Prng, k: Uint8Array, model: Mod
       group.lastId = id;
       if (!acknowledged) group.pending.set(id, { consumer, atMs: nowMs, count: 1 });
     }
-    // what it is, the commands' tests compare with a Redis
+    // The model does not predict this value; the command tests compare it with Redis.
     group.entriesRead = groups.entriesRead;
   } else if (choice < 65) {
     const id = random.chance(0.9) ? some : random.below(model.lastId + 1);

@@ -13,7 +13,7 @@ for (const [seed, keys, committing] of [
   [3, 10, true],
   [4, 40, true],
 ] as const) {
-  test(`large values are handed out as they were, whatever happens to them (seed ${seed})`, () => {
+  test(`large values are emitted as they were at the start of the scan, despite any changes (seed ${seed})`, () => {
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const { keyspace } = driver;
@@ -63,7 +63,7 @@ for (const [seed, keys, committing] of [
   });
 }
 
-test('a change to a large value hands out no more than a few elements of it', () => {
+test('a change to a large value emits only a few of its elements', () => {
   const driver = new Driver('replica');
   const { keyspace } = driver;
   const random = new Prng(6);
@@ -122,7 +122,7 @@ test('a change to a large value hands out no more than a few elements of it', ()
   expect(keyspace.memoryBytes).toBe(0);
 });
 
-test('a walk that was abandoned in a large value leaves it so that the next one hands it out', () => {
+test('after a scan is abandoned within a large value, the next scan emits the value completely', () => {
   const driver = new Driver('replica');
   const { keyspace } = driver;
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, 1000);
@@ -149,7 +149,7 @@ test('a walk that was abandoned in a large value leaves it so that the next one 
   }
 });
 
-/** What a walk hands out, with this done after each step. */
+/** Runs a snapshot scan, calling `meanwhile` after each step, and returns what it emitted. */
 function walked(driver: Driver, most: number, meanwhile: () => void = () => undefined): unknown {
   const collector = new Collector();
   driver.keyspace.walk.begin(collector);
@@ -157,7 +157,7 @@ function walked(driver: Driver, most: number, meanwhile: () => void = () => unde
   return collector.seen;
 }
 
-test('a large string that is set anew, in place or not, is handed out as it was', () => {
+test('a large string that is overwritten, in place or not, is emitted with its old value', () => {
   const driver = new Driver('replica');
   for (const length of [100_000, 100_001, 99_990, 90_000, 200_000, 3]) {
     driver.set('k', 'a'.repeat(100_000));
@@ -168,7 +168,7 @@ test('a large string that is set anew, in place or not, is handed out as it was'
   }
 });
 
-test('a large string that grows, and moves for it, is handed out as it was', () => {
+test('a large string that grows and is reallocated is emitted with its old value', () => {
   const driver = new Driver('replica');
   for (let round = 0; round < 5; round++) {
     driver.delete('filler');
@@ -183,7 +183,7 @@ test('a large string that grows, and moves for it, is handed out as it was', () 
   }
 });
 
-test('copies of large values, and those that grow and shrink between walks, are handed out whole', () => {
+test('copies of large values, and values that grow and shrink between scans, are emitted completely', () => {
   const driver = new Driver('replica');
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, 200);
   for (let round = 0; round < 3; round++) {
@@ -204,7 +204,7 @@ test('copies of large values, and those that grow and shrink between walks, are 
   }
 });
 
-test('what an abandoned walk has begun with goes when everything goes', () => {
+test('FLUSHALL frees the values that an abandoned scan left open', () => {
   const driver = new Driver('replica');
   const { keyspace } = driver;
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, 1000);
@@ -220,7 +220,7 @@ test('what an abandoned walk has begun with goes when everything goes', () => {
   }
 });
 
-test('compaction may go on while large values are handed out', () => {
+test('compaction can run while large values are being emitted', () => {
   const driver = new Driver('replica');
   const { keyspace } = driver;
   const random = new Prng(12);
@@ -247,7 +247,7 @@ test('compaction may go on while large values are handed out', () => {
   let compacted = 0;
   while (keyspace.compactSlice(200)) compacted++;
   expect(compacted).toBeGreaterThan(10);
-  // what was given up is used again
+  // Reuse the freed memory.
   for (let i = 0; i < 200; i++) {
     driver.set(`filler ${i}`, text.slice(0, 17_000 + random.below(60_000)));
     driver.hashSet(`filler hash ${i}`, 'e', text.slice(0, 300));

@@ -1,17 +1,18 @@
 /**
- * The large values that a walk is handing out: they are not handed out in one go, but in slices, and what is about to
- * change in them, and has not been handed out, is handed out first, element by element. So neither a step of the walk
- * nor a change costs more because a value is large; only a single element that is large costs what it costs.
+ * Tracks the large values that a snapshot scan is emitting. They are emitted in slices, and an element that is about to
+ * change is emitted first if it has not been emitted yet. The cost of a scan step or a change therefore does not depend
+ * on the size of the value, only on the size of single elements.
  *
- * Each type does that in its way (`types`). A hash, set or sorted set is passed over as table.ts has it: each entry has
- * a mark. Of a list the stretches are kept that are still to be handed out (list/regions.ts), of a string its chunks.
- * What is deleted meanwhile, or replaced whole, is freed when it has been handed out.
+ * Each type implements this itself (`types`). Entries of a hash, set or sorted set carry a mark (see
+ * node/data/table.ts). A list tracks its remaining ranges (types/list/regions.ts), and a string its remaining chunks. A
+ * value that is deleted or replaced in the meantime is freed after it has been emitted.
  *
- * When a walk is abandoned, a pass over marks must still come to its end, without a visitor, so that all entries
- * are marked alike: `slice` goes on with it, whoever calls that.
+ * If a scan is abandoned, a pass over marked entries must still finish, without a visitor, so that all entries end with
+ * the same mark. Any later call of `slice` continues it.
  *
- * Invariants: a value is here from when the walk has come to its key until all of it has been handed out; it is known
- * by the root of its collection, or by its record if it is a string, which is not freed, nor moved unnoticed, before.
+ * Invariants: a value is tracked from when the scan reaches its key until it is completely emitted. It is identified by
+ * the root of its collection, or by its record if it is a string. Until then, that address is not freed, and every move
+ * of it is reported.
  */
 import { invariant } from '#base/invariant.ts';
 import { type CollectionType, TYPE_STRING } from '#node/keyspace/record.ts';
@@ -31,11 +32,11 @@ interface LargeValueStore extends ValueSource {
 }
 
 export class LargeValues implements ScannedValues {
-  /** Whether there are any: what changes a value asks this first. */
+  /** True if any value is being emitted. Code that changes a value checks this first. */
   any = false;
   readonly #store: LargeValueStore;
   readonly #values = new Map<number, OpenValue>();
-  /** Null when the walk was abandoned. */
+  /** Null if the scan was abandoned. */
   #visitor: WalkVisitor | null = null;
   #opened = 0;
 
@@ -43,14 +44,14 @@ export class LargeValues implements ScannedValues {
     this.#store = store;
   }
 
-  /** A walk begins; nothing may be left of the last. */
+  /** Starts a scan. No value of the previous scan may still be open. */
   beginWalk(visitor: WalkVisitor): void {
-    invariant(!this.any, 'a walk begins when the last is over');
+    invariant(!this.any, 'a snapshot scan starts only after the previous one has ended');
     this.#visitor = visitor;
     this.#opened = 0;
   }
 
-  /** The walk has come to this record, whose value is large. */
+  /** Starts emitting the large value of a record that the scan has reached. */
   open(reader: RecordReader, record: number): void {
     const store = this.#store;
     const visitor = this.#visitor;
@@ -64,13 +65,13 @@ export class LargeValues implements ScannedValues {
     this.any = true;
   }
 
-  /** Hands out elements that cost about `budget`, one or more for each; returns what it cost. */
+  /** Emits elements for about `budget` cost units (each element costs at least one). Returns the actual cost. */
   slice(budget: number): number {
     let used = 0;
     for (const value of this.#values.values()) {
       const before = value.cost;
       value.slice(budget - used);
-      // going to a value costs, too
+      // Opening a value costs one unit too.
       used += value.cost - before + 1;
       this.closeIfDone(value);
       if (used >= budget) break;
@@ -78,7 +79,7 @@ export class LargeValues implements ScannedValues {
     return used;
   }
 
-  /** The walk was abandoned. */
+  /** Stops emitting, because the scan was abandoned. */
   abandon(): void {
     this.#visitor = null;
     for (const value of this.#values.values()) {
@@ -87,19 +88,19 @@ export class LargeValues implements ScannedValues {
     }
   }
 
-  /** There are no values any more. */
+  /** Drops all values, after the arena was cleared. */
   forget(): void {
     this.#values.clear();
     this.#visitor = null;
     this.any = false;
   }
 
-  /** Is this the root of a collection, or the record of a string, that is being handed out? */
+  /** True if the collection with this root, or the string with this record, is being emitted. */
   holds(address: number): boolean {
     return this.any && this.#values.has(address);
   }
 
-  /** Bytes in the arena that belong to values which are to be freed when they have been handed out. */
+  /** Arena bytes of deleted values that will be freed once they are emitted. */
   get deadBytes(): number {
     if (!this.any) return 0;
     let bytes = 0;
@@ -107,7 +108,9 @@ export class LargeValues implements ScannedValues {
     return bytes;
   }
 
-  /** What is at this address is out of use. True: it is freed later, when it has been handed out. */
+  /**
+   * Called before the value at `address` is freed. Returns true if this class will free it instead, after emitting it.
+   */
   takesOver(address: number): boolean {
     if (!this.any) return false;
     const value = this.#values.get(address);
@@ -125,7 +128,7 @@ export class LargeValues implements ScannedValues {
     return false;
   }
 
-  /** A record has been moved. */
+  /** Updates the address of a record that was moved. */
   recordMoved(old: number, next: number): void {
     if (!this.any) return;
     const value = this.#values.get(old);
@@ -135,9 +138,9 @@ export class LargeValues implements ScannedValues {
     this.#values.set(next, value);
   }
 
-  // What is about to change: whoever changes a value says so before, when there is `any`.
+  // If `any` is true, code that changes a value must use the following methods first.
 
-  /** The field or member bytes[start, end) of a hash, set or sorted set. */
+  /** Emits the field or member bytes[start, end) of a hash, set or sorted set before it changes. */
   beforeElement(root: number, bytes: Uint8Array, start: number, end: number): void {
     const value = this.#values.get(root);
     if (!(value instanceof MarkedValue)) return;

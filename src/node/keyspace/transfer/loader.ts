@@ -1,12 +1,12 @@
 /**
- * Fills an empty keyspace with whole records, as a snapshot has them: no effect is recorded, nothing becomes a hazard
- * or can be undone, and no clock is asked.
+ * Fills an empty keyspace with the records of a snapshot. It records no effects, hazards or undo data, and does not
+ * read the clock.
  *
- * When something was there already, the caller gives the whole keyspace up (`KeyspaceCore.clear`). The exception is a
+ * If a key or element is a duplicate, the caller discards the whole keyspace (`KeyspaceCore.clear`). The exception is a
  * member that finds a key twice, which version d464de7 could write: it keeps the second value under another name.
  *
- * Invariant: while a keyspace is loaded nothing else is done with it but that, so records stay where they are. No
- * given bytes lie in the keyspace.
+ * Invariant: the keyspace is not used for anything else while it is loaded, so records do not move. The bytes that are
+ * passed in must not be in the arena.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
@@ -69,14 +69,14 @@ export class Loader implements PartTaker {
     copyBytes(arena.views[chunk], to, part.view, part.start, part.end - part.start);
   }
 
-  /** It must get an element before the loading is over. */
+  /** Starts a collection, which must receive at least one element before loading ends. */
   begin(head: RecordHead, key: ByteRange): number {
     const name = this.#freeName(key);
     if (name === null) return 0;
     const { bytes, start, end } = name;
     const { type, encoding } = head;
     const store = this.#store;
-    invariant(type !== TYPE_STRING, 'a string is no collection');
+    invariant(type !== TYPE_STRING, 'only a collection is loaded element by element');
     const root = store.values.create(type);
     const record = store.makeCollectionRecord(bytes, start, end, type, encoding, root);
     this.resume(this.#insert(record, head));
@@ -136,7 +136,7 @@ export class Loader implements PartTaker {
     const store = this.#store;
     const { list } = store.reader.values;
     list.open(root);
-    // what is added to one list moves nothing of another
+    // Adding to one list does not move the blocks of another.
     for (let more = list.seek(0); more; more = list.next()) this.addElement(list.element);
     store.discards.releaseCollection(TYPE_LIST, root);
   }
@@ -153,7 +153,7 @@ export class Loader implements PartTaker {
     const stem = latin1(bytes, start, ownStart) + (/[{}]/.test(own) ? own : `{${own}}`);
     for (let number = 1; ; number++) {
       const name = fromLatin1(`${stem}:duplicate:${number}`);
-      // a name with braces but no hash tag reaches its slot only with some numbers
+      // A name with braces but no hash tag maps to the same slot only for some numbers.
       if (tableOf(name, 0, name.length) !== table) continue;
       if (store.locate(name, 0, name.length) !== 0) continue;
       const reason = `the snapshot has the key twice; one value is kept with the suffix :duplicate:${number}`;
@@ -164,7 +164,7 @@ export class Loader implements PartTaker {
     }
   }
 
-  /** Puts a record into the index under the key located last, which is not there; the record. */
+  /** Inserts a record into the index under the absent key located last, and returns the record. */
   #insert(record: number, { accessedAt24, expiresAtMs }: RecordHead): number {
     const store = this.#store;
     const words = store.arena.words[record >>> CHUNK_SHIFT];

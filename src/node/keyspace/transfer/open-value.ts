@@ -1,6 +1,6 @@
 /**
- * A large value that a walk is handing out (large-values.ts), in slices and when it is about to change. How is the
- * matter of its type: see the classes in `types` that extend these.
+ * Base classes for a large value that a snapshot scan is emitting (large-values.ts), in slices and before changes. Each
+ * type in `types` has its own subclass.
  */
 import type { Arena } from '#node/data/arena.ts';
 import { type DigestPlace, newPlace } from '#node/keyspace/digest/content-digest.ts';
@@ -8,10 +8,10 @@ import type { ValueType } from '#node/keyspace/record.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { LargeValue, WalkVisitor } from './scan-visitor.ts';
 
-/** So many bytes cost about as much as a record or an element more. */
+/** This many bytes cost about as much as one more record or element. */
 export const BYTES_PER_UNIT = 512;
 
-/** Where values are read apart from where commands stand. */
+/** Reads values without disturbing the cursors that commands use. */
 export interface ValueSource {
   readonly arena: Arena;
   readonly reader: RecordReader;
@@ -20,12 +20,12 @@ export interface ValueSource {
 export interface Opening {
   readonly store: ValueSource;
   readonly visitor: WalkVisitor | null;
-  /** From 0, in the order in which large values were begun in this walk. */
+  /** The value's sequence number among the large values of this scan, from 0. */
   readonly number: number;
   readonly type: ValueType;
-  /** Elements, or bytes of a string. */
+  /** The number of elements, or the byte length of a string. */
   readonly size: number;
-  /** The root of the collection, the record of a string. */
+  /** The root of a collection, or the record of a string. */
   readonly address: number;
 }
 
@@ -34,20 +34,20 @@ export abstract class OpenValue implements LargeValue {
   readonly type: ValueType;
   readonly size: number;
   readonly place: DigestPlace = newPlace();
-  /** The root of the collection, the record of a string. */
+  /** The root of a collection, or the record of a string. */
   address: number;
-  /** Null when the walk was abandoned. */
+  /** Null if the scan was abandoned. */
   visitor: WalkVisitor | null;
-  /** Elements, or chunks, that have not been handed out. */
+  /** Number of elements or chunks that are not emitted yet. */
   left: number;
-  /** What handing out the others has cost, in units. */
+  /** The cost of the emitted elements, in budget units. */
   cost = 0;
-  /** Nobody else has it: it is to be freed, and takes so many bytes. */
+  /** True if the value was deleted and must be freed after it is emitted. `deadBytes` is then its size. */
   dropped = false;
   deadBytes = 0;
   protected readonly store: ValueSource;
 
-  /** @param count its elements, or chunks. */
+  /** @param count the number of elements or chunks. */
   constructor({ store, visitor, number, type, size, address }: Opening, count: number) {
     this.store = store;
     this.visitor = visitor;
@@ -58,10 +58,10 @@ export abstract class OpenValue implements LargeValue {
     this.left = count;
   }
 
-  /** Hands out elements that cost about `budget`, at least one. */
+  /** Emits at least one element, and continues until it has used about `budget`. */
   abstract slice(budget: number): void;
 
-  /** An element, or chunk, of so many bytes has been handed out. */
+  /** Accounts for an emitted element or chunk of this size. */
   protected count(bytes: number): void {
     this.left--;
     this.cost += 1 + Math.floor(bytes / BYTES_PER_UNIT);
@@ -69,11 +69,11 @@ export abstract class OpenValue implements LargeValue {
 }
 
 /**
- * One whose elements have names, and marks that say which have been handed out (a pass: see node/data/table.ts).
- * It must come to its end when the walk was abandoned, too, so that all are marked alike.
+ * A value whose named elements carry a mark once they are emitted (a pass, see node/data/table.ts). The pass must
+ * finish even if the scan is abandoned, so that all elements end with the same mark.
  */
 export abstract class MarkedValue extends OpenValue {
-  /** The element of this name is about to change, or to come. */
+  /** Called before the element with this name is changed or added. */
   abstract beforeElement(bytes: Uint8Array, start: number, end: number): void;
 }
 

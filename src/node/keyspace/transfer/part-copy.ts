@@ -1,6 +1,6 @@
 /**
- * A large value that is copied in parts (slot-copy.ts), while it changes. How is the matter of its type: see the
- * classes in `types` that extend this.
+ * Base class for copying a large value in parts during a slot migration (slot-copy.ts), while commands keep changing
+ * it. Each type in `types` has its own subclass.
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import type { Table } from '#node/data/table.ts';
@@ -12,13 +12,13 @@ import type { RecordReader } from './record-reader.ts';
 /** Each effect repeats the key, so a packed value with many elements and a longer key is also copied in parts. */
 export const LONG_KEY_BYTES = 256;
 
-/** Where a value is read, and where its copy goes. */
+/** The source of a value and the destination of its copy. */
 export interface Copying {
   readonly store: { readonly table: Table; readonly reader: RecordReader };
   readonly key: Uint8Array;
   readonly out: ByteWriter;
   readonly recorder: EffectWriter;
-  /** Adds what it is given to the copy. */
+  /** Appends the elements that it receives to the copy. */
   readonly elements: ElementRecorder;
 }
 
@@ -30,14 +30,14 @@ export abstract class PartCopy {
   }
 
   /**
-   * Copies more of the value, which the store's reader is at, until `out` has so many bytes; true when all of it is
-   * copied but the expiry of its key.
+   * Copies more of the value that the store's reader is at, until `out` has `mostLength` bytes. Returns true when
+   * everything except the key's expiry is copied.
    */
   abstract step(mostLength: number): boolean;
 
   /**
-   * Passes a change of the value on, as far as it concerns what was copied; false when that cannot be said. The value
-   * is copied anew then.
+   * Forwards the part of an effect that concerns elements that are already copied. Returns false if that part cannot be
+   * determined; the copy of the value then restarts.
    */
   abstract pass(effect: EffectReader): boolean;
 

@@ -1,6 +1,6 @@
 /**
- * Reads whole records one after the other (walk, digest), apart from where commands stand: it has positions and
- * collections of its own. One is kept, so reading makes no objects.
+ * Reads whole records, for snapshot scans and digests. It has its own collection cursors, so it does not disturb those
+ * of commands. A single instance is reused, so reading allocates no objects.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -22,7 +22,7 @@ import type { Values } from '#node/keyspace/values.ts';
 
 export class RecordReader {
   readonly key = new ByteRange();
-  /** Of a string. */
+  /** The value, if the record is a string. */
   readonly value = new ByteRange();
   type: ValueType = TYPE_STRING;
   encoding = 0;
@@ -30,9 +30,9 @@ export class RecordReader {
   expiresAtMs = 0;
   /** Seconds, modulo 2^24. */
   accessedAt24 = 0;
-  /** A string of more than one chunk (content-digest.ts), or a collection that is more than one small block. */
+  /** True for a string of more than one chunk (content-digest.ts), and for a collection that is not packed. */
   isLarge = false;
-  /** The collection, if it is one, is open in the one of these that its type names. */
+  /** If the record is a collection, it is open in the cursor for its type. */
   readonly values: Values;
   readonly #arena: Arena;
 
@@ -41,7 +41,7 @@ export class RecordReader {
     this.values = values;
   }
 
-  /** Goes to a record whose expiry is in this heap. */
+  /** Reads a record. `heap` is the expiry heap of the record's index. */
   read(record: number, heap: ExpiryHeap): void {
     const { words, bytes, views } = this.#arena;
     const chunk = record >>> CHUNK_SHIFT;

@@ -1,17 +1,17 @@
 /**
- * Who is given whole records, in any order: an empty keyspace that is filled (loader.ts), or whoever writes them
- * elsewhere. Given bytes are good until the method returns.
+ * Interfaces for receiving whole records in any order. They are implemented by the snapshot loader (loader.ts) and by
+ * code that writes records to another destination. Byte ranges are valid only until the method returns.
  *
- * Each method that adds something says whether it was not there yet, as far as the taker knows; what answers false has
- * changed nothing, and the caller gives all up.
+ * A method that adds something returns false if it detects a duplicate. It has then changed nothing, and the caller
+ * discards all loaded data.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 
-/** What is said of every key. */
+/** The metadata of a key. */
 export interface RecordHead {
   readonly type: ValueType;
-  /** How OBJECT ENCODING names it: see record.ts. */
+  /** Determines the OBJECT ENCODING. See record.ts. */
   readonly encoding: number;
   /** Milliseconds since the Unix epoch; 0 when it does not expire. */
   readonly expiresAtMs: number;
@@ -19,36 +19,39 @@ export interface RecordHead {
   readonly accessedAt24: number;
 }
 
-/** Takes one record after the other. A collection is filled element by element between `begin` and `end`. */
+/** Receives records one at a time. A collection is filled element by element between `begin` and `end`. */
 export interface RecordTaker {
   /** Adds a string. */
   addString(head: RecordHead, key: ByteRange, value: ByteRange): boolean;
-  /** Adds a collection of `size` elements, which follow; its record, or 0. */
+  /** Starts a collection of `size` elements, which follow. Returns its record, or 0 for a duplicate key. */
   begin(head: RecordHead, key: ByteRange, size: number): number;
-  /** Leaves the collection that was filled. */
+  /** Closes the collection that was being filled. */
   end(): void;
-  /** In a hash whose fields may expire the value begins with the time (record.ts). */
+  /** In a hash with field expiry, `value` starts with the expiry time (record.ts). */
   addField(field: ByteRange, value: ByteRange): boolean;
   addMember(member: ByteRange): boolean;
   addScored(score: number, member: ByteRange): boolean;
-  /** Adds a part of a stream (node/data/stream/parts.ts); false when it is none, too. */
+  /** Adds a stream part (node/data/stream/parts.ts). Also returns false if the part is invalid. */
   addPart(part: ByteRange): boolean;
   /** Adds an element at the end of a list. */
   addElement(element: ByteRange): void;
 }
 
-/** Takes values in parts, too, between which others may come: after `begin` a collection may be left half filled. */
+/** Also receives interleaved parts of values: a collection may be closed half filled and resumed later. */
 export interface PartTaker extends RecordTaker {
-  /** Adds a string of `length` bytes that {@link writeString} will write all of; its record, or 0. */
+  /**
+   * Adds a string of `length` bytes, all of which {@link writeString} must write. Returns its record, or 0 for a
+   * duplicate key.
+   */
   beginString(head: RecordHead, key: ByteRange, length: number): number;
-  /** Writes a part of the string of a record. Parts come in any order. */
+  /** Writes a part of a record's string. Parts may arrive in any order. */
   writeString(record: number, offset: number, part: ByteRange): void;
-  /** The collection of this record is filled next. */
+  /** Continues filling the collection of this record. */
   resume(record: number): void;
-  /** A list that belongs to no key yet: its root. Elements are added to it by {@link addAside}. */
+  /** Creates a staged list, which belongs to no key, and returns its root. {@link addAside} adds elements to it. */
   beginAside(): number;
-  /** Adds an element at the end of a list that belongs to no key; its root. */
+  /** Appends an element to a staged list and returns the list's new root. */
   addAside(root: number, element: ByteRange): number;
-  /** Moves the elements of such a list to the end of the list that is filled. */
+  /** Moves the elements of a staged list to the end of the list that is being filled. */
   takeAside(root: number): void;
 }

@@ -1,33 +1,32 @@
-/** What a walk hands out, and to whom. */
+/** The visitor interface through which a snapshot scan emits records and the parts of large values. */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { DigestPlace } from '#node/keyspace/digest/content-digest.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 import type { RecordReader } from './record-reader.ts';
 
-/** A value that is handed out in parts, because it is large. */
+/** A large value, which is emitted in parts. */
 export interface LargeValue {
-  /** From 0, in the order in which they were begun in this walk. */
+  /** The value's sequence number among the large values of this scan, from 0. */
   readonly number: number;
   readonly type: ValueType;
-  /** Its elements, or bytes of a string, when the walk began. */
+  /** The number of elements, or the byte length of a string, when the scan started. */
   readonly size: number;
-  /** For the visitor, who may digest the parts of several values in turn. */
+  /** Digest state for the visitor, which may digest interleaved parts of several values. */
   readonly place: DigestPlace;
 }
 
 /**
- * Is given each record once, as it was when the walk began; it may read what it is given until it returns, and must
- * not change the keyspace.
+ * Receives each record once, as it was when the scan started. Arguments are valid until the method returns, and the
+ * visitor must not change the keyspace.
  *
- * After `begin` all that is in the value follows, each once: the chunks (content-digest.ts) of a string, and the
- * elements of a list, in any order but with their index, and other elements in any order. Other records and parts of
- * other values may come between.
+ * After `begin`, each part of the value follows exactly once, in any order. String chunks (content-digest.ts) and list
+ * elements come with their index. Other records and parts of other values may be interleaved.
  */
 export interface WalkVisitor {
-  /** A record with all that is in it. */
+  /** Receives a record with its complete value. */
   whole(record: RecordReader): void;
   begin(record: RecordReader, value: LargeValue): void;
-  /** Bytes of a view from `start` to `end`. */
+  /** Receives the string chunk view[start, end). */
   chunk(value: LargeValue, index: number, view: DataView, start: number, end: number): void;
   field(value: LargeValue, field: ByteRange, content: ByteRange): void;
   member(value: LargeValue, member: ByteRange): void;
