@@ -21,7 +21,7 @@ export class TooLargeError extends Error {
   readonly code = 'TOO_LARGE';
 }
 
-/** Throws a {@link DamagedError} if `condition` is false. The second argument describes the fault. */
-export function ensure(condition: boolean, rule: string): asserts condition {
-  if (!condition) throw new DamagedError(rule);
+/** Throws a {@link DamagedError} if `condition` is false. `fault` describes what is wrong. */
+export function ensure(condition: boolean, fault: string): asserts condition {
+  if (!condition) throw new DamagedError(fault);
 }

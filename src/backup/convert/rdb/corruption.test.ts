@@ -64,11 +64,11 @@ test('a file that is truncated at any offset or has trailing data is rejected', 
   for (const file of [await streams(), drawn(4)]) {
     for (let round = 0; round < 150; round++) {
       const length = round < 12 ? round : random.below(file.length);
-      expect([length, damageOf(file.slice(0, length))]).toEqual([length, 'the file ends early']);
+      expect([length, damageOf(file.slice(0, length))]).toEqual([length, 'the file is truncated']);
     }
     const longer = new Uint8Array(file.length + 1);
     longer.set(file);
-    expect(damageOf(longer)).toBe('bytes after the end');
+    expect(damageOf(longer)).toBe('unexpected data after the end marker');
   }
 });
 
@@ -96,14 +96,14 @@ test('a huge declared length is rejected without allocating memory or looping ov
 
 test('duplicate keys and members are rejected', () => {
   const twice = new RdbFile().set('k', 'v').set('k', 'w').end();
-  expect(damageOf(twice, null)).toContain('a key is there once');
+  expect(damageOf(twice, null)).toContain('duplicate key');
   const member = new RdbFile().bytes(2).string('s').bytes(2).string('m').string('m').end();
-  expect(damageOf(member, null)).toContain('a member is there once');
+  expect(damageOf(member, null)).toContain('duplicate set member');
 });
 
 test('the error identifies a file that is not RDB or has an unsupported version', () => {
   expect(damageOf(fromLatin1('VALKEY080\xff'))).toContain('Valkey 9');
   expect(damageOf(new RdbFile(13).end())).toContain('version 13');
   expect(damageOf(new RdbFile(5).end())).toContain('version 5');
-  expect(damageOf(new Uint8Array(100))).toBe('no RDB file');
+  expect(damageOf(new Uint8Array(100))).toBe('not an RDB file');
 });

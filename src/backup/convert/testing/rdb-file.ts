@@ -127,6 +127,6 @@ export async function rdbOf(
   const pieces: Uint8Array[] = [];
   for await (const piece of writeRdb(parts, plan)) pieces.push(piece.slice());
   const file = Buffer.concat(pieces);
-  invariant(file.length === plan.sizeBytes, 'a file is as long as its plan says');
+  invariant(file.length === plan.sizeBytes, 'the file has the planned size');
   return file;
 }
