@@ -1,8 +1,8 @@
 /**
- * Puts the blocks of a snapshot file together from pieces of any size, and lets only those through that are whole,
- * unchanged and in their place.
+ * Assembles the blocks of a snapshot file from input of any size, and accepts only blocks that are complete, have a
+ * valid checksum and are in the right position.
  *
- * Invariant: the buffer grows with what has come, never because of a length that was only read.
+ * Invariant: the buffer grows only with the bytes received, never because of a length field alone.
  */
 import { invariant } from '#base/invariant.ts';
 import { xxh32 } from './checksum.ts';
@@ -24,16 +24,16 @@ import {
 } from './format.ts';
 
 export class BlockReader {
-  /** A block is there: `kind`, and the payload in bytes[start, end), valid until more is taken. */
+  /** Whether a block is ready. Its `kind` and its payload, bytes[start, end), are valid until the next `take`. */
   complete = false;
   kind = 0;
   bytes = new Uint8Array(BLOCK_HEADER_BYTES + MOST_PAYLOAD_BYTES);
   view = new DataView(this.bytes.buffer);
   readonly start = BLOCK_HEADER_BYTES;
   end = 0;
-  /** Of the file. */
+  /** The file's format version. */
   version = 0;
-  /** Where in the file the bytes at 0 stand. */
+  /** The file offset of bytes[0]. */
   offset = 0;
   #stage: 'preamble' | 'header' | 'payload' = 'preamble';
   #have = 0;
@@ -41,10 +41,12 @@ export class BlockReader {
   #ordinal = 0;
   #salt = 0;
 
-  /** Takes bytes from `at` on until a block is complete; returns up to where it took them. */
+  /**
+   * Consumes bytes from `at` until a block is complete or the input ends. Returns the offset after the consumed bytes.
+   */
   take(source: Uint8Array, at: number): number {
     if (this.complete) {
-      invariant(this.kind !== BLOCK_TRAILER, 'nothing is taken after the trailer');
+      invariant(this.kind !== BLOCK_TRAILER, 'no bytes may be read after the trailer');
       this.#next();
     }
     let from = at;
@@ -79,10 +81,13 @@ export class BlockReader {
   }
 
   #checkPreamble(): void {
-    if (MAGIC.some((byte, i) => this.bytes[i] !== byte)) this.#corrupt('no snapshot file');
+    if (MAGIC.some((byte, i) => this.bytes[i] !== byte))
+      this.#corrupt('not a Holdfast snapshot file');
     this.version = readVersion(this.bytes);
     if (this.version < 1 || this.version > FORMAT_VERSION) {
-      this.#corrupt(`format version ${this.version}; this program reads ${FORMAT_VERSION}`);
+      this.#corrupt(
+        `unsupported format version ${this.version}; this release reads versions 1 to ${FORMAT_VERSION}`,
+      );
     }
   }
 
@@ -91,18 +96,18 @@ export class BlockReader {
     const kind = this.view.getUint32(8, true);
     const isHead = this.#ordinal === 0;
     if (isHead ? kind !== BLOCK_HEAD : !this.#mayFollow(kind)) {
-      this.#corrupt(`a block of kind ${kind}, which has no place here`);
+      this.#corrupt(`unexpected block of kind ${kind}`);
     }
     if (length < 1 || length > (isHead ? MOST_HEAD_BYTES : MOST_PAYLOAD_BYTES)) {
-      this.#corrupt('a block of an impossible length');
+      this.#corrupt('invalid block length');
     }
-    if (kind === BLOCK_TRAILER && length !== TRAILER_BYTES) this.#corrupt('a trailer too long');
+    if (kind === BLOCK_TRAILER && length !== TRAILER_BYTES) this.#corrupt('invalid trailer length');
     this.kind = kind;
     this.#need = BLOCK_HEADER_BYTES + length;
     this.#stage = 'payload';
   }
 
-  /** A block of this kind may stand after the head. */
+  /** Whether a block of this kind is allowed after the head. */
   #mayFollow(kind: number): boolean {
     if (kind === BLOCK_DATA || kind === BLOCK_TRAILER) return true;
     return this.version > 1 && kind > MAY_BE_SKIPPED && kind < 2 * MAY_BE_SKIPPED;
@@ -112,7 +117,7 @@ export class BlockReader {
     const length = this.#have - BLOCK_HEADER_BYTES;
     const seed = checksumSeed(this.#salt, this.#ordinal, length);
     const sum = this.view.getUint32(4, true);
-    if (xxh32(this.view, 8, this.#have, seed) !== sum) this.#corrupt('a wrong checksum');
+    if (xxh32(this.view, 8, this.#have, seed) !== sum) this.#corrupt('block checksum mismatch');
     if (this.#ordinal === 0) this.#salt = sum;
     this.#ordinal++;
     this.end = this.#have;

@@ -1,8 +1,8 @@
 /**
- * Puts ops into blocks and emits each block when it is full. One buffer is used for all of them, so a writer needs
- * no more memory than that, whatever it writes.
+ * Packs the ops (encoded records) of a snapshot file into checksummed blocks, and emits each block when it is full. All
+ * blocks reuse one buffer, so memory use does not depend on the amount written.
  *
- * Invariant: an op that was begun by `room` has the bytes that it asked for, and stands whole in one block.
+ * Invariant: an op that starts with a call to `room` has the bytes that it reserved, and never spans two blocks.
  */
 import { copyBytes } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
@@ -11,7 +11,7 @@ import { xxh32 } from './checksum.ts';
 import { BLOCK_HEADER_BYTES, checksumSeed, MOST_PAYLOAD_BYTES } from './format.ts';
 
 export class BlockWriter {
-  /** Payload bytes of all blocks but the head. */
+  /** The total payload size of all emitted blocks except the head. */
   payloadBytes = 0;
   readonly #emit: (bytes: Uint8Array) => void;
   readonly #bytes = new Uint8Array(BLOCK_HEADER_BYTES + MOST_PAYLOAD_BYTES);
@@ -21,13 +21,13 @@ export class BlockWriter {
   #ordinal = 0;
   #salt = 0;
 
-  /** `emit` must copy what it is given. */
+  /** `emit` must copy the bytes that it receives. */
   constructor(emit: (bytes: Uint8Array) => void, kind: number) {
     this.#emit = emit;
     this.#kind = kind;
   }
 
-  /** Emits the block of the head, which comes first. */
+  /** Emits the head block, which must come first. */
   head(payload: Uint8Array, kind: number): void {
     const bytes = new Uint8Array(BLOCK_HEADER_BYTES + payload.length);
     bytes.set(payload, BLOCK_HEADER_BYTES);
@@ -36,7 +36,7 @@ export class BlockWriter {
     this.#emit(bytes);
   }
 
-  /** From now on blocks are of this kind. */
+  /** Flushes the current block and sets the kind of the following blocks. */
   setKind(kind: number): void {
     this.flush();
     this.#kind = kind;
@@ -52,11 +52,11 @@ export class BlockWriter {
     return this.#at;
   }
 
-  /** Sees to it that so many bytes go into one block. */
+  /** Ensures that the next `count` bytes fit into one block, flushing the current block if necessary. */
   room(count: number): void {
     if (count <= this.left) return;
     this.flush();
-    invariant(count <= this.left, 'an op fits into a block');
+    invariant(count <= this.left, 'an op must fit into one block');
   }
 
   uint8(value: number): void {
@@ -104,7 +104,7 @@ export class BlockWriter {
     this.#at += end - start;
   }
 
-  /** Emits what is in the block, if there is anything. */
+  /** Emits the current block unless it is empty. */
   flush(): void {
     if (this.#at === BLOCK_HEADER_BYTES) return;
     this.payloadBytes += this.#at - BLOCK_HEADER_BYTES;

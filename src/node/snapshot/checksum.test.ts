@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { xxh32 } from './checksum.ts';
 
-test('the checksum is XXH32: what the reference implementation says', () => {
+test('the checksum matches the XXH32 reference implementation', () => {
   const sum = (text: string, seed: number): string => {
     const bytes = utf8(`x${text}y`);
     return xxh32(new DataView(bytes.buffer), 1, bytes.length - 1, seed).toString(16);

@@ -16,7 +16,7 @@ import {
 import { readSnapshotHead, SnapshotReader } from './reader.ts';
 import { fileOf, HEAD } from './testing/file.ts';
 
-/** What is wrong with the file; null when nothing is. */
+/** Returns the reason why the file is invalid, or null if it is valid. */
 function faultOf(file: Uint8Array, keyspace = new Driver('replica').keyspace): string | null {
   const reader = new SnapshotReader(keyspace);
   try {
@@ -43,7 +43,7 @@ function smallFile(): Uint8Array {
   return fileOf(driver.keyspace);
 }
 
-test('every bit that is turned is found', () => {
+test('every flipped bit is detected', () => {
   const file = smallFile();
   expect(faultOf(file)).toBe(null);
   const { keyspace } = new Driver('replica');
@@ -54,7 +54,7 @@ test('every bit that is turned is found', () => {
   }
 });
 
-test('a file that ends early, or goes on, is found', () => {
+test('a truncated file and trailing bytes are detected', () => {
   const file = smallFile();
   const { keyspace } = new Driver('replica');
   for (let length = 0; length < file.length; length++) {
@@ -65,7 +65,7 @@ test('a file that ends early, or goes on, is found', () => {
   expect(faultOf(longer)).toBe('bytes after the end');
 });
 
-test('blocks that are missing, exchanged or of another file are found', () => {
+test('missing, reordered, repeated and foreign blocks are detected', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 400; i++) driver.set(`k${i}`, 'v'.repeat(1000));
   const file = fileOf(driver.keyspace);
@@ -80,7 +80,7 @@ test('blocks that are missing, exchanged or of another file are found', () => {
   expect(faultOf(join(head, blocksOf(other)[1], second, ...rest))).toBe('a wrong checksum');
 });
 
-/** The preamble with the head, then each block. */
+/** Splits a file into the preamble with the head, followed by each block. */
 function blocksOf(file: Uint8Array): Uint8Array[] {
   const view = new DataView(file.buffer, file.byteOffset);
   const blocks: Uint8Array[] = [];
@@ -92,7 +92,7 @@ function blocksOf(file: Uint8Array): Uint8Array[] {
   return blocks;
 }
 
-test('pieces of any size give the same', () => {
+test('the result does not depend on how the input is split', () => {
   const seed = 7;
   const random = new Prng(seed);
   const driver = new Driver('primary');
@@ -110,7 +110,7 @@ test('pieces of any size give the same', () => {
   }
 });
 
-test('the head is read from the first bytes alone', () => {
+test('the head can be read from a prefix of the file', () => {
   const file = smallFile();
   const end = blocksOf(file)[0].length;
   expect(readSnapshotHead(file.subarray(0, end - 1))).toBe(null);
@@ -123,7 +123,7 @@ test('the head is read from the first bytes alone', () => {
   expect(() => readSnapshotHead(new Uint8Array(12))).toThrow('no snapshot file');
 });
 
-/** A file whose checksums are right, with this in its data blocks. */
+/** Builds a file with valid checksums and the given data block payloads. */
 function forged(payloads: readonly Uint8Array[]): Uint8Array {
   const parts: Uint8Array[] = [MAGIC, new Uint8Array([1, 0, 0, 0])];
   const out = new BlockWriter((bytes) => {
@@ -141,13 +141,13 @@ function forged(payloads: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(parts.flatMap((part) => [...part]));
 }
 
-test('garbage behind right checksums is refused, at once and without memory for what it claims', () => {
+test('garbage with valid checksums is rejected quickly, without allocating the lengths that it claims', () => {
   const seed = 21;
   const random = new Prng(seed);
   const { keyspace } = new Driver('replica');
   const valid = blocksOf(smallFile())[1].subarray(12);
   for (let round = 0; round < 2000; round++) {
-    // noise, or real ops with some bytes changed
+    // Use random bytes, or valid ops with a few bytes changed.
     const payload = round % 2 === 0 ? valid.slice() : new Uint8Array(1 + random.below(300));
     const changes = round % 2 === 0 ? 1 + random.below(4) : payload.length;
     for (let i = 0; i < changes; i++) payload[random.below(payload.length)] = random.below(256);
@@ -157,7 +157,7 @@ test('garbage behind right checksums is refused, at once and without memory for 
   expect(faultOf(forged([noise]))).not.toBe(null);
 });
 
-test('a reader that has found a fault goes on saying so', () => {
+test('after an error, the reader throws the same error on every call', () => {
   const reader = new SnapshotReader(null);
   const file = smallFile();
   file[0] ^= 1;
@@ -167,7 +167,7 @@ test('a reader that has found a fault goes on saying so', () => {
   expect(() => reader.end()).toThrow(expect.objectContaining(fault));
 });
 
-test('random bytes are no file', () => {
+test('random bytes are rejected', () => {
   const random = new Prng(8);
   for (let round = 0; round < 200; round++) {
     const bytes = new Uint8Array(random.below(5000));
@@ -177,7 +177,7 @@ test('random bytes are no file', () => {
   }
 });
 
-test('an op that says what cannot be is refused', () => {
+test('each kind of invalid op is rejected with a specific message', () => {
   const op = (...bytes: number[]): string | null => faultOf(forged([new Uint8Array(bytes)]));
   const key = [0, 0, 0, 1, 0x6b];
   expect(op(0)).toBe('an unknown type');

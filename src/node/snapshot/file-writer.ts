@@ -1,4 +1,7 @@
-/** The frame of a snapshot file (FORMAT.md): the head at once, the trailer when `records` have all been written. */
+/**
+ * Writes the outer structure of a snapshot file (FORMAT.md): the head on construction, and the trailer after all
+ * records have been written to `records`.
+ */
 import { digestOfLibraries } from '#node/keyspace/libraries.ts';
 import { BlockWriter } from './block-writer.ts';
 import {
@@ -18,7 +21,7 @@ export class FileWriter {
   readonly out: BlockWriter;
   readonly records: RecordWriter;
 
-  /** `emit` must copy what it is given. */
+  /** `emit` must copy the bytes that it receives. */
   constructor(head: SnapshotHead, emit: (bytes: Uint8Array) => void) {
     const preamble = new Uint8Array(PREAMBLE_BYTES);
     preamble.set(MAGIC);
@@ -30,12 +33,12 @@ export class FileWriter {
     this.records.content.addSum(digestOfLibraries(head.libraries));
   }
 
-  /** Of what has been written. */
+  /** The digest of the content written so far. */
   get digest(): string {
     return this.records.content.text;
   }
 
-  /** Nothing more comes. */
+  /** Completes the file by writing the trailer. */
   finish(): void {
     const { out } = this;
     const { records, elements, content } = this.records;

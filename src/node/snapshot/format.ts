@@ -1,4 +1,7 @@
-/** What a snapshot file is made of: the numbers of FORMAT.md, its head, and how damage is reported. */
+/**
+ * Defines the snapshot file format: the constants of FORMAT.md, the encoding of the head, and the error for invalid
+ * files.
+ */
 import { ByteReader, ByteWriter, TruncatedError, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import {
@@ -9,7 +12,7 @@ import {
 } from '#node/keyspace/libraries.ts';
 import { CHUNK_BYTES } from '#node/keyspace/record.ts';
 
-/** The newest version that is read. A file is written in the oldest that has room for what is in it. */
+/** The newest readable version. A file is written in the oldest version that can represent its content. */
 export const FORMAT_VERSION = 6;
 export const MAGIC = utf8('HOLDSNAP');
 /** Magic and format version. */
@@ -17,18 +20,18 @@ export const PREAMBLE_BYTES = 12;
 
 /** Length, checksum and kind, then the payload. */
 export const BLOCK_HEADER_BYTES = 12;
-/** The longest payload of a block that is no head. */
+/** The maximum payload size of any block except the head. */
 export const MOST_PAYLOAD_BYTES = 64 * 1024;
-/** The longest head: settings with very many users. */
+/** The maximum size of the head, which must hold settings with very many users. */
 export const MOST_HEAD_BYTES = 64 * 1024 * 1024;
 export const TRAILER_BYTES = 40;
 
-/** Kinds of blocks, in the order in which they stand in a file: one head, any number of others, one trailer. */
+/** Block kinds, in file order: one head, any number of data blocks, one trailer. */
 export const BLOCK_HEAD = 1;
 export const BLOCK_DATA = 2;
 export const BLOCK_TRAILER = 3;
 
-/** From version 2 on: a section of the head, or a block of the body, that who does not know its type passes over. */
+/** From version 2 on, this bit marks a head section or block that a reader may skip if it does not know the type. */
 export const MAY_BE_SKIPPED = 0x8000;
 /** The section with {@link SnapshotHead.ownership}. */
 const SECTION_OWNERSHIP = 1;
@@ -39,10 +42,10 @@ const SECTION_LIBRARIES = 3;
 /** The section with {@link SnapshotHead.moves}. */
 const SECTION_MOVES = 4;
 
-// An op begins with a byte: what it is, whether an expiry follows, encoding, type.
-/** A record with all that is in it. */
+// The first byte of an op holds the op code, an expiry flag, the encoding and the value type.
+/** A record with its entire value. */
 export const OP_WHOLE = 0;
-/** A record whose value comes in parts. */
+/** The start of a record whose value follows in parts. */
 export const OP_OPEN = 1;
 /** A part of such a value. */
 export const OP_PART = 2;
@@ -52,23 +55,23 @@ export const OP_SHIFT = 6;
 export const EXPIRES = 1 << 5;
 export const ENCODING_SHIFT = 3;
 
-/** A longer byte string does not stand in its op: pieces before it hold its bytes. */
+/** A longer byte string is not stored in its op, but in the piece ops before it. */
 export const LONGEST_INLINE = CHUNK_BYTES;
-/** A part has no more elements, because its count has two bytes. */
+/** The maximum number of elements in a part, whose count has two bytes. */
 export const MOST_PART_ELEMENTS = 0xffff;
 
-/** The entry that a file stands for which a new shard begins with, and nobody has: its log begins after it. */
+/** The log index and term of a new shard's initial snapshot. No member stores this entry; the log starts after it. */
 export const SEED_INDEX = 1;
 export const SEED_TERM = 1;
 
-/** What a file says of itself before its content. */
+/** The metadata at the start of a snapshot file. */
 export interface SnapshotHead {
   readonly clusterId: string;
   readonly shard: string;
-  /** The last entry of the log that is in it. */
+  /** The index of the last log entry that the snapshot includes. */
   readonly index: number;
   readonly term: number;
-  /** The entry that says `membership`; 0 for the initial one. */
+  /** The index of the entry that set `membership`, or 0 for the initial membership. */
   readonly configIndex: number;
   readonly membership: { readonly voters: readonly string[]; readonly learners: readonly string[] };
   /** Milliseconds since the Unix epoch (rule W8). */
@@ -77,15 +80,15 @@ export interface SnapshotHead {
   readonly settings: Uint8Array;
   /** The payload of the newest ownership entry; empty when there was none. */
   readonly ownership: Uint8Array;
-  /** Content of this format level may be in it, if it is above 1; else 0. */
+  /** The highest format level of the content if that is above 1, and otherwise 0. */
   readonly formatLevel: number;
-  /** What the shard knows of slots that moved; only of format level 4; empty when none ever did. */
+  /** The shard's record of slot migrations. Requires format level 4. Empty if no slot was ever migrated. */
   readonly moves: Uint8Array;
-  /** The libraries of functions; only of format level 3. */
+  /** The function libraries. Requires format level 3. */
   readonly libraries: LibraryMap;
 }
 
-/** The version of a file with that head. */
+/** Returns the format version of a file with this head. */
 export function versionOf({ ownership, formatLevel }: SnapshotHead): number {
   if (formatLevel > 0) return formatLevel + 1;
   return ownership.length > 0 ? 2 : 1;
@@ -97,23 +100,23 @@ export function readVersion(bytes: Uint8Array): number {
   return view.getUint32(MAGIC.length, true);
 }
 
-/** A snapshot file is not what was written: damaged, cut off, or of a version that this program does not know. */
+/** Thrown if a snapshot file is corrupt, truncated or in an unsupported format version. */
 export class SnapshotCorruptError extends Error {
   readonly code = 'SNAPSHOT_CORRUPT';
-  /** Where in the file, in bytes: at or a little before what is wrong. */
+  /** The byte offset in the file, at or shortly before the fault. */
   readonly offset: number;
-  /** What is wrong. */
+  /** A description of the fault. */
   readonly what: string;
 
   constructor(offset: number, what: string) {
-    super(`snapshot file, offset ${offset}: ${what}`);
+    super(`cannot read snapshot file at offset ${offset}: ${what}`);
     this.name = 'SnapshotCorruptError';
     this.offset = offset;
     this.what = what;
   }
 }
 
-/** What the checksum of a block starts from: a block counts only in its place, and in its own file. */
+/** Returns a block's checksum seed, which ties the block to its file and its position in that file. */
 export function checksumSeed(salt: number, ordinal: number, length: number): number {
   return (salt ^ Math.imul(ordinal, 0x9e3779b1) ^ (length << 8)) | 0;
 }
@@ -141,23 +144,23 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     writer.block(new Uint8Array([head.formatLevel]));
   }
   if (head.libraries.size > 0) {
-    invariant(head.formatLevel >= 3, 'there are libraries only from format level 3 on');
+    invariant(head.formatLevel >= 3, 'function libraries require format level 3');
     writer.uint16(SECTION_LIBRARIES);
     writer.block(encodeLibraries(head.libraries));
   }
   if (head.moves.length > 0) {
-    invariant(head.formatLevel >= 4, 'slots move only from format level 4 on');
+    invariant(head.formatLevel >= 4, 'slot migrations require format level 4');
     writer.uint16(SECTION_MOVES);
     writer.block(head.moves);
   }
   invariant(
     writer.length <= MOST_HEAD_BYTES,
-    'settings and libraries fit into the head of a snapshot',
+    'settings and function libraries must fit into the snapshot head',
   );
   return writer.copy();
 }
 
-/** The inverse of {@link encodeHead}; in words what is wrong when the bytes are no head that this program reads. */
+/** The inverse of {@link encodeHead}. Returns an error message if the head is invalid or unsupported. */
 export function decodeHead(payload: Uint8Array, version: number): SnapshotHead | string {
   const reader = new ByteReader(payload);
   try {
@@ -175,7 +178,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       moves: new Uint8Array(0),
       libraries: NO_LIBRARIES,
     };
-    // version 1 has none, and nothing after the settings
+    // Version 1 has no sections, and nothing may follow the settings.
     const sectionsEnd = version > 1 ? 0 : reader.left;
     while (reader.left > sectionsEnd) {
       const type = reader.uint16();
@@ -184,13 +187,14 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       else if (type === SECTION_FORMAT_LEVEL) head.formatLevel = section[0] ?? 0;
       else if (type === SECTION_LIBRARIES) head.libraries = decodeLibraries(section);
       else if (type === SECTION_MOVES) head.moves = section.slice();
-      else if ((type & MAY_BE_SKIPPED) === 0) return `section ${type}, which a newer version reads`;
+      else if ((type & MAY_BE_SKIPPED) === 0)
+        return `header section ${type} requires a newer version of Holdfast`;
     }
     const numbers = [head.index, head.term, head.configIndex];
     const sound = numbers.every(Number.isSafeInteger) && Number.isFinite(head.shardTimeMs);
-    // the version stands before all that has a checksum
+    // No checksum covers the version, so check it against the head.
     if (sound && version !== versionOf(head))
-      return `version ${version}, which its head does not need`;
+      return `format version ${version} does not match the file header`;
     return sound && reader.left === 0 ? head : NO_HEAD;
   } catch (error) {
     if (error instanceof TruncatedError) return NO_HEAD;
@@ -198,7 +202,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
   }
 }
 
-const NO_HEAD = 'a head that is none';
+const NO_HEAD = 'malformed file header';
 
 function readList(reader: ByteReader): string[] {
   const list: string[] = [];

@@ -1,12 +1,13 @@
 /**
- * Puts a list together from parts in any order: what comes before its turn waits in lists of its own.
+ * Reassembles a large list from snapshot parts that arrive in any order. Parts that arrive early are staged in
+ * temporary lists.
  *
- * Invariant: `waiting` is in order, nothing in it overlaps, and all of it comes after `next`.
+ * Invariant: the ranges in `waiting` are sorted, do not overlap and all come after `next`.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { PartTaker } from '#node/keyspace/transfer/record-visitor.ts';
 
-/** Elements [first, end), in the list at `root`; 0 when nothing is loaded. */
+/** The staged elements [first, end), in the list at `root`. `root` is 0 if the file is only being verified. */
 interface Waiting {
   readonly first: number;
   end: number;
@@ -14,18 +15,18 @@ interface Waiting {
 }
 
 export class ListParts {
-  /** All elements before this index have come. */
+  /** All elements before this index have arrived. */
   #next = 0;
   readonly #waiting: Waiting[] = [];
   readonly #loader: PartTaker | null;
-  /** Where the elements of the part that is read go; null for the list itself. */
+  /** The destination of the current part's elements, or null for the final list. */
   #into: Waiting | null = null;
 
   constructor(loader: PartTaker | null) {
     this.#loader = loader;
   }
 
-  /** A part with the elements [first, end) follows; false when one of them has come already. */
+  /** Starts a part with the elements [first, end). Returns false if any of them has already arrived. */
   begin(first: number, end: number): boolean {
     const waiting = this.#waiting;
     const at = this.#placeOf(first);
@@ -51,7 +52,7 @@ export class ListParts {
     else into.root = this.#loader.addAside(into.root, element);
   }
 
-  /** The part is over. */
+  /** Ends the part, and appends the staged ranges that are now next in order. */
   end(): void {
     const waiting = this.#waiting;
     while (waiting.length > 0 && waiting[0].first === this.#next) {
@@ -61,7 +62,7 @@ export class ListParts {
     }
   }
 
-  /** How many of those that wait begin at or before an index. */
+  /** Counts the staged ranges that start at or before index `first`. */
   #placeOf(first: number): number {
     const waiting = this.#waiting;
     let low = 0;

@@ -1,6 +1,6 @@
 /**
- * Copies records from snapshot files into others, by their keys, as they are written: nothing is made anew but the
- * numbers of large values.
+ * Copies records from snapshot files into other snapshot files, choosing the destination by key. The encoded bytes are
+ * copied unchanged, except that large values are renumbered.
  */
 import { viewOf } from '#base/copy.ts';
 import { lebBytes } from '#base/leb.ts';
@@ -14,13 +14,13 @@ interface OpenValue {
   readonly number: number;
 }
 
-/** Of one source, which a `SnapshotReader` reads with it. */
+/** Copies the ops of one source file. Pass it to that file's `SnapshotReader` as the listener. */
 export class OpCopier implements OpListener {
   readonly #fileOf: (table: number) => FileWriter | null;
-  /** Large values that are copied, by their numbers in the source. */
+  /** The large values being copied, by their number in the source. */
   readonly #open = new Map<number, OpenValue>();
 
-  /** @param fileOf where the keys of a slot, or of a further database, go; null: nowhere. */
+  /** @param fileOf returns the destination for the keys of a slot or an additional database, or null to drop them. */
   constructor(fileOf: (table: number) => FileWriter | null) {
     this.#fileOf = fileOf;
   }
@@ -60,9 +60,9 @@ function copyPart(ops: OpReader, { file, number }: OpenValue): void {
   count(ops, file);
   copyPieces(file, pieces);
   const bytes = 1 + lebBytes(number) + end - afterNumber;
-  // the number may be longer than it was, for which writers leave room (S12)
+  // The new number may be longer than the old one. Writers leave space for that (S12).
   if (bytes > MOST_PAYLOAD_BYTES)
-    throw new SnapshotCorruptError(0, 'a part without room for its number');
+    throw new SnapshotCorruptError(0, 'part of a large value is too long to be renumbered');
   out.room(bytes);
   out.uint8(view.getUint8(start));
   out.leb128(number);

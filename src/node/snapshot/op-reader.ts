@@ -1,8 +1,8 @@
 /**
- * Reads the ops in data blocks (FORMAT.md): checks each, takes it into the digest and, when there is a keyspace to
- * fill, into that.
+ * Parses the ops (encoded records) in the data blocks of a snapshot file (FORMAT.md). It validates each op, adds it to
+ * the digest and, if there is a keyspace to fill, loads it.
  *
- * Invariant: the long byte strings of an op have all stood in the pieces before it, and nothing else has.
+ * Invariant: the pieces before an op contain exactly that op's long byte strings.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -43,29 +43,29 @@ import { ListParts } from './list-parts.ts';
 const TYPE_MASK = 7;
 const ENCODING_MASK = 3;
 
-/** What a record takes besides key and value, and to spare: together they must fit into one block of memory. */
+/** An upper bound on a record's size beyond its key and value. All three must fit into one memory block. */
 const RECORD_OVERHEAD = 4096;
 const NOTHING = new Uint8Array(0);
 
-/** Sees each record, and each part of one, when it has been read. */
+/** Is notified after each record, and each part of a record, has been read. */
 export interface OpListener {
-  /** What `ops` says of the last op holds during the call. */
+  /** The properties of `ops` that describe the last op are valid only during this call. */
   seen(ops: OpReader): void;
 }
 
-/** A value of which parts have come. */
+/** A large value whose parts are still being read. */
 interface OpenValue {
   readonly type: ValueType;
   readonly isWanted: boolean;
-  /** Where the loader has it; 0 when nothing is loaded. */
+  /** The loader's address of the record, or 0 if it is not being loaded. */
   readonly record: number;
   /** Elements, or bytes of a string. */
   readonly size: number;
   received: number;
-  /** Where the digest was after the key. */
+  /** The digest state after the key. */
   readonly place: DigestPlace;
   readonly list: ListParts | null;
-  /** Of a string: 1 for each chunk that has come. */
+  /** For a string, 1 for each chunk that has been read. */
   readonly chunks: Uint8Array;
 }
 
@@ -76,7 +76,7 @@ export class OpReader implements ElementSource, ElementTaker {
   /** Selects the records for the loader and the listener; null for all. The others are only checked. */
   wants: ((key: ByteRange) => boolean) | null = null;
   readonly #taker: PartTaker | null;
-  /** The taker, or null while an unwanted record is read. */
+  /** The same as `#taker`, or null while an unwanted record is read. */
   #loader: PartTaker | null;
   #isWanted = true;
   readonly #listener: OpListener | null;
@@ -91,7 +91,7 @@ export class OpReader implements ElementSource, ElementTaker {
   #end = 0;
   #blockOffset = 0;
 
-  /** What stands at the beginning of a record, for the loader. */
+  /** The metadata of the current record, for the loader. */
   readonly #head: { -readonly [Field in keyof RecordHead]: RecordHead[Field] } = {
     type: TYPE_STRING,
     encoding: 0,
@@ -101,19 +101,19 @@ export class OpReader implements ElementSource, ElementTaker {
   readonly #first = new ByteRange();
   readonly #second = new ByteRange();
 
-  // Of the last op, for the listener.
+  // Properties of the last op, for the listener.
 
   /** {@link OP_WHOLE}, {@link OP_OPEN} or {@link OP_PART}. */
   kind = OP_WHOLE;
-  /** It stands in `view` from `start` to `end`. */
+  /** The op occupies `view` from `start` to `end`. */
   start = 0;
-  /** Of a record. */
+  /** The key, if the op starts a record. */
   readonly key = new ByteRange();
-  /** Of an open value, and of a part: the value's number in the file. */
+  /** For an open or part op, the value's number in the file. */
   number = 0;
-  /** Of a part: where what follows that number stands. */
+  /** For a part op, the offset after that number. */
   afterNumber = 0;
-  /** Of a part: the value is whole with it. */
+  /** For a part op, whether it completes the value. */
   isLast = false;
   readonly #change = new Int32Array(4);
   #elementsBefore = 0;
@@ -132,27 +132,27 @@ export class OpReader implements ElementSource, ElementTaker {
     return this.#at;
   }
 
-  /** The long byte strings that stood in pieces before it. */
+  /** The op's long byte strings, from the pieces before it. */
   get pieces(): Uint8Array {
     return this.#pieces.written;
   }
 
-  /** How many elements it has. */
+  /** The number of elements in the op. */
   get added(): number {
     return this.elements - this.#elementsBefore;
   }
 
-  /** What it adds to a digest. */
+  /** The op's contribution to the digest. */
   get change(): DigestWords {
     return this.#change;
   }
 
-  /** All values that were begun are whole. */
+  /** Whether all started values are complete and no pieces are left over. */
   get settled(): boolean {
     return this.#open.size === 0 && this.#pieces.length === 0;
   }
 
-  /** Reads all ops in a block, bytes[start, end); the bytes at 0 stand at `offset` in the file. */
+  /** Reads all ops in the block bytes[start, end). `offset` is the file offset of bytes[0]. */
   read(bytes: Uint8Array, view: DataView, start: number, end: number, offset: number): void {
     this.#bytes = bytes;
     this.#view = view;
@@ -167,14 +167,15 @@ export class OpReader implements ElementSource, ElementTaker {
     const byte = this.#bytes[this.#at++];
     const op = byte >>> OP_SHIFT;
     if (op === OP_PIECE) {
-      if ((byte & ((1 << OP_SHIFT) - 1)) !== 0) this.#corrupt('an unknown op');
+      if ((byte & ((1 << OP_SHIFT) - 1)) !== 0) this.#corrupt('unknown operation code');
       this.#piece();
       return;
     }
     if (this.#listener !== null) this.#note(op);
     if (op === OP_PART) this.#part(byte & ((1 << OP_SHIFT) - 1));
     else this.#record(op, byte);
-    if (this.#piecesAt !== this.#pieces.length) this.#corrupt('bytes that belong to nothing');
+    if (this.#piecesAt !== this.#pieces.length)
+      this.#corrupt('string fragment belongs to no record');
     if (this.#listener !== null && this.#isWanted) this.#tell(this.#listener);
     if (this.#piecesAt === 0) return;
     this.#pieces.clear();
@@ -198,7 +199,7 @@ export class OpReader implements ElementSource, ElementTaker {
     const length = this.#leb128();
     const start = this.#skip(length);
     if (length < 1 || this.#pieces.length + length > 2 * LONGEST_BYTES) {
-      this.#corrupt('a piece of an impossible length');
+      this.#corrupt('invalid string fragment length');
     }
     this.#pieces.view(this.#view, start, start + length);
   }
@@ -207,20 +208,21 @@ export class OpReader implements ElementSource, ElementTaker {
     const head = this.#head;
     const key = this.key;
     const tag = byte & TYPE_MASK;
-    if (tag !== EXTENDED_TAG && !isValueType(tag)) this.#corrupt('an unknown type');
+    if (tag !== EXTENDED_TAG && !isValueType(tag)) this.#corrupt('unknown value type');
     head.encoding = (byte >>> ENCODING_SHIFT) & ENCODING_MASK;
     head.expiresAtMs = 0;
 
     if ((byte & EXPIRES) !== 0) {
       head.expiresAtMs = this.float64();
-      if (!Number.isFinite(head.expiresAtMs) || head.expiresAtMs === 0) this.#corrupt('no expiry');
+      if (!Number.isFinite(head.expiresAtMs) || head.expiresAtMs === 0)
+        this.#corrupt('invalid expiry time');
     }
     const at = this.#skip(3);
     head.accessedAt24 = this.#view.getUint16(at, true) | (this.#bytes[at + 2] << 16);
     this.#range(key);
     const type = tag === EXTENDED_TAG ? this.#extendedType() : tag;
     head.type = type;
-    if (head.encoding > DECLARATIONS[type].largestEncoding) this.#corrupt('an unknown encoding');
+    if (head.encoding > DECLARATIONS[type].largestEncoding) this.#corrupt('unknown value encoding');
     this.#select(this.wants?.(key) ?? true);
     this.records++;
     this.content.begin(head.type, head.expiresAtMs, key);
@@ -232,9 +234,9 @@ export class OpReader implements ElementSource, ElementTaker {
   /** Reads the type number that follows the key of an extended type. */
   #extendedType(): ValueType {
     const type = this.#bytes[this.#skip(1)];
-    if (type <= EXTENDED_TAG) this.#corrupt(`an extended type with the invalid number ${type}`);
+    if (type <= EXTENDED_TAG) this.#corrupt(`invalid extended type number ${type}`);
     if (!isValueType(type)) {
-      this.#corrupt(`extended type ${type}, which requires a newer version of Holdfast`);
+      this.#corrupt(`extended type ${type} requires a newer version of Holdfast`);
     }
     return type;
   }
@@ -257,9 +259,9 @@ export class OpReader implements ElementSource, ElementTaker {
     const size = this.#leb128();
     const isString = type === TYPE_STRING;
     const least = isString ? CHUNK_BYTES + 1 : 1;
-    if (size < least || size > LONGEST_BYTES) this.#corrupt('a value of an impossible size');
+    if (size < least || size > LONGEST_BYTES) this.#corrupt('invalid value size');
     const together = this.key.length + size + RECORD_OVERHEAD;
-    if (isString && together > 2 ** 31) this.#corrupt('a key and value too long together');
+    if (isString && together > 2 ** 31) this.#corrupt('combined key and value size is too large');
     this.content.addSize(size);
     const place = newPlace();
     this.content.keepPlace(place);
@@ -276,7 +278,7 @@ export class OpReader implements ElementSource, ElementTaker {
     });
   }
 
-  /** Makes the record of a large value: a string, or a collection. */
+  /** Creates the record for a large string or collection. */
   #load(isString: boolean, size: number): number {
     const loader = this.#loader;
     if (loader === null) return 0;
@@ -294,19 +296,21 @@ export class OpReader implements ElementSource, ElementTaker {
   #part(number: number): void {
     const id = this.#leb128();
     const value = this.#open.get(id);
-    if (value === undefined || tagOf(value.type) !== number) this.#corrupt('a part of nothing');
+    if (value === undefined || tagOf(value.type) !== number)
+      this.#corrupt('part belongs to no large value');
     const { type } = value;
     this.#select(value.isWanted);
     this.number = id;
     this.afterNumber = this.#at;
     const index = DECLARATIONS[type].isIndexed ? this.#leb128() : 0;
     const count = this.#view.getUint16(this.#skip(2), true);
-    if (count < 1) this.#corrupt('a part without elements');
+    if (count < 1) this.#corrupt('part of a large value has no elements');
     this.content.goTo(value.place);
     if (type === TYPE_STRING) {
       this.#chunks(value, index, count);
     } else {
-      if (count > value.size - value.received) this.#corrupt('more elements than there are');
+      if (count > value.size - value.received)
+        this.#corrupt('collection has more elements than its declared size');
       this.#loader?.resume(value.record);
       if (value.list === null) this.#elements(type, 0, count);
       else this.#listPart(value.list, index, count, value.size);
@@ -320,12 +324,14 @@ export class OpReader implements ElementSource, ElementTaker {
   #chunks(value: OpenValue, firstIndex: number, count: number): void {
     const { size, chunks, record } = value;
     const range = this.#first;
-    if (firstIndex + count > chunks.length) this.#corrupt('a chunk after the end');
+    if (firstIndex + count > chunks.length)
+      this.#corrupt('string chunk is past the end of the string');
     for (let index = firstIndex; index < firstIndex + count; index++) {
       this.#range(range);
       const offset = index * CHUNK_BYTES;
-      if (range.length !== Math.min(CHUNK_BYTES, size - offset)) this.#corrupt('a short chunk');
-      if (chunks[index] !== 0) this.#corrupt('a chunk that was there before');
+      if (range.length !== Math.min(CHUNK_BYTES, size - offset))
+        this.#corrupt('string chunk has the wrong length');
+      if (chunks[index] !== 0) this.#corrupt('duplicate string chunk');
       chunks[index] = 1;
       value.received += range.length;
       this.elements++;
@@ -337,7 +343,7 @@ export class OpReader implements ElementSource, ElementTaker {
   #listPart(list: ListParts, index: number, count: number, size: number): void {
     const element = this.#first;
     if (index + count > size || !list.begin(index, index + count)) {
-      this.#corrupt('elements out of place');
+      this.#corrupt('list elements overlap or are out of range');
     }
     for (let i = index; i < index + count; i++) {
       this.#range(element);
@@ -348,14 +354,14 @@ export class OpReader implements ElementSource, ElementTaker {
     list.end();
   }
 
-  /** Reads elements of the collection that the digest and the loader are at. */
+  /** Reads elements of the current collection into the digest and the loader. */
   #elements(type: CollectionType, firstIndex: number, count: number): void {
     const declaration = DECLARATIONS[type];
     for (let i = 0; i < count; i++) declaration.read(this, firstIndex + i, this);
     this.elements += count;
   }
 
-  // What elements are read from, for the declarations of their types.
+  // ElementSource: type declarations read elements through these methods.
 
   first(): ByteRange {
     this.#range(this.#first);
@@ -371,17 +377,17 @@ export class OpReader implements ElementSource, ElementTaker {
     return this.#view.getFloat64(this.#skip(8), true);
   }
 
-  // What they are given to: checked, and handed on to the digest and the loader.
+  // These methods validate each element and pass it to the digest and the loader.
 
   addString(value: ByteRange): void {
-    if (value.length > CHUNK_BYTES) this.#corrupt('a long string that is not in chunks');
+    if (value.length > CHUNK_BYTES) this.#corrupt('long string is not split into chunks');
     this.content.addString(value);
     this.elements++;
     if (this.#loader?.addString(this.#head, this.key, value) === false) this.#twice();
   }
 
   addSize(size: number): void {
-    if (size < 1) this.#corrupt('a collection without elements');
+    if (size < 1) this.#corrupt('collection has no elements');
     this.content.addSize(size);
   }
 
@@ -396,7 +402,7 @@ export class OpReader implements ElementSource, ElementTaker {
   }
 
   addScored(score: number, member: ByteRange): void {
-    if (Number.isNaN(score)) this.#corrupt('a score that is no number');
+    if (Number.isNaN(score)) this.#corrupt('sorted set score is NaN');
     this.content.addScored(score, member);
     if (this.#loader?.addScored(score, member) === false) this.#twice();
   }
@@ -408,10 +414,10 @@ export class OpReader implements ElementSource, ElementTaker {
 
   addPart(part: ByteRange): void {
     this.content.addPart(part);
-    if (this.#loader?.addPart(part) === false) this.#corrupt('a part of a stream that is none');
+    if (this.#loader?.addPart(part) === false) this.#corrupt('invalid or duplicate stream element');
   }
 
-  /** Goes to a byte string, in the block or in the pieces. */
+  /** Reads a byte string into `range`, from the block or from the pieces. */
   #range(range: ByteRange): void {
     const length = this.#leb128();
     if (length <= LONGEST_INLINE) {
@@ -421,7 +427,7 @@ export class OpReader implements ElementSource, ElementTaker {
     }
     const start = this.#piecesAt;
     if (length > LONGEST_BYTES || length > this.#pieces.length - start) {
-      this.#corrupt('a byte string without its bytes');
+      this.#corrupt('long string is missing its data');
     }
     const { bytes } = this.#pieces;
     this.#piecesAt = start + length;
@@ -431,23 +437,23 @@ export class OpReader implements ElementSource, ElementTaker {
   #leb128(): number {
     let value = 0;
     for (let scale = 1; scale <= 2 ** 49; scale *= 0x80) {
-      if (this.#at >= this.#end) this.#corrupt('a number without its end');
+      if (this.#at >= this.#end) this.#corrupt('truncated integer');
       const byte = this.#bytes[this.#at++];
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
-    return this.#corrupt('a number too long');
+    return this.#corrupt('integer encoding is too long');
   }
 
   #skip(count: number): number {
     const start = this.#at;
-    if (count > this.#end - start) this.#corrupt('a value without its end');
+    if (count > this.#end - start) this.#corrupt('truncated value');
     this.#at = start + count;
     return start;
   }
 
   #twice(): never {
-    return this.#corrupt('a key, field or member twice');
+    return this.#corrupt('duplicate key, field or member');
   }
 
   #corrupt(what: string): never {

@@ -1,6 +1,6 @@
 /**
- * Has keys, and fields of hashes, expire at other times: hands on the ops of a snapshot file as if they had been read
- * with these.
+ * Shifts the expiry times of keys and hash fields by a fixed offset while a snapshot file is read. The next listener
+ * receives the ops as if the file contained the shifted times.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
@@ -21,16 +21,16 @@ const TIMED_HASH_MASK = TYPE_MASK | (ENCODING_TIMED << ENCODING_SHIFT);
 const TIME_BYTES = 8;
 const ACCESS_BYTES = 3;
 
-/** Of one source, which a `SnapshotReader` reads with it. */
+/** Shifts the ops of one source file. Pass it to that file's `SnapshotReader` as the listener. */
 export class OpShifter implements OpListener {
   readonly #listener: OpListener;
   readonly #byMs: number;
-  /** Reads what was changed, because the digest follows from it. */
+  /** Parses the modified ops again, because their digest changes. */
   readonly #reader: OpReader;
   readonly #changed = new ByteWriter();
-  /** Large hashes whose fields may expire, by their numbers. */
+  /** The numbers of the large hashes that have field expiry. */
   readonly #timed = new Set<number>();
-  /** Where in `#changed` the next long byte string stands. */
+  /** The offset of the next long byte string in `#changed`. */
   #pieceAt = 0;
 
   constructor(listener: OpListener, byMs: number) {
@@ -84,11 +84,11 @@ export class OpShifter implements OpListener {
 
   #shift(at: number): void {
     const view = viewOf(this.#changed.bytes);
-    // 0 would be never
+    // Avoid 0, which means no expiry.
     view.setFloat64(at, view.getFloat64(at, true) + this.#byMs || 1, true);
   }
 
-  /** Passes a byte string; where its bytes begin. */
+  /** Skips a byte string and returns the offset of its bytes. */
   #string(reader: ByteReader): number {
     const length = reader.leb128();
     if (length <= LONGEST_INLINE) return reader.skip(length);

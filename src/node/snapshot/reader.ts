@@ -1,8 +1,8 @@
 /**
- * A snapshot file → an empty keyspace, in pieces of any size, or only checked. It trusts nothing: whatever bytes it is
- * given, it ends in time that depends on how many they are, and takes memory only for what it has got.
+ * Loads a snapshot file into an empty keyspace, or only verifies it. The file may arrive in pieces of any size. The
+ * input is untrusted: for any input, time and memory are bounded by the number of bytes received.
  *
- * When it throws, the keyspace holds a part of the file: the caller clears it.
+ * If the reader throws, the keyspace is partly loaded and the caller must clear it.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { digestText } from '#node/keyspace/digest/content-digest.ts';
@@ -33,9 +33,9 @@ export class SnapshotReader {
   #whole = false;
 
   /**
-   * @param keyspace is empty and belongs to a replica; null only checks the file.
-   * @param taker is given the records in place of a keyspace.
-   * @param listener sees how they are written.
+   * @param keyspace an empty replica keyspace, or null to only verify the file.
+   * @param taker receives the records if there is no keyspace.
+   * @param listener receives the encoded ops.
    */
   constructor(
     keyspace: KeyspaceCore | null,
@@ -57,12 +57,13 @@ export class SnapshotReader {
     return this;
   }
 
-  /** Takes the next bytes of the file. Throws {@link SnapshotCorruptError}, and ArenaFullError when memory ends. */
+  /** Consumes the next bytes of the file. Throws {@link SnapshotCorruptError}, or ArenaFullError if memory runs out. */
   push(bytes: Uint8Array): void {
     if (this.#error !== null) throw this.#error;
     try {
       for (let at = 0; at < bytes.length; ) {
-        if (this.#whole) throw new SnapshotCorruptError(this.#offset, 'bytes after the end');
+        if (this.#whole)
+          throw new SnapshotCorruptError(this.#offset, 'unexpected data after the trailer');
         const to = this.#blocks.take(bytes, at);
         this.#offset += to - at;
         at = to;
@@ -74,10 +75,10 @@ export class SnapshotReader {
     }
   }
 
-  /** The file ends here: its records, and the digest of its content. Throws when it is not whole. */
+  /** Ends the input, and returns the record count and content digest. Throws if the file is incomplete. */
   end(): { records: number; digest: string } {
     if (this.#error !== null) throw this.#error;
-    if (!this.#whole) throw new SnapshotCorruptError(this.#offset, 'the file ends early');
+    if (!this.#whole) throw new SnapshotCorruptError(this.#offset, 'unexpected end of file');
     return { records: this.#ops.records, digest: this.#ops.content.text };
   }
 
@@ -106,20 +107,27 @@ export class SnapshotReader {
       count(2) === ops.elements &&
       count(4) === this.#payloadBytes &&
       ops.content.sum.every((sum, i) => sum === (word(6 + i) | 0));
-    if (!ops.settled) throw new SnapshotCorruptError(offset, 'a value that is not whole');
-    if (!same) throw new SnapshotCorruptError(offset, 'counts or digest of another content');
+    if (!ops.settled) throw new SnapshotCorruptError(offset, 'large value is incomplete');
+    if (!same)
+      throw new SnapshotCorruptError(
+        offset,
+        'counts or digest in the trailer do not match the content',
+      );
     this.#whole = true;
   }
 }
 
-/** The head of the file that begins so; null when these are too few bytes. Throws {@link SnapshotCorruptError}. */
+/**
+ * Parses the head from the first bytes of a file. Returns null if more bytes are needed. Throws
+ * {@link SnapshotCorruptError}.
+ */
 export function readSnapshotHead(bytes: Uint8Array): SnapshotHead | null {
   const blocks = new BlockReader();
   blocks.take(bytes, 0);
   return blocks.complete ? headOf(blocks) : null;
 }
 
-/** What the last bytes of a file say, the payload of its trailer, when the file was found whole before. */
+/** Parses the trailer payload, the last bytes of a file. The file must already have been verified. */
 export function readSnapshotTrailer(payload: Uint8Array): { records: number; digest: string } {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   const word = (index: number): number => view.getUint32(index * 4, true);

@@ -1,6 +1,6 @@
 /**
- * Writes records that come one after the other into snapshot files, by their keys. A small collection is held until all
- * of it has come, so that it stands in one op; of others nothing is held.
+ * Writes a sequence of decoded records into snapshot files, choosing the file by key. A small collection is buffered
+ * until it is complete, so that it is written as one op. Larger values are written as they arrive.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
@@ -16,10 +16,10 @@ import type { ElementSink } from '#node/keyspace/types/element-visitor.ts';
 import type { FileWriter } from './file-writer.ts';
 import type { KeyedHead, RecordWriter } from './record-writer.ts';
 
-/** A collection with more bytes or elements comes in parts. */
+/** A collection with more bytes or elements is written in parts. */
 const MOST_WHOLE_BYTES = 8 * 1024;
 const MOST_WHOLE_ELEMENTS = 1024;
-/** The size of a collection, and an element may just have gone beyond the limit. */
+/** Bytes reserved for the encoded size of a collection or the length of a string. */
 const SIZE_BYTES = 8;
 
 export class RecordFiler implements RecordTaker {
@@ -32,20 +32,20 @@ export class RecordFiler implements RecordTaker {
     key: new ByteRange(),
   };
   readonly #key = new ByteWriter();
-  /** Where the collection at hand goes; null: nowhere. */
+  /** The destination of the current collection, or null to drop it. */
   #records: RecordWriter | null = null;
   #size = 0;
-  /** It comes in parts. */
+  /** Set if the current collection is written in parts. */
   #value: LargeValue | null = null;
-  /** Of a list: its next element. */
+  /** For a list, the index of the next element. */
   #index = 0;
-  /** Elements that are held, as an op has them. */
+  /** The buffered elements, encoded as in an op. */
   readonly #elements = new ByteWriter(2 * MOST_WHOLE_BYTES);
   #count = 0;
   readonly #first = new ByteRange();
   readonly #second = new ByteRange();
 
-  /** @param fileOf where the keys of a slot, or of a further database, go; null: nowhere. */
+  /** @param fileOf returns the destination for the keys of a slot or an additional database, or null to drop them. */
   constructor(fileOf: (table: number) => FileWriter | null) {
     this.#fileOf = fileOf;
   }
@@ -76,7 +76,7 @@ export class RecordFiler implements RecordTaker {
     this.#elements.clear();
     this.#count = 0;
     this.#size = size;
-    // it is needed when the elements have come
+    // Copy the key, because it is needed after the elements have arrived.
     const name = this.#key;
     name.clear();
     name.view(key.view, key.start, key.end);
@@ -156,7 +156,7 @@ export class RecordFiler implements RecordTaker {
     head.key.set(key.bytes, key.view, key.start, key.end);
   }
 
-  /** Begins a value that comes in parts. */
+  /** Starts a value that is written in parts. */
   #open(records: RecordWriter, size: number): LargeValue {
     const { type } = this.#head;
     const value = { number: records.nextNumber, type, size, place: newPlace() };
@@ -168,7 +168,7 @@ export class RecordFiler implements RecordTaker {
     if (this.#records !== null) this.#elements.shortBlock(view, start, end);
   }
 
-  /** An element more is held. */
+  /** Counts a buffered element, and switches to parts if the buffer is too large. */
   #held(): void {
     this.#count++;
     const records = this.#records;
@@ -178,7 +178,7 @@ export class RecordFiler implements RecordTaker {
     this.#elements.clear();
   }
 
-  /** Writes the elements that are held: into the op that is open, or as parts of a value. */
+  /** Writes the buffered elements into the current op, or as parts of `value` if it is not null. */
   #giveHeld(records: RecordWriter, value: LargeValue | null): void {
     const { bytes, length } = this.#elements;
     const reader = new ByteReader(bytes, 0, length);

@@ -1,7 +1,9 @@
 /**
- * Writes what a walk hands out as ops into blocks, and takes it into the digest on the way.
+ * Encodes the records from a keyspace scan as ops in the blocks of a snapshot file, and computes the content digest
+ * along the way.
  *
- * Invariant: while a part is open, the digest is at the key of its value, and the part's op is the last in the block.
+ * Invariant: while a part is open, the digest state is at the key of the part's value, and the part's op is the last in
+ * the block.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ContentDigest } from '#node/keyspace/digest/content-digest.ts';
@@ -24,17 +26,19 @@ import {
   OP_WHOLE,
 } from './format.ts';
 
-/** Op, expiry, last access, length of the key, number of an extended type. */
+/** The maximum size of a record's op byte, expiry, last access, key length and extended type number. */
 const MOST_RECORD_BYTES = 1 + 8 + 3 + 7 + 1;
-/** Op, id, index, count. */
+/** The maximum size of a part's op byte, value number, index and count. */
 const MOST_PART_BYTES = 1 + 8 + 8 + 2;
-/** Of an element besides its bytes: two lengths, or a score and a length (11 bytes), and what rule S12 asks for. */
+/**
+ * The maximum overhead of an element: two lengths, or a score and a length (11 bytes), plus the reserve for rule S12.
+ */
 const MOST_ELEMENT_BYTES = 16;
-/** A collection that is not large: at most 64 elements in 4 KiB. */
+/** An upper bound for a small collection, which has at most 64 elements in 4 KiB. */
 const MOST_SMALL_BYTES = 8 * 1024;
 const PIECE_BYTES = 32 * 1024;
 
-/** All that is said of a key, and its name. */
+/** A record's metadata and key. */
 export interface KeyedHead extends RecordHead {
   readonly key: ByteRange;
 }
@@ -44,25 +48,25 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
   elements = 0;
   readonly content = new ContentDigest();
   readonly #out: BlockWriter;
-  /** Of the part that is open: where its count is, 0 for none; how many elements it has; whose it is. */
+  /** For the open part: the offset of its count (0 if no part is open), its element count and its value. */
   #countAt = 0;
   #count = 0;
   #value: LargeValue | null = null;
-  /** The index that its next element must have, if it is of a string or a list. */
+  /** For a string or list, the index that continues the open part. */
   #nextIndex = 0;
-  /** Values that come in parts. */
+  /** The number of large values started so far. */
   #opened = 0;
 
   constructor(out: BlockWriter) {
     this.#out = out;
   }
 
-  /** The number of a large value that somebody else writes. */
+  /** Reserves a number for a large value that the caller writes itself. */
   takeNumber(): number {
     return this.#opened++;
   }
 
-  /** Nothing more comes of what is open. */
+  /** Closes the open part, if there is one. */
   end(): void {
     this.#endPart();
   }
@@ -73,12 +77,12 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     DECLARATIONS[type].give(reader, this);
   }
 
-  /** The value of this record is given next, which takes at most so many bytes here. */
+  /** Starts a record whose entire value follows and needs at most `valueBytes` bytes. */
   beginWhole(record: KeyedHead, valueBytes: number): void {
     this.#begin(OP_WHOLE, record, valueBytes);
   }
 
-  /** The number that the next large value has to have. */
+  /** The number that the next large value must have. */
   get nextNumber(): number {
     return this.#opened;
   }
@@ -128,7 +132,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.addPart(part);
   }
 
-  // What is given to this is written into the op that is open: a whole record's, or a part's.
+  // These methods write into the current op, which is a whole record or a part.
 
   addString(value: ByteRange): void {
     this.elements++;
@@ -173,7 +177,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.#range(part);
   }
 
-  /** The beginning of a record's op; at least `room` bytes are left in the block then. */
+  /** Writes the start of a record's op, and leaves at least `room` free bytes in the block. */
   #begin(op: number, record: KeyedHead, room: number): void {
     const out = this.#out;
     const { key, type, expiresAtMs } = record;
@@ -198,7 +202,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.#room(value, inlineBytes(range), index);
   }
 
-  /** One more element of the value follows, of so many bytes without lengths and score, in the open part or another. */
+  /** Reserves space for one more element, in the open part or a new one. `bytes` excludes lengths and score. */
   #room(value: LargeValue, bytes: number, index: number): void {
     const out = this.#out;
     const need = MOST_ELEMENT_BYTES + bytes;
@@ -227,7 +231,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.#countAt = 0;
   }
 
-  /** Length and bytes; the bytes of a long one stand in pieces before its op. */
+  /** Writes a byte string's length and bytes. The bytes of a long string are in the pieces before the op instead. */
   #range(range: ByteRange): void {
     const length = range.end - range.start;
     this.#out.leb128(length);
@@ -238,7 +242,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.pieces(view, start, end);
   }
 
-  /** The bytes of long byte strings, before the op that they belong to. */
+  /** Writes the bytes of long byte strings as pieces, which must precede their op. */
   pieces(view: DataView, start: number, end: number): void {
     const out = this.#out;
     for (let at = start; at < end; ) {
@@ -256,7 +260,7 @@ function isLong(range: ByteRange): boolean {
   return range.end - range.start > LONGEST_INLINE;
 }
 
-/** How many of its bytes stand in its op. */
+/** Returns how many of the string's bytes are stored in its op. */
 function inlineBytes(range: ByteRange): number {
   const length = range.end - range.start;
   return length <= LONGEST_INLINE ? length : 0;

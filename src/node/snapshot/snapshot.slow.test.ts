@@ -13,7 +13,7 @@ for (const [seed, keys, elements] of [
   [3, 1500, 20],
   [4, 5, 3000],
 ]) {
-  test(`a file has what was there when the walk began, whatever happened meanwhile (seed ${seed})`, () => {
+  test(`a snapshot has the content from the start of the scan despite concurrent changes (seed ${seed})`, () => {
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const { keyspace } = driver;
@@ -64,7 +64,7 @@ function isWhole(file: Uint8Array): boolean {
   }
 }
 
-test('a file is never ended when the keyspace has ended the walk by itself', () => {
+test('a file is never completed after the keyspace aborts the scan', () => {
   for (const end of ['undo', 'clear', 'undo, and another walk'] as const) {
     const driver = new Driver('primary');
     const { keyspace } = driver;
@@ -89,7 +89,7 @@ test('a file is never ended when the keyspace has ended the walk by itself', () 
   }
 });
 
-test('a loaded keyspace goes on as the one it came from would', () => {
+test('a loaded keyspace applies later effects and stays equal to its source', () => {
   const primary = new Driver('primary');
   const changes = new RandomChanges(primary, new Prng(11), {
     keys: 200,
@@ -109,7 +109,7 @@ test('a loaded keyspace goes on as the one it came from would', () => {
   expect(again.describeAll()).toEqual(primary.describeAll());
 });
 
-test('expiry, last access and the names of encodings come back', () => {
+test('expiry times, access times and encoding names survive a round trip', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   keyspace.nowMs = 1_764_000_000_000;
@@ -137,7 +137,7 @@ test('expiry, last access and the names of encodings come back', () => {
   expect(facts(loaded)).toEqual(expected);
 });
 
-/** Of each key, without an access: encoding, last access, expiry. */
+/** Returns each key's encoding, last access time and expiry time, without counting as an access. */
 function facts(driver: Driver): Map<string, unknown> {
   const { keyspace } = driver;
   const names: string[] = [];
@@ -152,7 +152,7 @@ function facts(driver: Driver): Map<string, unknown> {
   );
 }
 
-test('binary, empty and huge keys and values, and every score, come back', () => {
+test('binary, empty and huge keys and values, and extreme scores, survive a round trip', () => {
   const driver = new Driver('primary');
   const all = String.fromCharCode(...Array.from({ length: 256 }, (_, i) => i));
   const sizes = [0, 1, 15, 16, 17, 255, 256, 16_383, 16_384, 16_385, 70_000, 1_000_000];
@@ -177,7 +177,7 @@ test('binary, empty and huge keys and values, and every score, come back', () =>
   expect(loaded.keyspace.digest()).toBe(digest);
 });
 
-test('what is loaded takes no more memory than what it came from', () => {
+test('a loaded keyspace uses at most 5% more memory than its source', () => {
   const driver = new Driver('primary');
   const random = new Prng(3);
   for (let i = 0; i < 30_000; i++) {
@@ -194,7 +194,7 @@ test('what is loaded takes no more memory than what it came from', () => {
   expect(loaded.keyspace.memoryBytes).toBeLessThan(keyspace.memoryBytes * 1.05);
 });
 
-test('the file of an empty keyspace is whole', () => {
+test('the snapshot of an empty keyspace is valid', () => {
   const file = fileOf(new Driver('primary').keyspace);
   const reader = new SnapshotReader(null);
   reader.push(file);
@@ -202,7 +202,7 @@ test('the file of an empty keyspace is whole', () => {
   expect(reader.end()).toEqual({ records: 0, digest: '0'.repeat(32) });
 });
 
-test('the bytes for given content never change, but with the format version', () => {
+test('the bytes for given content are stable within a format version', () => {
   const driver = new Driver('replica');
   driver.set('s', 'value', 2_000_000);
   driver.set('long', 'xyz'.repeat(10_000));

@@ -16,7 +16,7 @@ import { fileOf, HEAD, load } from './testing/file.ts';
 
 const OWNED = { ...HEAD, ownership: new Uint8Array([1, 0, 0, 0, 0xff, 0x3f, 7]) };
 
-/** A file without records in version 2, with more at the end of its head, and a block of `kind` if that is not 0. */
+/** Builds an empty version 2 file with `section` appended to its head and, unless `kind` is 0, a block of that kind. */
 function emptyFile(section: readonly number[], kind: number): Uint8Array {
   const parts: Uint8Array[] = [MAGIC, new Uint8Array([2, 0, 0, 0])];
   const out = new BlockWriter((bytes) => {
@@ -40,7 +40,7 @@ function read(file: Uint8Array): unknown {
   return reader.head;
 }
 
-test('a file is written in the oldest version that has room for what is in it', () => {
+test('a file is written in the oldest version that can represent its content', () => {
   const driver = new Driver('primary');
   driver.set('k', 'v');
   const first = fileOf(driver.keyspace);
@@ -60,7 +60,7 @@ test('a file is written in the oldest version that has room for what is in it', 
   expect(readSnapshotHead(fourth)).toEqual({ ...OWNED, formatLevel: 3, libraries });
 });
 
-test('sections and blocks that are not known are passed over if they may be, else the file is refused', () => {
+test('unknown sections and blocks are skipped if marked as skippable, and rejected otherwise', () => {
   const section = (type: number): number[] => [type & 0xff, type >>> 8, 2, 0, 0, 0, 5, 5];
   expect(read(emptyFile([], 0))).toEqual(OWNED);
   expect(read(emptyFile(section(MAY_BE_SKIPPED + 9), 0))).toEqual(OWNED);

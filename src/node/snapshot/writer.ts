@@ -1,6 +1,6 @@
 /**
- * A keyspace → a snapshot file, in steps, while it changes: what the point-in-time walk hands out is written between
- * the head and the trailer of a file.
+ * Writes a snapshot file of a keyspace in steps, while the keyspace keeps changing. The records come from a
+ * point-in-time scan and are written between the file's head and trailer.
  */
 import { invariant } from '#base/invariant.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
@@ -11,38 +11,44 @@ import type { SnapshotHead } from './format.ts';
 export class SnapshotWriter {
   readonly #file: FileWriter;
   #walk: Walk | null = null;
-  /** Which of the walks is this writer's. */
+  /** The sequence number of this writer's scan. */
   #number = 0;
   #state: 'made' | 'writing' | 'done' | 'abandoned' = 'made';
 
-  /** Emits the head at once. `emit` must copy what it is given. */
+  /** Emits the head immediately. `emit` must copy the bytes that it receives. */
   constructor(head: SnapshotHead, emit: (bytes: Uint8Array) => void) {
     this.#file = new FileWriter(head, emit);
   }
 
-  /** The digest of what has been written: that of the keyspace as it was, when all is. */
+  /**
+   * The digest of the content written so far. For a complete file, it equals the keyspace digest at the start of the
+   * scan.
+   */
   get digest(): string {
     return this.#file.digest;
   }
 
-  /** The file will never be whole: {@link abandon} was called, or the keyspace has ended the walk by itself. */
+  /** Whether the file will never be completed, because {@link abandon} was called or the keyspace aborted the scan. */
   get abandoned(): boolean {
     return this.#state === 'abandoned';
   }
 
-  /** What is in the keyspace now will be written. */
+  /** Starts a snapshot of the keyspace's current content. */
   begin({ walk }: KeyspaceCore): void {
-    invariant(this.#state === 'made', 'a writer writes one file');
+    invariant(this.#state === 'made', 'a SnapshotWriter can write only one file');
     this.#state = 'writing';
     this.#walk = walk;
     walk.begin(this.#file.records);
     this.#number = walk.begun;
   }
 
-  /** Writes about so many records or elements; true when the file is whole, never when it was {@link abandoned}. */
+  /**
+   * Writes about `maxRecords` records or elements. Returns true once the file is complete, and never if it was
+   * {@link abandoned}.
+   */
   step(maxRecords: number): boolean {
     const walk = this.#walk;
-    invariant(walk !== null, 'a writer is begun before it steps');
+    invariant(walk !== null, 'begin() must be called before step()');
     if (this.#state !== 'writing') return this.#state === 'done';
     if (walk.begun === this.#number && !walk.step(maxRecords)) return false;
     if (walk.completed === this.#number) this.#finish();
@@ -50,7 +56,7 @@ export class SnapshotWriter {
     return !this.abandoned;
   }
 
-  /** Nothing more is written. */
+  /** Stops writing and leaves an unfinished file incomplete. */
   abandon(): void {
     if (this.#state === 'writing' && this.#walk?.begun === this.#number) this.#walk.abandon();
     if (this.#state !== 'done') this.#state = 'abandoned';

@@ -1,4 +1,4 @@
-/** Snapshot files in memory, for tests. */
+/** Test helpers that write and load snapshot files in memory. */
 import { utf8 } from '#base/bytes.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
@@ -22,7 +22,7 @@ export const HEAD: SnapshotHead = {
   libraries: NO_LIBRARIES,
 };
 
-/** A file in the making. */
+/** Collects the output of a snapshot writer. */
 export class FileMaker {
   readonly writer: SnapshotWriter;
   readonly #parts: Uint8Array[] = [];
@@ -33,7 +33,7 @@ export class FileMaker {
     });
   }
 
-  /** What has been emitted. */
+  /** The bytes emitted so far. */
   get bytes(): Uint8Array {
     const all = new Uint8Array(this.#parts.reduce((sum, part) => sum + part.length, 0));
     let at = 0;
@@ -45,7 +45,7 @@ export class FileMaker {
   }
 }
 
-/** The file of a keyspace that does not change meanwhile. */
+/** Returns a snapshot of the keyspace, written without concurrent changes. */
 export function fileOf(keyspace: Keyspace, head: SnapshotHead = HEAD): Uint8Array {
   const maker = new FileMaker(head);
   maker.writer.begin(keyspace);
@@ -53,7 +53,7 @@ export function fileOf(keyspace: Keyspace, head: SnapshotHead = HEAD): Uint8Arra
   return maker.bytes;
 }
 
-/** A replica that holds what is in the file, with the digest that the file names. */
+/** Loads the file into a new replica, and returns it with the file's record count and digest. */
 export function load(
   file: Uint8Array,
   hashSeed: readonly [number, number] = [5, 6],
