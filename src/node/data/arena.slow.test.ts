@@ -43,7 +43,7 @@ function checkNew(arena: Arena, block: Block): number {
 }
 
 function checkAndFree(arena: Arena, block: Block): void {
-  expect(isMarked(arena, block), 'nobody wrote into the block').toBe(true);
+  expect(isMarked(arena, block), 'the block was not overwritten').toBe(true);
   arena.free(block.address);
 }
 

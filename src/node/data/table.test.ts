@@ -80,10 +80,10 @@ class Checked {
     const seen = new Map<string, string>();
     table.begin(root);
     for (let entry = table.next(); entry !== 0; entry = table.next()) {
-      invariant(this.find(this.key(entry)) === entry, 'what a walk gives is found');
+      invariant(this.find(this.key(entry)) === entry, 'every iterated entry is found');
       seen.set(this.key(entry), this.value(entry));
     }
-    invariant(seen.size === model.size, 'a walk gives each entry once');
+    invariant(seen.size === model.size, 'iteration returns each entry once');
     for (const [key, value] of model) invariant(seen.get(key) === value, `${key} is there`);
   }
 }
@@ -159,7 +159,10 @@ test('a scan returns each stable entry exactly once, in hash order, while the ta
         if (grows) checked.set(name, '');
         else checked.delete(name);
       }
-      invariant(cursor === 0 || (hashes.at(-1) ?? 0) < cursor, 'a cursor is past what was given');
+      invariant(
+        cursor === 0 || (hashes.at(-1) ?? 0) < cursor,
+        'the cursor is past the visited hashes',
+      );
       steps++;
     } while (cursor !== 0);
     expect(seen.length, `seed ${seed}`).toBe(3000);
@@ -209,7 +212,10 @@ test('thousands of entries with equal hashes remain accessible, and the director
       table.remove(root, hash, entry);
       arena.free(entry);
       if (i % 50 !== 0) continue;
-      invariant(find(i) === 0 && (find(2499) !== 0) === i < 2499, 'equal hashes come apart');
+      invariant(
+        find(i) === 0 && (find(2499) !== 0) === i < 2499,
+        'entries with equal hashes are distinguished',
+      );
     }
     checked.check();
     for (let i = 0; i < 2000; i++) checked.delete(`other${i}`);

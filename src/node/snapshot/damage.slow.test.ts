@@ -25,7 +25,10 @@ function faultOf(file: Uint8Array, keyspace = new Driver('replica').keyspace): s
     return null;
   } catch (error) {
     if (!(error instanceof SnapshotCorruptError)) throw error;
-    invariant(error.offset >= 0 && error.offset <= file.length, 'faults are in the file');
+    invariant(
+      error.offset >= 0 && error.offset <= file.length,
+      'the error offset is within the file',
+    );
     return error.what;
   } finally {
     if (keyspace.size > 0) keyspace.clear();
@@ -58,11 +61,11 @@ test('a truncated file and trailing bytes are detected', () => {
   const file = smallFile();
   const { keyspace } = new Driver('replica');
   for (let length = 0; length < file.length; length++) {
-    expect(faultOf(file.subarray(0, length), keyspace)).toBe('the file ends early');
+    expect(faultOf(file.subarray(0, length), keyspace)).toBe('unexpected end of file');
   }
   const longer = new Uint8Array(file.length + 1);
   longer.set(file);
-  expect(faultOf(longer)).toBe('bytes after the end');
+  expect(faultOf(longer)).toBe('unexpected data after the trailer');
 });
 
 test('missing, reordered, repeated and foreign blocks are detected', () => {
@@ -74,10 +77,10 @@ test('missing, reordered, repeated and foreign blocks are detected', () => {
   const join = (...blocks: Uint8Array[]): Uint8Array =>
     new Uint8Array(blocks.flatMap((b) => [...b]));
   expect(faultOf(join(head, first, second, ...rest))).toBe(null);
-  expect(faultOf(join(head, second, first, ...rest))).toBe('a wrong checksum');
-  expect(faultOf(join(head, second, ...rest))).toBe('a wrong checksum');
-  expect(faultOf(join(head, first, first, second, ...rest))).toBe('a wrong checksum');
-  expect(faultOf(join(head, blocksOf(other)[1], second, ...rest))).toBe('a wrong checksum');
+  expect(faultOf(join(head, second, first, ...rest))).toBe('block checksum mismatch');
+  expect(faultOf(join(head, second, ...rest))).toBe('block checksum mismatch');
+  expect(faultOf(join(head, first, first, second, ...rest))).toBe('block checksum mismatch');
+  expect(faultOf(join(head, blocksOf(other)[1], second, ...rest))).toBe('block checksum mismatch');
 });
 
 /** Splits a file into the preamble with the head, followed by each block. */
@@ -120,7 +123,7 @@ test('the head can be read from a prefix of the file', () => {
   expect(readSnapshotHead(fileOf(new Driver('primary').keyspace, empty))).toEqual(empty);
   const large = { ...HEAD, settings: new Uint8Array(3_000_000).fill(7) };
   expect(readSnapshotHead(fileOf(new Driver('primary').keyspace, large))).toEqual(large);
-  expect(() => readSnapshotHead(new Uint8Array(12))).toThrow('no snapshot file');
+  expect(() => readSnapshotHead(new Uint8Array(12))).toThrow('not a Holdfast snapshot file');
 });
 
 /** Builds a file with valid checksums and the given data block payloads. */
@@ -161,7 +164,7 @@ test('after an error, the reader throws the same error on every call', () => {
   const reader = new SnapshotReader(null);
   const file = smallFile();
   file[0] ^= 1;
-  const fault = { code: 'SNAPSHOT_CORRUPT', offset: 0, what: 'no snapshot file' };
+  const fault = { code: 'SNAPSHOT_CORRUPT', offset: 0, what: 'not a Holdfast snapshot file' };
   expect(() => reader.push(file)).toThrow(expect.objectContaining(fault));
   expect(() => reader.push(file)).toThrow(expect.objectContaining(fault));
   expect(() => reader.end()).toThrow(expect.objectContaining(fault));
@@ -180,35 +183,41 @@ test('random bytes are rejected', () => {
 test('each kind of invalid op is rejected with a specific message', () => {
   const op = (...bytes: number[]): string | null => faultOf(forged([new Uint8Array(bytes)]));
   const key = [0, 0, 0, 1, 0x6b];
-  expect(op(0)).toBe('an unknown type');
-  expect(op(7, ...key, 8, 1, 0)).toBe(
-    'extended type 8, which requires a newer version of Holdfast',
+  expect(op(0)).toBe('unknown value type');
+  expect(op(7, ...key, 8, 1, 0)).toBe('extended type 8 requires a newer version of Holdfast');
+  expect(op(7, ...key, 1, 0)).toBe('invalid extended type number 1');
+  expect(op(7, ...key, 7, 0)).toBe('invalid extended type number 7');
+  expect(op(7, ...key)).toBe('truncated value');
+  expect(op(1 | (3 << 3), ...key, 0)).toBe('unknown value encoding');
+  expect(op(1 | (1 << 5), 0, 0, 0, 0, 0, 0, 0, 0, ...key, 0)).toBe('invalid expiry time');
+  expect(op(1, ...key, 5, 1)).toBe('truncated value');
+  expect(op(1, ...key, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('long string is missing its data');
+  expect(op(4, ...key, 0)).toBe('collection has no elements');
+  expect(op(4, ...key, 2, 1, 0x61, 1, 0x61)).toBe('duplicate key, field or member');
+  expect(op(1, ...key, 0, 1, ...key, 0)).toBe('duplicate key, field or member');
+  expect(op(5, ...key, 1, 0, 0, 0, 0, 0, 0, 0xf8, 0x7f, 0)).toBe('sorted set score is NaN');
+  expect(op(6, ...key, 1, 3, 4, 1, 2)).toBe('invalid or duplicate stream element');
+  expect(op(6, ...key, 1, 1, 9)).toBe('invalid or duplicate stream element');
+  expect(op(0x84, 0, 1, 0, 0)).toBe('part belongs to no large value');
+  expect(op(0x44, ...key, 2, 0x84, 0, 0, 0)).toBe('part of a large value has no elements');
+  expect(op(0x44, ...key, 2, 0x84, 0, 3, 0)).toBe(
+    'collection has more elements than its declared size',
   );
-  expect(op(7, ...key, 1, 0)).toBe('an extended type with the invalid number 1');
-  expect(op(7, ...key, 7, 0)).toBe('an extended type with the invalid number 7');
-  expect(op(7, ...key)).toBe('a value without its end');
-  expect(op(1 | (3 << 3), ...key, 0)).toBe('an unknown encoding');
-  expect(op(1 | (1 << 5), 0, 0, 0, 0, 0, 0, 0, 0, ...key, 0)).toBe('no expiry');
-  expect(op(1, ...key, 5, 1)).toBe('a value without its end');
-  expect(op(1, ...key, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('a byte string without its bytes');
-  expect(op(4, ...key, 0)).toBe('a collection without elements');
-  expect(op(4, ...key, 2, 1, 0x61, 1, 0x61)).toBe('a key, field or member twice');
-  expect(op(1, ...key, 0, 1, ...key, 0)).toBe('a key, field or member twice');
-  expect(op(5, ...key, 1, 0, 0, 0, 0, 0, 0, 0xf8, 0x7f, 0)).toBe('a score that is no number');
-  expect(op(6, ...key, 1, 3, 4, 1, 2)).toBe('a part of a stream that is none');
-  expect(op(6, ...key, 1, 1, 9)).toBe('a part of a stream that is none');
-  expect(op(0x84, 0, 1, 0, 0)).toBe('a part of nothing');
-  expect(op(0x44, ...key, 2, 0x84, 0, 0, 0)).toBe('a part without elements');
-  expect(op(0x44, ...key, 2, 0x84, 0, 3, 0)).toBe('more elements than there are');
-  expect(op(0x44, ...key, 2, 0x84, 0, 1, 0, 0)).toBe('a value that is not whole');
-  expect(op(0x41, ...key, 5)).toBe('a value of an impossible size');
-  expect(op(0x41, ...key, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('a value of an impossible size');
-  expect(op(0x41, ...key, 0x81, 0x80, 1, 0x81, 0, 0, 1, 0, 0)).toBe('a short chunk');
-  expect(op(0x41, ...key, 0x81, 0x80, 1, 0x81, 0, 2, 1, 0, 0)).toBe('a chunk after the end');
-  expect(op(0xc0, 1, 7)).toBe('a value that is not whole');
-  expect(op(0xc0, 1, 7, 1, ...key, 0)).toBe('bytes that belong to nothing');
-  expect(op(0xc1, 1, 7)).toBe('an unknown op');
-  expect(op(0xc0, 0)).toBe('a piece of an impossible length');
-  expect(op(1, ...key, 0)).toBe('counts or digest of another content');
-  expect(op(1, 0, 0, 0, ...Array.from({ length: 9 }, () => 0x80))).toBe('a number too long');
+  expect(op(0x44, ...key, 2, 0x84, 0, 1, 0, 0)).toBe('large value is incomplete');
+  expect(op(0x41, ...key, 5)).toBe('invalid value size');
+  expect(op(0x41, ...key, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('invalid value size');
+  expect(op(0x41, ...key, 0x81, 0x80, 1, 0x81, 0, 0, 1, 0, 0)).toBe(
+    'string chunk has the wrong length',
+  );
+  expect(op(0x41, ...key, 0x81, 0x80, 1, 0x81, 0, 2, 1, 0, 0)).toBe(
+    'string chunk is past the end of the string',
+  );
+  expect(op(0xc0, 1, 7)).toBe('large value is incomplete');
+  expect(op(0xc0, 1, 7, 1, ...key, 0)).toBe('string fragment belongs to no record');
+  expect(op(0xc1, 1, 7)).toBe('unknown operation code');
+  expect(op(0xc0, 0)).toBe('invalid string fragment length');
+  expect(op(1, ...key, 0)).toBe('counts or digest in the trailer do not match the content');
+  expect(op(1, 0, 0, 0, ...Array.from({ length: 9 }, () => 0x80))).toBe(
+    'integer encoding is too long',
+  );
 });

@@ -65,7 +65,7 @@ function isWhole(file: Uint8Array): boolean {
 }
 
 test('a file is never completed after the keyspace aborts the scan', () => {
-  for (const end of ['undo', 'clear', 'undo, and another walk'] as const) {
+  for (const end of ['undo', 'clear', 'undo, then another scan'] as const) {
     const driver = new Driver('primary');
     const { keyspace } = driver;
     for (let i = 0; i < 100; i++) driver.set(`k${i}`, 'v');
@@ -78,12 +78,12 @@ test('a file is never completed after the keyspace aborts the scan', () => {
     if (end === 'clear') keyspace.clear();
     else keyspace.undo(1);
     const other = new FileMaker();
-    if (end === 'undo, and another walk') other.writer.begin(keyspace);
+    if (end === 'undo, then another scan') other.writer.begin(keyspace);
     for (let i = 0; i < 100; i++) expect(maker.writer.step(100)).toBe(false);
     expect(maker.writer.abandoned).toBe(true);
     maker.writer.abandon();
     expect(isWhole(maker.bytes)).toBe(false);
-    if (end !== 'undo, and another walk') other.writer.begin(keyspace);
+    if (end !== 'undo, then another scan') other.writer.begin(keyspace);
     while (!other.writer.step(100));
     expect(load(other.bytes).digest).toBe(keyspace.digest());
   }

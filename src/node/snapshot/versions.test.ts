@@ -65,7 +65,9 @@ test('unknown sections and blocks are skipped if marked as skippable, and reject
   expect(read(emptyFile([], 0))).toEqual(OWNED);
   expect(read(emptyFile(section(MAY_BE_SKIPPED + 9), 0))).toEqual(OWNED);
   expect(read(emptyFile([], MAY_BE_SKIPPED + 9))).toEqual(OWNED);
-  expect(() => read(emptyFile(section(9), 0))).toThrow('section 9, which a newer version reads');
-  expect(() => read(emptyFile([], 9))).toThrow('a block of kind 9');
-  expect(() => read(emptyFile([1, 0, 9, 0, 0, 0, 5], 0))).toThrow('a head that is none');
+  expect(() => read(emptyFile(section(9), 0))).toThrow(
+    'header section 9 requires a newer version of Holdfast',
+  );
+  expect(() => read(emptyFile([], 9))).toThrow('unexpected block of kind 9');
+  expect(() => read(emptyFile([1, 0, 9, 0, 0, 0, 5], 0))).toThrow('malformed file header');
 });

@@ -25,7 +25,7 @@ class Checked {
     const { hash, model } = this;
     const f = fromLatin1(field);
     const isThere = hash.seek(this.root, f, 0, f.length);
-    invariant(isThere === model.has(field), 'seek tells what is there');
+    invariant(isThere === model.has(field), 'seek reports whether the field exists');
     try {
       hash.put(f, 0, f.length, fromLatin1(value), 0, value.length);
     } finally {
@@ -37,7 +37,7 @@ class Checked {
 
   delete(field: string): void {
     const isThere = this.hash.seek(this.root, fromLatin1(field), 0, field.length);
-    invariant(isThere === this.model.delete(field), 'seek tells what is there');
+    invariant(isThere === this.model.delete(field), 'seek reports whether the field exists');
     if (!isThere) return;
     this.hash.goToSought();
     invariant(shown(this.hash.field) === field, 'goToSought goes to the field');
@@ -69,7 +69,7 @@ class Checked {
     hash.open(root);
     invariant(hash.size === model.size, 'the size is right');
     const list = this.list();
-    invariant(list.length === model.size, 'a walk gives each field once');
+    invariant(list.length === model.size, 'iteration returns each field once');
     if (hash.isPacked(root)) {
       let at = 0;
       for (const field of model.keys()) invariant(list[at++][0] === field, 'the order is kept');
@@ -79,7 +79,7 @@ class Checked {
       invariant(this.get(field) === value, `${field} is found`);
       invariant(hash.contains(root, fromLatin1(field), 0, field.length), `${field} is contained`);
     }
-    invariant(!hash.contains(root, fromLatin1('never'), 0, 5), 'what is not there is not found');
+    invariant(!hash.contains(root, fromLatin1('never'), 0, 5), 'an absent field is not found');
   }
 
   free(): void {
@@ -319,7 +319,10 @@ test('setting a field changes nothing if any of its allocations fails', () => {
         checked.set('one more', 'x'.repeat(300));
         break;
       } catch (error) {
-        invariant(error instanceof ArenaFullError && arena.usedBytes === usedBytes, 'nothing left');
+        invariant(
+          error instanceof ArenaFullError && arena.usedBytes === usedBytes,
+          'no memory leaked',
+        );
         checked.check();
         failures++;
         for (let i = 0; i < 64; i++) arena.free(filled.pop() ?? 0);

@@ -138,7 +138,7 @@ function checkStructure(arena: Arena, blocks: ListBlocks, root: number): void {
     checkBlock(arena, blocks, node);
     must(blocks.word(root, 0) === 0 || blocks.count(node) > 0, 'an empty node');
     count += blocks.count(node);
-    must(node === tail || before + blocks.used(node) > LEAST_PAIR, 'two small neighbours');
+    must(node === tail || before + blocks.used(node) > LEAST_PAIR, 'two small adjacent nodes');
     before = previous === 0 ? Infinity : blocks.used(node);
     previous = node;
   }
@@ -450,7 +450,7 @@ test('a copy that runs out of memory leaks nothing', () => {
       } catch (error) {
         must(error instanceof ArenaFullError, 'another error');
         refused++;
-        must(arena.usedBytes === before, 'something is left');
+        must(arena.usedBytes === before, 'memory leaked');
         arena.free(hog.pop() ?? 0);
       }
     }

@@ -456,7 +456,7 @@ test('a copy that runs out of memory leaks nothing', () => {
       must(error instanceof ArenaFullError, `another error: ${String(error)}`);
       refused++;
       // Preallocated nodes are kept for the next change.
-      must(arena.usedBytes - before < 8 * 1024, 'something is left');
+      must(arena.usedBytes - before < 8 * 1024, 'memory leaked');
       arena.free(hog.pop() ?? 0);
     }
   }

@@ -51,7 +51,7 @@ class Checked {
     stream.open(this.root);
     const isNew = stream.put(idAt(id), content, 0, content.length);
     const at = model.findIndex((entry) => entry.id >= id);
-    invariant(isNew === (at < 0 || model[at].id !== id), 'put tells what is there');
+    invariant(isNew === (at < 0 || model[at].id !== id), 'put reports whether the id is new');
     if (!isNew) return;
     model.splice(at < 0 ? model.length : at, 0, { id, fields: JSON.stringify(fields) });
   }
@@ -62,7 +62,7 @@ class Checked {
     const wanted = idAt(id);
     const isThere = stream.entries.seek(wanted) && stream.entries.id.compare(wanted) === 0;
     const at = model.findIndex((entry) => entry.id === id);
-    invariant(isThere === at >= 0, 'seek tells what is there');
+    invariant(isThere === at >= 0, 'seek finds exactly the existing ids');
     if (!isThere) return;
     stream.removeEntry();
     model.splice(at, 1);
@@ -79,7 +79,7 @@ class Checked {
     const { entries } = this.stream;
     const fields: string[] = [];
     while (entries.nextField()) fields.push(shown(entries.field), shown(entries.value));
-    invariant(fields.length === entries.fieldCount * 2, 'fields are as many as it says');
+    invariant(fields.length === entries.fieldCount * 2, 'fieldCount matches the fields');
     return { id: numberOf(entries.id), fields: JSON.stringify(fields) };
   }
 
@@ -97,7 +97,10 @@ class Checked {
     for (let more = entries.seekBack(highest); more; more = entries.previous()) {
       backward.push(this.here);
     }
-    invariant(textOf(backward.toReversed()) === textOf(model), 'and so they are backwards');
+    invariant(
+      textOf(backward.toReversed()) === textOf(model),
+      'entries are in order when read backward',
+    );
   }
 
   checkSeek(id: bigint): void {
@@ -295,7 +298,10 @@ test('pending entries stay sorted and correctly counted for the group and each c
       } else {
         const first = model.keys().next().value ?? 0n;
         const id = random.chance(0.7) ? first : BigInt(random.below(range));
-        invariant(groups.pending.find(idAt(id)) === model.has(id), 'find tells what is there');
+        invariant(
+          groups.pending.find(idAt(id)) === model.has(id),
+          'find reports whether the id is pending',
+        );
         if (model.delete(id)) groups.removePending();
       }
       if (step % 1000 === 0) {
@@ -469,7 +475,7 @@ test('a change leaves the stream unchanged if any of its allocations fails', () 
       } catch (error) {
         if (!(error instanceof ArenaFullError)) throw error;
         if (failures % 20 === 0) checked.check();
-        if (done < 2) invariant(pendingOf(checked) === pending, 'what is pending is as it was');
+        if (done < 2) invariant(pendingOf(checked) === pending, 'pending entries are unchanged');
         for (let i = 0; i < 64; i++) arena.free(filled.pop() ?? 0);
       }
     }
