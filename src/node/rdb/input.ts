@@ -39,7 +39,7 @@ export class RdbInput {
   }
 
   /**
-   * Advances by `count` bytes and returns the previous position. Like all read methods, it throws EndedError past the
+   * Advances by `count` bytes and returns the previous position. All read methods throw `EndedError` past the
    * end.
    */
   skip(count: number): number {

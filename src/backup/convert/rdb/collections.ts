@@ -2,7 +2,7 @@
  * Reads the collections of an RDB file and passes them to a record visitor. A collection that is stored as a sequence
  * of separate elements is passed on one element at a time. Any other collection must be completely buffered first.
  *
- * Invariant: a call that throws EndedError has passed nothing on, so it can be repeated when more bytes have arrived.
+ * Invariant: a call that throws `EndedError` has passed nothing on, so it can be repeated when more bytes have arrived.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1 } from '#base/bytes.ts';
