@@ -10,7 +10,7 @@ const MIGRATIONS = 'src/node/migration/migrations.ts';
 const SLOT_IMPORTS = 'src/node/migration/slot-imports.ts';
 
 function mutant(name: string, file: string, find: string, replace: string): Mutant {
-  return { name: `moves: ${name}`, moves: true, patches: [{ file, find, replace }] };
+  return { name: `migration: ${name}`, moves: true, patches: [{ file, find, replace }] };
 }
 
 export const MIGRATION_MUTANTS: readonly Mutant[] = [
@@ -23,43 +23,43 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   mutant(
     'a new primary does not abort',
     MIGRATIONS,
-    "encodeMoveEntry({ op: 'abort', number }));\n    if",
-    "encodeMoveEntry({ op: 'release', number }));\n    if",
+    "encodeMigrationEntry({ op: 'abort', number }));\n    if",
+    "encodeMigrationEntry({ op: 'release', number }));\n    if",
   ),
   mutant(
     'writes are not held back',
     MIGRATIONS,
-    'departure?.holds === true && (isWrite || departure.holdsAll)',
-    'departure?.holds === true && slot === -2',
+    'slotExport?.holds === true && (isWrite || slotExport.holdsAll)',
+    'slotExport?.holds === true && slot === -2',
   ),
   mutant(
-    'reads go on while it is decided',
+    'reads continue during the ownership decision',
     MIGRATIONS,
-    '(isWrite || departure.holdsAll)',
+    '(isWrite || slotExport.holdsAll)',
     'isWrite',
   ),
   mutant(
-    'effects are not passed on',
+    'effects are not forwarded',
     SLOT_EXPORT,
     'if (effects.length > this.#passed) {',
     'if (effects.length > this.#passed && this.#out.length < 0) {',
   ),
   mutant(
-    'a checkpoint while keys lie aside',
+    'a checkpoint while keys are staged',
     MIGRATIONS,
-    'return this.#host.ledger.coming.size > 0 || this.#arrivals.beginsOne;',
+    'return this.#host.ledger.coming.size > 0 || this.#slotImports.hasPendingProposal;',
     'return false;',
   ),
   mutant(
-    'a snapshot does not say which slots are owned',
+    'a snapshot omits the slot ownership',
     'src/node/shard/snapshots/checkpoints.ts',
     'ownership: ownership.logged ? encodeOwnership(ownership.ranges) : NO_PAYLOAD,',
     'ownership: NO_PAYLOAD,',
   ),
   mutant(
-    'a snapshot does not say what moves',
+    'a snapshot omits the running migrations',
     'src/node/shard/member.ts',
-    'return this.slotMoves.ledger.encode();',
+    'return this.slotMigration.ledger.encode();',
     'return new Uint8Array(0);',
   ),
   mutant(
@@ -71,22 +71,22 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   mutant('the epoch does not rise', LEDGER, 'epoch: epoch + 1 }', 'epoch }'),
   mutant('the time of the source is forgotten', LEDGER, 'return preparedMs;', 'return 0;'),
   mutant(
-    'who may not lead any more says that a move has ended',
+    'an unconfirmed leader reports that a migration has ended',
     SLOT_IMPORTS,
-    'if (this.#host.isSure()) this',
+    'if (this.#host.isConfirmedLeader()) this',
     'this',
   ),
   mutant(
-    'a verdict is forgotten before the target has confirmed it',
+    'an outcome is forgotten before the target has confirmed it',
     MIGRATIONS,
     "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n",
     "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n" +
-      "    telling.forgetIndex = this.#host.propose(encodeMoveEntry({ op: 'forget', number }));\n",
+      "    delivery.forgetIndex = this.#host.propose(encodeMigrationEntry({ op: 'forget', number }));\n",
   ),
   mutant(
-    'writes that were held back for too long go on without a verdict',
+    'writes resume after a timeout without an outcome',
     SLOT_EXPORT,
-    'this.#giveUp(`timed out waiting for shard ${to} to take over the slots`);',
+    'this.#abort(`timed out waiting for shard ${to} to take over the slots`);',
     'this.holds = false;',
   ),
   mutant(
@@ -96,37 +96,37 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
     'if (table < first || table > last) continue;',
   ),
   {
-    name: 'moves: two moves of one slot leave at a time',
+    name: 'migration: two exports of one slot run at the same time',
     moves: true,
     // A goal for another shard starts a second migration beside the running one, and the log accepts both.
     patches: [
-      { file: LEDGER, find: ' || this.#isLeaving(first, last)', replace: '' },
+      { file: LEDGER, find: ' || this.#isExporting(first, last)', replace: '' },
       {
         file: MIGRATIONS,
         find: '    this.#goal = goal;\n',
         replace: `this.#goal = goal;
-          if (this.#departure?.holdsAll && this.#departure.order.to !== goal[0].shard &&
-              this.#departure.order.first === this.#nextSlice()?.first) {
-            this.beside = this.#departure;
-            this.#departure = null;
+          if (this.#slotExport?.holdsAll && this.#slotExport.slice.to !== goal[0].shard &&
+              this.#slotExport.slice.first === this.#nextSlice()?.first) {
+            this.beside = this.#slotExport;
+            this.#slotExport = null;
           }`,
       },
       {
         file: MIGRATIONS,
-        find: 'if (number === this.#departure?.number) return;',
-        replace: `if (number === this.#departure?.number) return;
+        find: 'if (number === this.#slotExport?.number) return;',
+        replace: `if (number === this.#slotExport?.number) return;
           if (number === this.beside?.number) return this.beside.run(nowMs);`,
       },
       {
         file: MIGRATIONS,
         find: '      this.#ended(frame.number);\n',
         replace: `this.#ended(frame.number);
-          } else if (frame.number === this.beside?.number) { this.beside.heard(frame, nowMs);`,
+          } else if (frame.number === this.beside?.number) { this.beside.receive(frame, nowMs);`,
       },
     ],
   },
   mutant(
-    'two moves of one slot come at a time',
+    'two imports of one slot run at the same time',
     LEDGER,
     'if (other.first <= last && first <= other.last) return;',
     'if (other.from === from && other.number === number) return;',

@@ -201,7 +201,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'reads that are to wait for the log trust the lease',
+    name: 'reads in log mode trust the lease',
     patches: [
       {
         file: 'src/node/shard/clients/serving.ts',
@@ -221,7 +221,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'what was executed is not undone at a step-down',
+    name: 'uncommitted writes are not undone at a step-down',
     patches: [
       {
         file: 'src/node/shard/role.ts',
@@ -307,7 +307,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a restored keyspace goes on too early in the log',
+    name: 'a restored keyspace resumes too early in the log',
     patches: [
       {
         file: 'src/node/shard/replication/entry-applier.ts',
@@ -317,7 +317,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a heartbeat commits what the leader does not hold',
+    name: 'a heartbeat commits entries that the leader does not hold',
     patches: [
       {
         file: 'src/node/raft/follower.ts',
@@ -327,7 +327,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a commit message is believed without a look at the log',
+    name: 'a commit message is trusted without checking the log',
     patches: [
       {
         file: 'src/node/raft/follower.ts',
@@ -337,7 +337,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a replica shows what is not committed',
+    name: 'a replica serves uncommitted writes',
     patches: [
       {
         file: 'src/node/shard/clients/serving.ts',
@@ -347,22 +347,22 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'an older member is sent what it does not read',
+    name: 'an older member is sent a format that it cannot read',
     patches: [
       {
         file: 'src/node/shard/replication/format-level.ts',
-        find: '    if (!this.#readership.all(levelOf(kind), raft, nowMs)) return false;\n',
+        find: '    if (!this.#formatNegotiation.all(levelOf(kind), raft, nowMs)) return false;\n',
         replace: '',
       },
       {
         file: 'src/node/shard/replication/raft-frames.ts',
-        find: '    if (!this.#readership.readsMessage(message)) return;\n',
+        find: '    if (!this.#formatNegotiation.readsMessage(message)) return;\n',
         replace: '',
       },
     ],
   },
   {
-    name: 'who was woken is answered before the commit of what woke him',
+    name: 'a woken client gets its reply before the waking write commits',
     patches: [
       {
         file: 'src/node/session/blocking/waker.ts',
@@ -374,7 +374,7 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'who waits at a member that leads no more waits on',
+    name: 'clients stay blocked after a step-down',
     patches: [
       {
         file: 'src/node/shard/clients/serving.ts',
@@ -384,16 +384,16 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'caches are not told to forget at a step-down',
+    name: 'client-side caches are not invalidated at a step-down',
     patches: [
       {
         file: 'src/node/shard/clients/serving.ts',
-        find: 'this.caches.forgetAll(committedNumber);',
+        find: 'this.clientTracking.invalidateAll(committedNumber);',
         replace: '',
       },
       {
         file: 'src/node/shard/clients/serving.ts',
-        find: 'if (!knows && this.#knewChanges) this.caches.forgetAll(this.#member.batches.committedNumber);',
+        find: 'if (!knows && this.#knewChanges)\n      this.clientTracking.invalidateAll(this.#member.batches.committedNumber);',
         replace: '',
       },
     ],
@@ -418,10 +418,10 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/shard/clients/serving.ts',
-        find: '    let refusal = this.#judge(slot, write, session);\n',
+        find: '    let refusal = this.#routeByRole(slot, write, session);\n',
         replace:
           "    if (entry.name === 'eval_ro') return null;\n" +
-          '    let refusal = this.#judge(slot, write, session);\n',
+          '    let refusal = this.#routeByRole(slot, write, session);\n',
       },
     ],
   },
