@@ -16,7 +16,9 @@ export function parseDefaultLocation(backups: unknown): Parsed<BackupLocation | 
   return { ok: true, value: hasLocation(location) ? location : null };
 }
 
-/** Returns the cluster with `location` as its backup location, unless it has one. The cluster's encryption key is kept. */
+/**
+ * Returns the cluster with `location` as its backup location, unless it has one. The cluster's encryption key is kept.
+ */
 export function withDefaultLocation(
   cluster: Parsed<MemoryCluster>,
   location: BackupLocation | null,

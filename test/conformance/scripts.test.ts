@@ -177,7 +177,8 @@ test.each(RUNS)(
     ours.send('HELLO', protocol);
     const different: unknown[] = [];
     for (const [subject, lines] of Object.entries(LINES)) {
-      // Compare blocking commands only with Valkey, because Redis 7.0 refuses them in scripts. Compare the rest only with
+      // Compare blocking commands only with Valkey, because Redis 7.0 refuses them in scripts. Compare the rest only
+      // with
       // Redis, because Valkey words its errors differently.
       if ((oracle === 'valkey-server') !== (subject === WAITING)) continue;
       const theirs = await redis.pipeline(lines);

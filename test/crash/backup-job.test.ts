@@ -63,8 +63,8 @@ function listFiles(): string {
 }
 
 /**
- * Runs a backup job as a child process and kills it after `maxChanges` observed changes. A change is a new or larger file
- * in the backup location, or more output from the job.
+ * Runs a backup job as a child process and kills it after `maxChanges` observed changes. A change is a new or larger
+ * file in the backup location, or more output from the job.
  */
 async function runBackupJob(task: Task, maxChanges: number) {
   const file = join(folder, 'task.json');

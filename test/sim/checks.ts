@@ -128,7 +128,7 @@ export class Checks {
   compareCommitted(node: SimMember, raft: Raft): void {
     for (let index = firstKnown(raft); index <= this.committed.length; index++) {
       const same = index <= raft.lastIndex && raft.termAt(index) === this.committed[index - 1];
-      rule(same, 'R4 what was committed stays', () => [node.name, index]);
+      rule(same, 'R4 committed entries are never lost', () => [node.name, index]);
     }
   }
 

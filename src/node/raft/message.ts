@@ -92,8 +92,8 @@ export interface Heartbeat extends Envelope {
 }
 
 /**
- * Sends the commit index to a follower that serves reads (`Raft.sendCommitToReaders`) when no append carries it. There is no
- * reply. If it is lost, the next append or heartbeat carries the same information.
+ * Sends the commit index to a follower that serves reads (`Raft.sendCommitToReaders`) when no append carries it. There
+ * is no reply. If it is lost, the next append or heartbeat carries the same information.
  */
 export interface Commit extends Envelope {
   readonly type: 'commit';

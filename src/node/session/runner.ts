@@ -1,7 +1,7 @@
 /**
  * Executes all commands: a client's command, each command of an EXEC, and a blocked command that is retried. The runner
- * is the {@link CommandContext} that commands receive. {@link ExecutionUnit} tracks what they touch and what their replies wait
- * for, and {@link Waker} manages blocked commands.
+ * is the {@link CommandContext} that commands receive. {@link ExecutionUnit} tracks what they touch and what their
+ * replies wait for, and {@link Waker} manages blocked commands.
  *
  * Each host has one runner, so commands run one at a time.
  */

@@ -161,7 +161,8 @@ export class Member implements MemberState {
   }
 
   /**
-   * Runs the periodic work. Call it every few milliseconds while the member is busy; {@link TickInterval} gives the interval.
+   * Runs the periodic work. Call it every few milliseconds while the member is busy; {@link TickInterval} gives the
+   * interval.
    */
   tick(): void {
     this.#heartbeat.tick(this.leaderContactMs);

@@ -14,7 +14,9 @@ export interface RolloutMember {
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
   /** True if the member is ready, reachable and caught up. */
   readonly healthy: boolean;
-  /** Set if the member reports a full disk. `reachable` is true if it knows a leader and its pod is not being deleted. */
+  /**
+   * Set if the member reports a full disk. `reachable` is true if it knows a leader and its pod is not being deleted.
+   */
   readonly fullDisk?: { readonly reachable: boolean };
   /** True if its pod runs the desired template. */
   readonly current: boolean;

@@ -37,7 +37,7 @@ export class Cachers extends SideClients {
     world.runUntil(world.nowMs + SETTLE_MS);
     const values = this.askPrimary(maxMs, ['MGET', ...CACHED_KEYS]);
     const outdated = this.#outdated(values);
-    rule(outdated.length === 0, 'W6 no cache keeps what it was not told about', () => outdated);
+    rule(outdated.length === 0, 'W6 no client cache misses an invalidation', () => outdated);
   }
 
   /** Describes the cached values that differ from `values`, the current values of {@link CACHED_KEYS}. */

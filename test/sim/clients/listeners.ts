@@ -38,7 +38,7 @@ export class Listeners extends SideClients {
     const keys = [...this.#received].filter((key) => !this.#unsure.has(key));
     const [, ...found] = this.askPrimary(maxMs, ['MGET', '{told}0', ...keys]);
     const lost = keys.filter((_, at) => found[at] !== 'x');
-    rule(lost.length === 0, 'W10 nobody hears of a write that is lost', () => lost);
+    rule(lost.length === 0, 'W10 no client is notified of a lost write', () => lost);
   }
 
   #write(kept: SimConnection | null): void {

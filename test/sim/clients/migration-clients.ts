@@ -71,8 +71,8 @@ class Count {
   #low = 0;
   #high = 0;
   /**
-   * The value of {@link MigrationClients.flushes} at the start of the last answered command, and at the start of the command in
-   * flight.
+   * The value of {@link MigrationClients.flushes} at the start of the last answered command, and at the start of the
+   * command in flight.
    */
   #flushesBefore = 0;
   #flushes = 0;

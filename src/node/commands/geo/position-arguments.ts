@@ -51,7 +51,8 @@ export function readPosition(
 }
 
 /**
- * Finds the member named by argument `i` in the most recently found sorted set and decodes its position into `position`.
+ * Finds the member named by argument `i` in the most recently found sorted set and decodes its position into
+ * `position`.
  * Returns false if the member does not exist.
  */
 export function findPosition(context: CommandContext, i: number, position: Position): boolean {

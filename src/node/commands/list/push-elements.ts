@@ -3,7 +3,9 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 
-/** Pushes the arguments from index 2 onward, in order. If `onlyIfExists` is true, does nothing unless the list exists. */
+/**
+ * Pushes the arguments from index 2 onward, in order. If `onlyIfExists` is true, does nothing unless the list exists.
+ */
 export function pushElements(
   context: CommandContext,
   atHead: boolean,

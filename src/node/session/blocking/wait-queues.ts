@@ -92,8 +92,8 @@ export class WaitQueues {
   }
 
   /**
-   * Retries the commands whose keys have changed. `retry` returns true if the command replied, which also removes it from
-   * the queues.
+   * Retries the commands whose keys have changed. `retry` returns true if the command replied, which also removes it
+   * from the queues.
    */
   serve(typeOf: TypeOf, retry: (session: Session) => boolean): void {
     const keyspace = this.#keyspace;

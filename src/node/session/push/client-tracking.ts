@@ -7,7 +7,8 @@
  * - An invalidation is sent when the change is committed, after the replies of that commit (W10). It therefore never
  *   overtakes the value that it invalidates.
  * - A connection is sent only the names of keys that its user may read.
- * - {@link ClientTracking.invalidateAll} replaces the invalidations that are lost when this member steps down or loses its lease.
+ * - {@link ClientTracking.invalidateAll} replaces the invalidations that are lost when this member steps down or loses
+ *   its lease.
  */
 import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { KEY_READ } from '#node/acl/selector.ts';

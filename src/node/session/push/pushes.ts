@@ -104,8 +104,8 @@ export class Pushes {
   }
 
   /**
-   * Detaches the pushes of a paused unit, so that other commands decide only their own. Pass them to {@link reattachUndecided}
-   * before the unit resumes.
+   * Detaches the pushes of a paused unit, so that other commands decide only their own. Pass them to
+   * {@link reattachUndecided} before the unit resumes.
    */
   detachUndecided(): readonly Push[] {
     const pushes = this.#undecided;

@@ -7,8 +7,8 @@
  * before the last is committed. An entry of complete units has both flags.
  *
  * A new entry kind gets a new format level (`#node/raft/entry.ts`) and is proposed only after every member has declared
- * that it reads that level ({@link FormatNegotiation}). New content in an existing kind must follow an entry that announces
- * its level ({@link KIND_LEVEL_2} and above).
+ * that it reads that level ({@link FormatNegotiation}). New content in an existing kind must follow an entry that
+ * announces its level ({@link KIND_LEVEL_2} and above).
  */
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
 import type { UserDefinition } from '#node/acl/users.ts';

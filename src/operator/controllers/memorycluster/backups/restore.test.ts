@@ -36,7 +36,10 @@ const ORIGIN: RestoreState['origin'] = {
   manifest: MANIFEST,
 };
 
-/** Returns two unformed shards whose members run. Each member reports the initial snapshot that `initialSnapshotOf` returns. */
+/**
+ * Returns two unformed shards whose members run. Each member reports the initial snapshot that `initialSnapshotOf`
+ * returns.
+ */
 function waiting(
   backupJob: ObservedBackupJob = NO_BACKUP_JOB,
   initialSnapshotOf: (member: string) => InitialSnapshot | null | undefined = () => null,
