@@ -1,5 +1,5 @@
 # Scales replicas with the read load: a HorizontalPodAutoscaler changes numReplicasPerShard of three-shards.yaml.
-# It requires metrics-server. For the settings, see docs/how-to/scale.md.
+# It requires metrics-server. For the settings, see docs/how-to/autoscale.md.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:

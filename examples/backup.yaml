@@ -1,4 +1,5 @@
-# A cluster that stores its backups on a volume, and a first backup. For other locations and restores, see docs/how-to/back-up.md.
+# A cluster that stores its backups on a volume, and a first backup.
+# See docs/how-to/back-up.md for other locations, and docs/how-to/restore.md for restores.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -51,7 +51,7 @@ afterAll(async () => {
 });
 
 async function runProgram(): Promise<string> {
-  const program = blockOf('docs/FROM-REDIS.md', 'dumpBuffer');
+  const program = blockOf('docs/how-to/migrate-from-redis.md', 'dumpBuffer');
   writeFileSync(join(folder, 'copy.mjs'), program);
   writeFileSync(join(folder, 'ca.crt'), shop.ca ?? '');
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));

@@ -1,27 +1,37 @@
-/** Each line of each block of README and docs is taken by a test that runs it, or stands here with the reason. */
+/**
+ * Checks that a test runs every line of every code block in the README and the manual, unless the line is listed here
+ * with a reason.
+ */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { excerpt, type Extent, LINES } from './excerpts.ts';
 import { ROOT } from './pages.ts';
 
-/** By reason. That what they name is there, commands.test.ts checks. */
+/** The lines that no test runs, by reason. commands.test.ts still checks the names in them. */
 const NOT_RUN = {
-  'it is what runs this test': [excerpt('line', 'README.md', 'npm test')],
+  'runs the quick test tier, which CI runs as its own step': [
+    excerpt('line', 'README.md', 'npm test'),
+  ],
   'needs Docker; the driver of test/e2e builds the same Dockerfile': [
     excerpt('line', 'README.md', 'docker build'),
+    excerpt('line', 'docs/how-to/install.md', 'docker build'),
   ],
-  'names a bucket at AWS or at another host; test/e2e/backup.test.ts has a bucket of its own': [
-    excerpt('block', 'docs/BACKUP.md', 'minio.example'),
-    excerpt('block', 'docs/BACKUP.md', 'copyOf'),
-    excerpt('block', 'docs/BACKUP.md', 'manifest: shop/'),
+  'needs Docker and kind; the kind driver of test/e2e uses the same configuration': [
+    excerpt('block', 'docs/tutorial/kubernetes.md', 'kind create'),
+    excerpt('block', 'docs/tutorial/kubernetes.md', 'kind delete'),
+  ],
+  'needs an external bucket; test/e2e/backup.test.ts runs its own': [
+    excerpt('block', 'docs/how-to/back-up.md', 'minio.example'),
+    excerpt('block', 'docs/how-to/back-up.md', 'copyOf'),
+    excerpt('block', 'docs/how-to/restore.md', 'manifest: shop/'),
   ],
   'needs prometheus-adapter': [
-    excerpt('block', 'docs/OPERATING.md', 'externalRules'),
-    excerpt('block', 'docs/OPERATING.md', 'type: External'),
+    excerpt('block', 'docs/how-to/autoscale.md', 'externalRules'),
+    excerpt('block', 'docs/how-to/autoscale.md', 'type: External'),
   ],
-  'installs Valkey, and measures for many minutes on a machine that does nothing else': [
-    excerpt('block', 'docs/PERFORMANCE.md', 'all groups with their usual cases'),
+  'installs Valkey and needs an idle machine for many minutes': [
+    excerpt('block', 'docs/reference/performance.md', 'all groups with their usual cases'),
   ],
 };
 
@@ -32,16 +42,16 @@ const taken = globSync('test/**/*.test.ts', { cwd: ROOT })
   .flatMap((file) => [...readFileSync(join(ROOT, file), 'utf8').matchAll(CALL)])
   .flatMap(([, extent, page, words]) => excerpt(extent as Extent, page, words));
 
-test('each line of a block is run by a test, or has a reason', () => {
+test('every line of a code block is run by a test or listed with a reason', () => {
   const left = LINES.filter((line) => !taken.includes(line) && !excused.includes(line));
   expect(left.map(({ path, text }) => `${path}: ${text}`)).toEqual([]);
 });
 
-test('no reason is given for what is run', () => {
+test('no line is both run and listed with a reason', () => {
   expect(excused.filter((line) => taken.includes(line))).toEqual([]);
 });
 
-test('words that fit nothing on a page, or several things, are refused', () => {
+test('an excerpt lookup fails if it has no match or several matches', () => {
   expect(() => excerpt('block', 'README.md', 'helm unheard-of')).toThrow('0 blocks');
   expect(() => excerpt('line', 'README.md', 'npm ')).toThrow(/has [1-9]\d* lines/);
 });

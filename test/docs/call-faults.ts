@@ -1,6 +1,6 @@
 /**
- * What is wrong with a call that a page has people make, as far as that can be told without a Kubernetes: names of
- * kinds, fields, conditions, labels, annotations, values of the chart, scripts of npm, and options of every program.
+ * Validates a command from the manual without Kubernetes. It checks resource kinds, fields, conditions, labels,
+ * annotations, chart values, npm scripts and the options of each program.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -22,12 +22,12 @@ import {
 import { readCommandLine } from '../../src/cli/command-line.ts';
 import { CHART, chartValueFaults } from './chart.ts';
 import { manifestFaults, specFaults } from './manifest-faults.ts';
-import type { Call } from './noted-calls.ts';
 import { PAGES, ROOT } from './pages.ts';
+import type { Call } from './recording-shell.ts';
 
 export type Faults = readonly string[];
 
-/** Never throws: what cannot be understood is a fault. */
+/** Returns the faults of a command. It never throws: a command that cannot be parsed is a fault. */
 export function faultsOf(call: Call): Faults {
   const [first = ''] = call.args;
   try {
@@ -39,7 +39,7 @@ export function faultsOf(call: Call): Faults {
       case 'npx':
         return first === 'holdfast'
           ? holdfastFaults(call.args.slice(1))
-          : [`npx ${first} is not ours`];
+          : [`npx ${first} is not a Holdfast command`];
       case 'helm':
         return helmFaults(call.args);
       case 'npm':
@@ -48,10 +48,12 @@ export function faultsOf(call: Call): Faults {
         return redisCliFaults(call.args);
       case 'docker':
         return unless(existsSync(join(ROOT, 'Dockerfile')) && first === 'build', 'no Dockerfile');
+      case 'kind':
+        return kindClusterFaults(call.args);
       case 'grep':
         return [];
       default:
-        return [`nobody checks calls of ${call.program}`];
+        return [`no check exists for ${call.program}`];
     }
   } catch (error) {
     return [error instanceof Error ? error.message : String(error)];
@@ -60,6 +62,21 @@ export function faultsOf(call: Call): Faults {
 
 function unless(isRight: boolean, fault: string): Faults {
   return isRight ? [] : [fault];
+}
+
+/** Checks a command of kind, the tool that runs Kubernetes in Docker. */
+function kindClusterFaults(args: Faults): Faults {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    options: { config: { type: 'string' }, name: { type: 'string' } },
+    allowPositionals: true,
+  });
+  const command = positionals.slice(0, 2).join(' ');
+  const known = ['create cluster', 'delete cluster', 'load docker-image'];
+  return [
+    ...unless(known.includes(command), `no check exists for kind ${command}`),
+    ...unless(existsSync(join(ROOT, values.config ?? '.')), `there is no ${values.config}`),
+  ];
 }
 
 function holdfastFaults(args: Faults): Faults {
@@ -71,12 +88,13 @@ function holdfastFaults(args: Faults): Faults {
     .map((file) => `there is no ${file}`);
 }
 
-/** Those that pages use; before one is added here, see that `kubectl --help` has it. */
+/** The options that the manual uses. Check `kubectl --help` before you add one. */
 const KUBECTL_OPTIONS = {
   filename: { type: 'string', short: 'f' },
   for: { type: 'string' },
   force: { type: 'boolean' },
   'from-file': { type: 'string' },
+  'from-literal': { type: 'string' },
   namespace: { type: 'string', short: 'n' },
   output: { type: 'string', short: 'o' },
   overwrite: { type: 'boolean' },
@@ -92,7 +110,7 @@ const KUBECTL_OPTIONS = {
   wait: { type: 'string' },
 } as const satisfies ParseArgsOptionsConfig;
 
-/** Of Kubernetes, as pages name them. */
+/** The built-in Kubernetes kinds, as the manual spells them. */
 const OTHER_KINDS = [
   'configmap',
   'events',
@@ -115,7 +133,7 @@ const TARGETS = [
   ]),
 ];
 
-const NAMED_ALONE = ['apply', 'autoscale', 'describe', 'port-forward'];
+const NAMED_ALONE = ['apply', 'autoscale', 'describe', 'get', 'port-forward'];
 
 function kubectlFaults({ args, input }: Call): Faults {
   const { values, positionals } = parseArgs({
@@ -124,15 +142,15 @@ function kubectlFaults({ args, input }: Call): Faults {
     allowPositionals: true,
   });
   const [verb = '', what = '', ...words] = positionals;
-  // in a sentence: `kubectl port-forward`
+  // A sentence can name a verb without arguments, such as `kubectl port-forward`.
   if (args.length === 1 && NAMED_ALONE.includes(verb)) return [];
   switch (verb) {
     case 'apply':
-      // a file of the reader's own
+      // FILE is a placeholder for the reader's manifest.
       if (what === 'set-last-applied' && values.filename === 'FILE') return [];
       return values.filename === '-' ? manifestFaults(input) : [`apply of ${values.filename}`];
     case 'create':
-      return unless(OTHER_KINDS.includes(what), `create makes no ${what}`);
+      return unless(OTHER_KINDS.includes(what), `cannot create ${what}`);
     case 'logs':
     case 'port-forward':
       return unless(TARGETS.includes(what), `a cluster has no ${what}`);
@@ -153,10 +171,12 @@ function kubectlFaults({ args, input }: Call): Faults {
     case 'wait':
       return [
         ...labelFaults(values.selector),
-        ...kindFaults(what.split('/')[0], (kind) => ofOurs(kind, verb, values, words)),
+        ...kindFaults(what.split('/')[0], (kind) =>
+          customResourceFaults(kind, verb, values, words),
+        ),
       ];
     default:
-      return [`nobody checks kubectl ${verb}`];
+      return [`no check exists for kubectl ${verb}`];
   }
 }
 
@@ -182,7 +202,7 @@ interface KubectlValues {
   readonly patch?: string | undefined;
 }
 
-function ofOurs(
+function customResourceFaults(
   definition: KindDefinition,
   verb: string,
   { for: until = '', output = '', patch }: KubectlValues,
@@ -232,9 +252,9 @@ function helmFaults(args: Faults): Faults {
     allowPositionals: true,
   });
   const [verb = '', , chart] = positionals;
-  if (verb === 'uninstall' || verb === 'rollback') return [];
+  if (['rollback', 'test', 'uninstall'].includes(verb)) return [];
   return [
-    ...unless(['install', 'upgrade'].includes(verb), `nobody checks helm ${verb}`),
+    ...unless(['install', 'upgrade'].includes(verb), `no check exists for helm ${verb}`),
     ...unless(chart === CHART, `${chart} is not the chart`),
     ...(values.set ?? []).flatMap((pair) => chartValueFaults(pair.split('=')[0].split('.'))),
     ...unless(
@@ -244,7 +264,7 @@ function helmFaults(args: Faults): Faults {
   ];
 }
 
-/** A block begins with the name of the file that it is to be. */
+/** Returns whether a code block shows the file. Such a block starts with a comment that has the file name. */
 function isOnPage(file: string): boolean {
   return PAGES.some(({ blocks }) => blocks.some(({ text }) => text.startsWith(`# ${file}\n`)));
 }
@@ -263,7 +283,7 @@ function npmFaults([verb = '', ...words]: Faults): Faults {
   if (verb === 'run') return unless(words[0] in scripts, `there is no script ${words[0]}`);
   const [source] = words.filter((word) => word !== '--global');
   return [
-    ...unless(verb === 'install', `nobody checks npm ${verb}`),
+    ...unless(verb === 'install', `no check exists for npm ${verb}`),
     ...unless(
       source === undefined || source.startsWith('git+') || source === `./holdfast-${version}.tgz`,
       `npm pack writes no ${source}`,

@@ -1,4 +1,4 @@
-/** What the values of the chart are called. */
+/** Checks that the Helm chart defines a value. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';

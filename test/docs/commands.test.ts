@@ -1,6 +1,6 @@
 /**
- * Every block of README and docs, and every command in their text, as far as that can be told without a Kubernetes: is
- * there what it names? What works on this machine is run by local.test.ts, what needs a cluster by test/e2e.
+ * Checks the names in every code block and inline command of the README and the manual, without Kubernetes.
+ * local.test.ts runs the blocks that work locally, and test/e2e runs those that need Kubernetes.
  */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -9,17 +9,17 @@ import { afterAll, expect, test } from 'vitest';
 import { isKnownMetric, metricsIn } from '../metrics/known-metrics.ts';
 import { faultsOf } from './call-faults.ts';
 import { yamlFaults } from './manifest-faults.ts';
-import { NotingShell } from './noted-calls.ts';
 import { type CodeBlock, PAGES, ROOT, typedIn } from './pages.ts';
+import { RecordingShell } from './recording-shell.ts';
 
-const shell = new NotingShell();
+const shell = new RecordingShell();
 afterAll(() => shell.close());
 
-/** What is wrong with lines for a shell. */
+/** Returns the faults of the commands in a shell script. */
 function shellFaults(text: string): readonly string[] {
   try {
     const calls = shell.paste(text);
-    return calls.length === 0 ? ['it calls nothing that is known'] : calls.flatMap(faultsOf);
+    return calls.length === 0 ? ['it calls no known program'] : calls.flatMap(faultsOf);
   } catch (error) {
     return [String(error)];
   }
@@ -34,20 +34,22 @@ function blockFaults(block: CodeBlock, page: string): readonly string[] {
       return yamlFaults(block.text, page);
     case 'js':
     case 'python':
-      // they are run: see all-run.test.ts
+      // Other tests run these programs; all-run.test.ts enforces that.
       return [];
+    case '':
+      return /[─│]/.test(block.text) ? [] : ['a block without a language must be a diagram'];
     default:
-      return ['nobody knows its language'];
+      return [`no check exists for the language ${block.language}`];
   }
 }
 
-// their blocks are diagrams
+// The blocks of these pages are diagrams or source code.
 const DESIGN_PAGES = /^docs\/(ARCHITECTURE\.md|internals\/)/;
 const withBlocks = PAGES.filter(
   ({ path, blocks }) => blocks.length > 0 && !DESIGN_PAGES.test(path),
 );
 
-test.each(withBlocks)('$path: what its blocks name is there', ({ blocks, markdown }) => {
+test.each(withBlocks)('$path: the names in its code blocks exist', ({ blocks, markdown }) => {
   const wrong = blocks
     .map((block) => ({ text: block.text, faults: blockFaults(block, markdown) }))
     .filter(({ faults }) => faults.length > 0);
@@ -56,27 +58,27 @@ test.each(withBlocks)('$path: what its blocks name is there', ({ blocks, markdow
 
 const withCommands = PAGES.filter(({ commands }) => commands.length > 0);
 
-test.each(withCommands)('$path: what commands in its text name is there', ({ commands }) => {
+test.each(withCommands)('$path: the names in its inline commands exist', ({ commands }) => {
   const wrong = commands
     .map((text) => ({ text, faults: shellFaults(text) }))
     .filter(({ faults }) => faults.length > 0);
   expect(wrong).toEqual([]);
 });
 
-test('metrics that pages name are there', () => {
+test('every metric that a page names exists', () => {
   const wrong = PAGES.flatMap(({ path, markdown }) =>
     metricsIn(markdown)
-      // others are those of prom-client; a histogram is named without the ends of its series
+      // Other metrics come from prom-client. Pages name a histogram without its series suffix.
       .filter((name) => name.startsWith('holdfast_') && !isKnownMetric(name))
       .filter((name) => !isKnownMetric(`${name}_count`))
-      // what prometheus-adapter makes
+      // prometheus-adapter derives these metrics.
       .filter((name) => !markdown.includes(`name: {as: ${name}}`))
       .map((name) => `${path}: ${name}`),
   );
   expect(wrong).toEqual([]);
 });
 
-test('options and cases of `npm run bench` are there', async () => {
+test('the options and cases of `npm run bench` exist', async () => {
   const typed = PAGES.flatMap(({ blocks, commands }) => [...blocks.map(typedIn), ...commands]);
   const calls = typed
     .filter((text) => text.includes('npm run bench -- '))
@@ -89,7 +91,7 @@ test('options and cases of `npm run bench` are there', async () => {
 
 test.each([
   ['curl https://example.com', /curl: command not found/],
-  ['echo nothing', /it calls nothing/],
+  ['echo nothing', /it calls no known program/],
   ['kubectl get memoryclusterz', /no kind memoryclusterz/],
   ['kubectl get pods --color', /--color/],
   ['kubectl get pods -l holdfast.dev/clusters=shop', /no object has the label/],
@@ -103,7 +105,8 @@ test.each([
   ['bin/holdfast local examples/quickstart.yaml --ones', /--ones/],
   ['bin/holdfast local examples/slowstart.yaml', /no examples\/slowstart\.yaml/],
   ['helm install holdfast charts/holdfast --set image.tagg=1', /no value image\.tagg/],
+  ['kind create cluster --config test/e2e/knid.yaml', /no test\/e2e\/knid\.yaml/],
   ['npm run bensh', /no script bensh/],
-])('%s would be told', (text, fault) => {
+])('the checks reject %s', (text, fault) => {
   expect(shellFaults(text).join()).toMatch(fault);
 });

@@ -1,6 +1,6 @@
 /**
- * How a test takes from a page what it runs: by words that only one block, or one line, has. all-run.test.ts finds
- * these calls in the sources, so both arguments are written out, in single quotes.
+ * Finds the code block or line of a page that a test runs, by text that occurs in only that block or line. all-
+ * run.test.ts searches the test sources for these calls, so both arguments must be single-quoted literals.
  */
 import { type CodeBlock, PAGES, typedIn } from './pages.ts';
 
@@ -10,7 +10,7 @@ export interface Line {
   readonly text: string;
 }
 
-/** All that is typed, of all blocks but drawings. */
+/** Every input line of every code block, except diagrams. */
 export const LINES: readonly Line[] = PAGES.flatMap(({ path, blocks }) =>
   blocks
     .filter(({ language }) => language !== '')
@@ -24,7 +24,7 @@ export const LINES: readonly Line[] = PAGES.flatMap(({ path, blocks }) =>
 
 export type Extent = 'block' | 'line';
 
-/** The one line of a page that has these words, or the lines of the one block. `$` is the end of a line. */
+/** Returns the only line that contains `words`, or all lines of the only such block. `$` matches the end of a line. */
 export function excerpt(extent: Extent, page: string, words: string): readonly Line[] {
   const found = LINES.filter(({ path, text }) => path === page && `${text}$`.includes(words));
   const count = extent === 'line' ? found.length : new Set(found.map(({ block }) => block)).size;
@@ -36,12 +36,12 @@ export function blockOf(page: string, words: string): string {
   return typedIn(excerpt('block', page, words)[0].block);
 }
 
-/** Without its comment, so that options can follow. */
+/** Returns the line without its trailing comment, so that the caller can append options. */
 export function lineOf(page: string, words: string): string {
   return excerpt('line', page, words)[0].text.replace(/ {2,}# .*/, '');
 }
 
-/** With other words in place of some that are examples. */
+/** Replaces example values with real ones. Throws if an example value is missing. */
 export function withReal(text: string, instead: Readonly<Record<string, string>>): string {
   let result = text;
   for (const [example, real] of Object.entries(instead)) {

@@ -1,6 +1,6 @@
 /**
- * Somebody has a fault and only the docs: `holdfast status` prints words by which the table of docs/OPERATING.md,
- * "What is wrong?", has the right line, and that line has no others than are printed.
+ * Checks the symptom table of the troubleshooting page. For each fault, `holdfast status` must print text that leads
+ * to the right row, and the table must quote only text that the product prints.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,9 +17,9 @@ import { status } from '#cli/commands/status.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES, ROOT } from './pages.ts';
 
-const page = PAGES.find(({ path }) => path === 'docs/OPERATING.md');
-const [, table = ''] = /^## What is wrong\?\n([^]+?)^## /m.exec(page?.markdown ?? '') ?? [];
-/** By what it is: the words that lead there. */
+const page = PAGES.find(({ path }) => path === 'docs/how-to/troubleshoot.md');
+const [, table = ''] = /^## Symptoms\n([^]+?)^## /m.exec(page?.markdown ?? '') ?? [];
+/** The quoted texts of each row, by cause. */
 const lines = new Map(
   [...table.matchAll(/^\| (`.+?) \| (.+?) \|/gm)].map(([, cell, meaning]) => [
     meaning,
@@ -27,8 +27,8 @@ const lines = new Map(
   ]),
 );
 
-/** Words of Kubernetes, which stand in no source of ours. */
-const OF_KUBERNETES = [
+/** Texts that Kubernetes prints, which are not in the Holdfast sources. */
+const KUBERNETES_TEXTS = [
   'ErrImagePull',
   'ImagePullBackOff',
   'storageclass.storage.k8s.io "…" not found',
@@ -37,7 +37,7 @@ const OF_KUBERNETES = [
   'Readiness probe failed',
 ];
 
-test('every word is printed by somebody', () => {
+test('every quoted text comes from Holdfast or from Kubernetes', () => {
   const sources = [
     'admin-client',
     'api',
@@ -57,7 +57,7 @@ test('every word is printed by somebody', () => {
     );
   const ours = sources.join('');
   const words = [...lines.values()].flat().filter((word) => !word.startsWith('kubectl '));
-  expect(words.filter((word) => !ours.includes(word))).toEqual(OF_KUBERNETES);
+  expect(words.filter((word) => !ours.includes(word))).toEqual(KUBERNETES_TEXTS);
 });
 
 let kube: Kubernetes;
@@ -73,7 +73,7 @@ afterEach(async () => {
 
 const REPLICA = 'shop-0001-002';
 const base = serving();
-const trouble = (reason: PodFailure['reason'], message: string): Observed => ({
+const withPodFailure = (reason: PodFailure['reason'], message: string): Observed => ({
   ...base,
   podFailures: [{ member: REPLICA, reason, message }],
 });
@@ -92,30 +92,36 @@ function withOldCertificate(): Observed {
 }
 
 const FAULTS: readonly (readonly [string, Observed])[] = [
-  ['the image cannot be pulled', trouble('ImageUnavailable', 'Back-off pulling image "x"')],
-  ['the StorageClass does not exist', trouble('VolumeUnavailable', 'class "fast" not found')],
-  ['a quota of the namespace is used up', trouble('PodRefused', 'exceeded quota: small')],
-  ['no node has enough memory for a member', withoutNode('0/3 nodes: 3 Insufficient memory')],
+  ['The image cannot be pulled', withPodFailure('ImageUnavailable', 'Back-off pulling image "x"')],
   [
-    'a member needs more than its memory limit',
-    trouble('ContainerFailing', 'the container keeps crashing: OOMKilled, exit code 137'),
+    'The StorageClass does not exist',
+    withPodFailure('VolumeUnavailable', 'class "fast" not found'),
+  ],
+  ['A quota of the namespace is exhausted', withPodFailure('PodRefused', 'exceeded quota: small')],
+  ['No node has enough memory for a member', withoutNode('0/3 nodes: 3 Insufficient memory')],
+  [
+    'A member exceeded its memory limit',
+    withPodFailure('ContainerFailing', 'the container keeps crashing: OOMKilled, exit code 137'),
   ],
   [
-    'a node or a zone is lost',
+    'A node or a zone is down',
     withMember(base, { ...changed(base, REPLICA, {}), pod: null, status: null }),
   ],
-  ['`aclName` names no ACL', { ...base, acl: { state: 'missing', name: 'staf', users: [] } }],
   [
-    'a password does not fit, or its Secret is missing',
+    'The ACL in `aclName` does not exist',
+    { ...base, acl: { state: 'missing', name: 'staf', users: [] } },
+  ],
+  [
+    'A password is invalid, or its Secret is missing',
     {
       ...base,
       acl: { state: 'found', name: 'staff', users: [{ name: 'app', uid: 'u', setting: null }] },
     },
   ],
-  ['the certificate of `tls.secretName` has ended', withOldCertificate()],
+  ['The certificate in `tls.secretName` has expired', withOldCertificate()],
 ];
 
-test.each(FAULTS)('%s: the words of `status` lead there', async (meaning, observed) => {
+test.each(FAULTS)('%s: the output of `status` leads to that row', async (meaning, observed) => {
   kube.putCluster({}, () => plan(observed, NOW).status);
   const { stdout, exitCode } = await kube.run(status, ['shop']);
   expect(exitCode).toBe(1);

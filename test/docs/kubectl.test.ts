@@ -1,28 +1,28 @@
-/** docs/KUBECTL.md against the program: its table of commands, and what it shows of their answers. */
+/** Compares the command table and the sample output on the page of the kubectl plugin with the CLI. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SUBCOMMANDS } from '../../src/cli/command-line.ts';
 import { status } from '#cli/commands/status.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES } from './pages.ts';
 
-const page = PAGES.find(({ path }) => path === 'docs/KUBECTL.md');
+const page = PAGES.find(({ path }) => path === 'docs/how-to/kubectl-plugin.md');
 const kube = new Kubernetes();
 
 beforeAll(() => kube.start());
 afterAll(() => kube.stop());
 
-test('the table has every command that looks after clusters on Kubernetes, as it is called', () => {
-  const [beginning = ''] = page?.markdown.split(/^## /m) ?? [];
-  const calls = [...beginning.matchAll(/^\| `(.+?)` \|/gm)].map(([, call]) => call);
+test('the table lists every Kubernetes command with its operands', () => {
+  const section = page?.markdown.split(/^## /m).find((text) => text.startsWith('Commands\n')) ?? '';
+  const calls = [...section.matchAll(/^\| `(.+?)` \|/gm)].map(([, call]) => call);
   const ofKube = [...SUBCOMMANDS.values()].filter(({ options }) => 'kubeconfig' in options);
   const synopses = ofKube.map(({ synopsis }) =>
-    // options are in its help, and what may stand in place of a shard in the text
+    // The table omits options, and the member that can be named instead of a shard.
     synopsis.replace(/ \[?-.*$/, '').replace('SHARD|MEMBER', 'SHARD'),
   );
   expect(calls.toSorted()).toEqual(synopses.toSorted());
 });
 
-test('`status` answers what the page shows', async () => {
+test('`status` prints the output that the page shows', async () => {
   kube.putCluster();
   const amounts = `holdfast_memory_used_bytes ${2 ** 29}\nholdfast_maxmemory_bytes ${2 ** 30}\n`;
   const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 0\n';

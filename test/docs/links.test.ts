@@ -1,16 +1,16 @@
-/** Links of README and docs to files of this repository, and to headings in them. */
+/** Checks the links from the README and the manual to files and headings in this repository. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { PAGES, ROOT } from './pages.ts';
 
-/** As GitHub makes it of a heading. */
+/** Returns a heading's anchor, as GitHub computes it. */
 function anchorOf(heading: string): string {
   const words = heading.toLowerCase().replaceAll(/[^\p{L}\p{N}\s_-]/gu, '');
   return words.trim().replaceAll(' ', '-');
 }
 
-function isThere(page: string, link: string): boolean {
+function resolves(page: string, link: string): boolean {
   const [path, anchor] = link.split('#');
   const file = path === '' ? join(ROOT, page) : join(ROOT, dirname(page), path);
   if (!existsSync(file)) return false;
@@ -19,10 +19,16 @@ function isThere(page: string, link: string): boolean {
   return headings.some((heading) => anchorOf(heading.replace(/^#+ /, '')) === anchor);
 }
 
-test('every link leads to a file, and to a heading in it', () => {
+test('every link points to an existing file and heading', () => {
   const links = PAGES.flatMap(({ path, markdown }) =>
     [...markdown.matchAll(/\]\(([^)\s]+)\)/g)].map(([, link]) => ({ path, link })),
   ).filter(({ link }) => !/^https?:/.test(link));
   expect(links.length).toBeGreaterThan(50);
-  expect(links.filter(({ path, link }) => !isThere(path, link))).toEqual([]);
+  expect(links.filter(({ path, link }) => !resolves(path, link))).toEqual([]);
+});
+
+test('the index links to every page of the manual', () => {
+  const index = readFileSync(join(ROOT, 'docs/README.md'), 'utf8');
+  const pages = PAGES.map(({ path }) => path.replace('docs/', ''));
+  expect(pages.filter((page) => page !== 'README.md' && !index.includes(`](${page})`))).toEqual([]);
 });

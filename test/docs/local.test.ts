@@ -1,7 +1,7 @@
 /**
- * What README and docs have people paste that needs no Kubernetes, run as it stands: the command lines of local mode
- * one after another as somebody would, and meanwhile each program against the cluster that they have started. Only
- * folders and ports are others. What installs packages is run by test/package.
+ * Runs the examples of the README and the manual that need no Kubernetes. The tests start a local cluster as the
+ * manual does, and run the other commands and programs against it in order. Only folders and ports differ from the
+ * pages. test/package runs the examples that install packages.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +11,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { parse } from 'yaml';
+import { parse, stringify } from 'yaml';
+import { API_VERSION } from '#api/kinds.ts';
 import { choosePorts } from '#local/ports.ts';
 import { blockOf, lineOf, withReal } from './excerpts.ts';
 import { PAGES, ROOT } from './pages.ts';
@@ -20,10 +21,10 @@ const blocks = PAGES.flatMap(({ path, blocks }) => blocks.map((block) => ({ path
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-docs-'));
 let cluster: ChildProcess;
-/** What it has printed. */
-let said = '';
+/** The output of the running cluster. */
+let output = '';
 
-/** Of a cluster of so many shards with one replica. */
+/** Returns a `--base-port` option with enough free ports for `shards` shards with one replica each. */
 async function freePort(shards: number): Promise<string> {
   const kinds = Array.from({ length: shards }, () => ['data', 'data', 'log'] as const).flat();
   const [{ client }] = await choosePorts(kinds, 0);
@@ -38,36 +39,60 @@ function paste(line: string, instead: Readonly<Record<string, string>>): Promise
   return run('sh', ['-c', withReal(line, instead)]);
 }
 
+/** Runs a `holdfast local` command until its cluster is ready. */
+async function startCluster(line: string): Promise<void> {
+  cluster = spawn('sh', ['-c', `exec ${line}`], {
+    cwd: folder,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  output = '';
+  for await (const text of createInterface({ input: cluster.stdout ?? process.stdin })) {
+    output += `${text}\n`;
+    if (text.startsWith('Running until')) break;
+  }
+}
+
+async function stopCluster(): Promise<void> {
+  cluster.kill('SIGINT');
+  if (cluster.exitCode === null) await once(cluster, 'exit');
+}
+
+/** Returns the redis-cli command that local mode printed. */
+function printedCommand(): string {
+  return /redis-cli .+/.exec(output)?.[0] ?? '';
+}
+
 beforeAll(async () => {
   for (const name of ['bin', 'examples', 'node_modules']) {
     symlinkSync(join(ROOT, name), join(folder, name));
   }
-  const local = lineOf('README.md', 'bin/holdfast local');
-  const line = `exec ${local}${await freePort(1)}`;
-  cluster = spawn('sh', ['-c', line], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
-  for await (const text of createInterface({ input: cluster.stdout ?? process.stdin })) {
-    said += `${text}\n`;
-    if (text.startsWith('Running until')) break;
-  }
+  const local = lineOf('docs/how-to/local-mode.md', 'bin/holdfast local');
+  await startCluster(`${local}${await freePort(1)}`);
   copyFileSync(join(folder, '.data/quickstart/ca.crt'), join(folder, 'ca.crt'));
 }, 180_000);
 
 afterAll(async () => {
-  cluster.kill('SIGINT');
-  if (cluster.exitCode === null) await once(cluster, 'exit');
+  await stopCluster();
   rmSync(folder, { recursive: true, force: true });
 }, 180_000);
 
-test('the line for redis-cli that local mode prints lets its reader in', async () => {
-  const [line = ''] = /redis-cli .+/.exec(said) ?? [];
-  expect(await run('sh', ['-c', `${line} set greeting hello`])).toBe('OK\n');
+test('tutorial: a key survives a restart of the cluster', async () => {
+  const port = { '-p 6379': /-p \d+/.exec(printedCommand())?.[0] ?? '' };
+  expect(await paste(lineOf('docs/tutorial/local.md', 'set greeting'), port)).toBe('OK\n');
+  await stopCluster();
+  await startCluster(lineOf('docs/tutorial/local.md', 'bin/holdfast local'));
+  expect(await paste(lineOf('docs/tutorial/local.md', 'get greeting'), port)).toBe('hello\n');
+}, 180_000);
+
+test('the redis-cli command that local mode prints connects to the cluster', async () => {
+  expect(await run('sh', ['-c', `${printedCommand()} set greeting hello`])).toBe('OK\n');
 });
 
-/** The program, for a cluster that is here and not at the other end of `kubectl port-forward`. */
-function forHere(text: string): string {
-  const [, primary = ''] = / primary +127\.0\.0\.1:(\d+)/.exec(said) ?? [];
-  const [, replica = ''] = / replica +127\.0\.0\.1:(\d+)/.exec(said) ?? [];
-  const [, sentinel = ''] = /Sentinel 127\.0\.0\.1:(\d+)/.exec(said) ?? [];
+/** Adapts a program to the local cluster, by replacing the hosts and ports of Kubernetes. */
+function forLocalCluster(text: string): string {
+  const [, primary = ''] = / primary +127\.0\.0\.1:(\d+)/.exec(output) ?? [];
+  const [, replica = ''] = / replica +127\.0\.0\.1:(\d+)/.exec(output) ?? [];
+  const [, sentinel = ''] = /Sentinel 127\.0\.0\.1:(\d+)/.exec(output) ?? [];
   return text
     .replace('("shop", 26379)', `("localhost", ${sentinel})`)
     .replace('master_for("shop")', 'master_for("quickstart")')
@@ -83,26 +108,28 @@ const INTERPRETERS: Readonly<Record<string, readonly string[]>> = {
   python: [join(ROOT, 'node_modules/.python/bin/python'), '-c'],
 };
 const programs = blocks.filter(
-  ({ path, language }) => path === 'docs/CONNECTING.md' && language in INTERPRETERS,
+  ({ path, language }) => path === 'docs/how-to/connect.md' && language in INTERPRETERS,
 );
 
 test.each(programs)('$path: $heading ($language)', async ({ language, text }) => {
   const [program, ...args] = INTERPRETERS[language];
-  expect(await run(program, [...args, forHere(text)])).toMatch(/^(hello|b'hello'|\d+)\n$/);
+  expect(await run(program, [...args, forLocalCluster(text)])).toMatch(/^(hello|b'hello'|\d+)\n$/);
 });
 
-test('a cluster is backed up, and another one begins with that, as BACKUP.md says', async () => {
-  const place = { '/tmp/': `${folder}/` };
-  const made = await paste(lineOf('docs/BACKUP.md', 'holdfast backup '), place);
+test('a local cluster is backed up, exported and restored', async () => {
+  const location = { '/tmp/': `${folder}/` };
+  const made = await paste(lineOf('docs/how-to/local-mode.md', 'holdfast backup '), location);
   expect(made).toMatch(/ 2 keys /);
-  expect(await paste(lineOf('docs/BACKUP.md', 'holdfast backups '), place)).toBe(made);
+  expect(await paste(lineOf('docs/how-to/local-mode.md', 'holdfast backups '), location)).toBe(
+    made,
+  );
   const [object] = made.split(' ');
-  const exported = await paste(lineOf('docs/BACKUP.md', 'holdfast export '), {
+  const exported = await paste(lineOf('docs/how-to/migrate-from-redis.md', 'holdfast export '), {
     's3://backups/production': join(folder, 'backups'),
     'shop/ID/monday.json': object,
   });
   expect(exported).toContain(object.replace('.json', '.rdb: '));
-  const restored = await paste(lineOf('docs/BACKUP.md', 'holdfast restore '), {
+  const restored = await paste(lineOf('docs/how-to/local-mode.md', 'holdfast restore '), {
     '/tmp/backups': join(folder, 'backups'),
     'quickstart/ID/2026-01-01-03-00-00.json': object,
     '/tmp/restored': join(folder, 'restored'),
@@ -111,17 +138,18 @@ test('a cluster is backed up, and another one begins with that, as BACKUP.md say
   expect(restored).toContain('three-shards: ready after');
 }, 180_000);
 
-test('the tour and the simulator run as README begins', async () => {
+test('the quickstart and simulator commands of the README run', async () => {
   const inCheckout = (line: string): Promise<string> =>
     run('sh', ['-c', `cd "$0" && ${line}`, ROOT]);
-  const tour = lineOf('README.md', 'npm run quickstart');
-  expect(await inCheckout(`${tour} -- --once`)).toContain('still there');
+  const quickstart = lineOf('README.md', 'npm run quickstart');
+  expect(lineOf('docs/tutorial/local.md', 'npm run quickstart')).toBe(quickstart);
+  expect(await inCheckout(`${quickstart} -- --once`)).toContain('still there');
   const simulator = lineOf('README.md', 'npm run sim');
   expect(await inCheckout(`${simulator} -- --seeds 2`)).toMatch(/^seeds +2\b/m);
 }, 180_000);
 
-test('the rule of OPERATING.md fires when more shards are wanted than there are', async () => {
-  const rules = parse(blockOf('docs/OPERATING.md', 'HoldfastWantsMoreShards')) as unknown;
+test('the example alert fires when the operator recommends more shards', async () => {
+  const rules = parse(blockOf('docs/how-to/autoscale.md', 'HoldfastWantsMoreShards')) as unknown;
   const series = (name: string, values: string): object => ({
     series: `holdfast_operator_memorycluster_${name}{memorycluster="shop"}`,
     values,
@@ -140,3 +168,25 @@ test('the rule of OPERATING.md fires when more shards are wanted than there are'
   writeFileSync(join(folder, 'tests.yaml'), JSON.stringify(tests));
   expect(await run('promtool', ['test', 'rules', 'tests.yaml'])).toContain('SUCCESS');
 });
+
+test('the User and ACL of the manual require a password', async () => {
+  const password = 'a-password-of-22-bytes';
+  const secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'app-user-password' },
+    stringData: { password },
+  };
+  const shop = { apiVersion: API_VERSION, kind: 'MemoryCluster', metadata: { name: 'shop' } };
+  const documents = [
+    stringify(secret),
+    blockOf('docs/how-to/manage-users.md', 'kind: User'),
+    stringify(shop) + blockOf('docs/how-to/manage-users.md', 'aclName'),
+  ];
+  writeFileSync(join(folder, 'users.yaml'), documents.join('---\n'));
+  await stopCluster();
+  await startCluster(`bin/holdfast local users.yaml --data .users${await freePort(1)}`);
+  const whoami = `${printedCommand()} acl whoami`;
+  expect(await paste(whoami, { '--askpass': `--pass ${password}` })).toBe('app-user\n');
+  expect(await paste(whoami, { '--user app-user --askpass': '' })).toMatch(/^NOAUTH/);
+}, 180_000);

@@ -1,11 +1,11 @@
-/** What is wrong with YAML that stands on a page: by the schemas and rules of the CRDs, the chart and the metrics. */
+/** Validates the YAML blocks of the manual against the CRD schemas and rules, the chart values and the metrics. */
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { API_VERSION, isKind, type Kind } from '#api/kinds.ts';
 import { manifestDocuments } from '#local/manifest/yaml.ts';
 import { isKnownMetric, metricsIn } from '../metrics/known-metrics.ts';
 import { chartValueFaults } from './chart.ts';
 
-/** Whole objects, as `kubectl apply` takes them. */
+/** Validates complete objects, as passed to `kubectl apply`. */
 export function manifestFaults(text: string): readonly string[] {
   const documents = manifestDocuments(text);
   if (documents.length === 0) return ['there is no object'];
@@ -13,11 +13,13 @@ export function manifestFaults(text: string): readonly string[] {
     if ('problem' in document) return [document.problem];
     const { apiVersion, kind } = document.value as Readonly<Record<string, string>>;
     if (apiVersion === 'v1' && kind === 'PersistentVolumeClaim') return [];
-    return isKind(kind) ? objectFaults(kind, document.value) : [`nobody checks the kind ${kind}`];
+    return isKind(kind)
+      ? objectFaults(kind, document.value)
+      : [`no check exists for the kind ${kind}`];
   });
 }
 
-/** What is put into an object that is there. */
+/** Validates a partial spec that the reader adds to an existing object. */
 export function specFaults(kind: Kind, spec: unknown): readonly string[] {
   return objectFaults(kind, { apiVersion: API_VERSION, kind, metadata: { name: 'shop' }, spec });
 }
@@ -27,7 +29,7 @@ function objectFaults(kind: Kind, object: unknown): readonly string[] {
   return parsed.ok ? [] : [describeErrors(parsed.errors)];
 }
 
-/** A block of a page: objects, a `spec`, values of the chart below a line with their file, or rules for Prometheus. */
+/** Validates a block with objects, a `spec`, chart values (after a comment with a file name) or Prometheus rules. */
 export function yamlFaults(text: string, page: string): readonly string[] {
   const [document] = manifestDocuments(text);
   if ('problem' in document) return [document.problem];
@@ -36,10 +38,10 @@ export function yamlFaults(text: string, page: string): readonly string[] {
   if ('spec' in value) return specFaults('MemoryCluster', value.spec);
   if (/^# \w+\.yaml\n/.test(text)) return pathsIn(value).flatMap(chartValueFaults);
   const unknown = metricsIn(text)
-    // what prometheus-adapter makes of others
+    // prometheus-adapter derives some metrics from others.
     .filter((name) => !isKnownMetric(name) && !page.includes(`name: {as: ${name}}`))
     .map((name) => `there is no metric ${name}`);
-  return metricsIn(text).length > 0 ? unknown : ['nobody checks this'];
+  return metricsIn(text).length > 0 ? unknown : ['no check exists for this block'];
 }
 
 function pathsIn(value: unknown): readonly (readonly string[])[] {

@@ -1,18 +1,18 @@
-/** What README and the pages of docs have people paste: blocks of code, and commands in the text. */
+/** Extracts the code blocks and inline commands of the README and the manual. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const ROOT = join(import.meta.dirname, '../..');
 
 export interface CodeBlock {
-  /** The nearest heading above it. */
+  /** The nearest heading above the block. */
   readonly heading: string;
-  /** What its fence says: '' for a drawing. `console` of a block that is indented. */
+  /** The language of the fence; '' for a diagram, and `console` for an indented block. */
   readonly language: string;
   readonly text: string;
 }
 
-/** The blocks of a Markdown text, in order. */
+/** Returns the code blocks of a Markdown text, in order. */
 export function codeBlocks(markdown: string): readonly CodeBlock[] {
   const blocks: { heading: string; language: string; lines: string[] }[] = [];
   let heading = '';
@@ -43,7 +43,7 @@ function withoutIndent(lines: readonly string[]): string {
   return lines.map((line) => `${line.slice(least)}\n`).join('');
 }
 
-/** What stands in the text between backticks and begins as a command line does, with names in place of `<cluster>`. */
+/** Returns the code spans that start with a known program. Example names replace placeholders such as `<cluster>`. */
 function commandsIn(markdown: string): readonly string[] {
   const text = markdown.replace(/^```[^]*?^```$/gm, '');
   const spans = text.matchAll(
@@ -77,7 +77,7 @@ export const PAGES: readonly Page[] = ['README.md', ...files.map((name) => `docs
   },
 );
 
-/** The lines that are typed: of a block that shows answers, too, those behind `$`. */
+/** Returns a block's input. If the block also shows output, the input is the lines that start with `$`. */
 export function typedIn({ text }: CodeBlock): string {
   const typed = text.match(/^\$ .+\n/gm);
   return typed === null ? text : typed.map((line) => line.slice(2)).join('');

@@ -59,7 +59,7 @@ test("the chart's notes create a cluster and write a key", async () => {
 });
 
 test('redis-cli in a member pod runs typed commands', async () => {
-  const execLine = blockOf('docs/CONNECTING.md', 'kubectl exec');
+  const execLine = blockOf('docs/how-to/connect.md', 'kubectl exec');
   expect(await terminal.paste(execLine, 'get greeting\n')).toMatch(/^hello$/m);
 });
 
@@ -82,12 +82,12 @@ print(sum(client.set(f"key:{at}", at) for at in range(40)), "of 40")
 });
 
 test("from a pod: the manual's example program works", async () => {
-  const program = blockOf('docs/CONNECTING.md', 'host="shop-primary"');
+  const program = blockOf('docs/how-to/connect.md', 'host="shop-primary"');
   expect(await runProgram('python', program)).toBe('1\n');
 });
 
 test("through Sentinel: the manual's example program works", async () => {
-  const program = blockOf('docs/CONNECTING.md', 'import Sentinel');
+  const program = blockOf('docs/how-to/connect.md', 'import Sentinel');
   expect(await runProgram('python', program)).toBe('2\n');
 });
 
@@ -117,15 +117,15 @@ async function askThrough(forward: string, command: string, argument: string): P
 }
 
 test('from your machine: kubectl port-forward works, and the certificate is valid for localhost', async () => {
-  await terminal.paste(lineOf('docs/CONNECTING.md', '> ca.crt'));
-  const forward = lineOf('docs/CONNECTING.md', 'port-forward svc/');
+  await terminal.paste(lineOf('docs/how-to/connect.md', '> ca.crt'));
+  const forward = lineOf('docs/how-to/connect.md', 'port-forward svc/');
   expect(await askThrough(forward, 'GET', 'greeting')).toBe('hello');
 });
 
 test('from your machine: a port for each data member', async () => {
-  const first = lineOf('docs/CONNECTING.md', '7001:6379');
+  const first = lineOf('docs/how-to/connect.md', '7001:6379');
   expect(await askThrough(first, 'CLUSTER', 'NODES')).toMatch(/shop-0001-001.* myself/);
-  const second = lineOf('docs/CONNECTING.md', '7002:6379');
+  const second = lineOf('docs/how-to/connect.md', '7002:6379');
   expect(await askThrough(second, 'CLUSTER', 'NODES')).toMatch(/shop-0001-002.* myself/);
 });
 
@@ -137,15 +137,15 @@ test('from your machine: each client in the manual works, with and without the c
   await eventually('ports are forwarded', 30_000, async () =>
     forwarding.lines.includes('forwarding') ? true : undefined,
   );
-  const redisCli = blockOf('docs/CONNECTING.md', 'set greeting');
+  const redisCli = blockOf('docs/how-to/connect.md', 'set greeting');
   expect(await runProgram('sh', redisCli)).toBe('OK\n');
   const programs = [
-    ['python', blockOf('docs/CONNECTING.md', 'Redis(host="localhost"')],
-    ['js', blockOf('docs/CONNECTING.md', 'new Redis(')],
-    ['js', blockOf('docs/CONNECTING.md', 'createClient')],
-    ['python', blockOf('docs/CONNECTING.md', 'address_remap')],
-    ['js', blockOf('docs/CONNECTING.md', 'natMap')],
-    ['js', blockOf('docs/CONNECTING.md', 'nodeAddressMap')],
+    ['python', blockOf('docs/how-to/connect.md', 'Redis(host="localhost"')],
+    ['js', blockOf('docs/how-to/connect.md', 'new Redis(')],
+    ['js', blockOf('docs/how-to/connect.md', 'createClient')],
+    ['python', blockOf('docs/how-to/connect.md', 'address_remap')],
+    ['js', blockOf('docs/how-to/connect.md', 'natMap')],
+    ['js', blockOf('docs/how-to/connect.md', 'nodeAddressMap')],
   ];
   for (const [language, text] of programs) {
     expect([text, await runProgram(language, text)]).toEqual([
@@ -158,8 +158,8 @@ test('from your machine: each client in the manual works, with and without the c
 
 test('from another namespace: connections time out, as the status explains, until access is granted as documented', async () => {
   const web = { web: OTHER_NAMESPACE };
-  const admit = withReal(blockOf('docs/CONNECTING.md', 'namespaceSelector'), web);
-  const copyCa = withReal(blockOf('docs/CONNECTING.md', 'create configmap'), web);
+  const admit = withReal(blockOf('docs/how-to/connect.md', 'namespaceSelector'), web);
+  const copyCa = withReal(blockOf('docs/how-to/connect.md', 'create configmap'), web);
   await terminal.paste(copyCa);
   const stranger = await ClientPod.start(other, { caConfigMap: 'shop-ca' });
   const ask = (): Promise<string> =>
@@ -188,7 +188,7 @@ test('an extra DNS name is added to the certificate without a restart', async ()
   const pods = async (): Promise<readonly string[]> =>
     (await namespace.list('pod', 'holdfast.dev/cluster=shop')).map(({ metadata }) => metadata.uid);
   const before = await pods();
-  await terminal.paste(blockOf('docs/CONNECTING.md', 'extraNames'));
+  await terminal.paste(blockOf('docs/how-to/tls-and-encryption.md', 'extraNames'));
   const said = await eventually('the certificate has the name', 120_000, async () => {
     const certificate = await runProgram(
       'python',

@@ -10,7 +10,7 @@ import { parse } from 'yaml';
 import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
 import { change } from './change.ts';
 import { driver } from './choose-driver.ts';
-import { acl, helm, memoryCluster, Namespace, secret, user } from './cluster.ts';
+import { helm, memoryCluster, Namespace } from './cluster.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { Terminal } from './pasted.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
@@ -46,6 +46,10 @@ function ask(cluster: string, command: string): Promise<string> {
   return terminal.paste(`kubectl holdfast connect ${cluster} -- ${command}`);
 }
 
+function specOf(manifest: string): object {
+  return (parse(manifest) as { spec: object }).spec;
+}
+
 async function memberIds(): Promise<ReadonlyMap<string, string | undefined>> {
   const [{ members }] = (await namespace.cluster('shop')).status.shards;
   return new Map(
@@ -71,31 +75,71 @@ async function expectReplaced(
 
 test('README: install the chart and create a first cluster', async () => {
   const image = { 'repository=holdfast': `repository=${REPOSITORY}`, 'tag=dev': `tag=${TAG}` };
-  const install = withReal(lineOf('README.md', 'helm install'), image);
+  const line = lineOf('README.md', 'helm install');
+  // A release can be installed only once, so the other pages must have the same command.
+  expect(lineOf('docs/tutorial/kubernetes.md', 'helm install')).toBe(line);
+  expect(lineOf('docs/how-to/install.md', 'helm install')).toBe(line);
+  const install = withReal(line, image);
   expect(await administrator.paste(install)).toContain('STATUS: deployed');
   expect(await terminal.paste(blockOf('README.md', 'kind: MemoryCluster'))).toMatch(/^OK$/m);
   await namespace.settled('shop');
 });
 
+test('tutorial: create a cluster, write, fail over, back up and clean up', async () => {
+  const own = await Namespace.create('e2e-pages-tutorial');
+  onTestFinished(() => own.drop());
+  const reader = await Terminal.open(own);
+  onTestFinished(() => reader.close());
+  const pods = await reader.paste(blockOf('docs/tutorial/kubernetes.md', 'kind: MemoryCluster'));
+  expect(pods.match(/^shop-\S+/gm)).toEqual([
+    'shop-0001-001-0',
+    'shop-0001-002-0',
+    'shop-0001-l01-0',
+  ]);
+  await own.settled('shop');
+  expect(await reader.paste(blockOf('docs/tutorial/kubernetes.md', 'set greeting'))).toBe('OK\n');
+
+  const show = blockOf('docs/tutorial/kubernetes.md', 'get pods -l holdfast.dev/cluster=shop,');
+  const primaries = async (): Promise<readonly string[]> =>
+    (await reader.paste(show)).match(/^shop-\S+/gm) ?? [];
+  const patience = { timeout: 60_000, interval: 500 };
+  await expect.poll(primaries, patience).toHaveLength(1);
+  const [before] = await primaries();
+  await reader.paste(blockOf('docs/tutorial/kubernetes.md', 'kubectl delete pod'));
+  expect(await reader.paste(blockOf('docs/tutorial/kubernetes.md', 'get greeting'))).toBe(
+    'hello\n',
+  );
+  const successor = before === 'shop-0001-001-0' ? 'shop-0001-002-0' : 'shop-0001-001-0';
+  await expect.poll(primaries, patience).toEqual([successor]);
+
+  const snapshots = await reader.paste(blockOf('docs/tutorial/kubernetes.md', 'kind: Snapshot'));
+  expect(snapshots).toMatch(/^first +shop /m);
+  await reader.paste(blockOf('docs/tutorial/kubernetes.md', 'kubectl delete snapshot'));
+  await expect
+    .poll(() => reader.paste('kubectl get pvc -o name'), { ...patience, timeout: 120_000 })
+    .toBe('');
+});
+
 test("kubectl plugin: install the package and show the cluster's status", async () => {
   await terminal.paste(`npm pack '${PROJECT_FOLDER}'`);
-  const install = blockOf('docs/KUBECTL.md', 'npm install --global');
+  const install = blockOf('docs/how-to/kubectl-plugin.md', 'npm install --global');
   expect(await terminal.paste(install)).toContain('shop is healthy');
-  const said = await terminal.paste(blockOf('docs/KUBECTL.md', 'holdfast status shop'));
+  const said = await terminal.paste(
+    blockOf('docs/how-to/kubectl-plugin.md', 'holdfast status shop'),
+  );
   expect(said).toMatch(/^shop is healthy\n└─ shard 0001 {2}available {2}slots 0-16383\n/);
   expect(said).toMatch(/shop-0001-00\d {2}primary .* available .* of .*%\)/);
   expect(said).toContain('Secret    shop-connection');
 });
 
 test('kubectl plugin: connect to a cluster, also as a named user', async () => {
-  const [interactive, asUser] = blockOf('docs/KUBECTL.md', 'holdfast connect').split(/\n(.*)/s);
-  expect(await terminal.paste(interactive, 'get greeting\n')).toMatch(/^hello$/m);
-  await namespace.apply(
-    secret('app-password', { password: 'app-password-0123456789' }),
-    user('app-user', 'on ~* &* +@all', ['app-password']),
-    acl('programs', ['app-user']),
+  const [interactive, asUser] = blockOf('docs/how-to/kubectl-plugin.md', 'holdfast connect').split(
+    /\n(.*)/s,
   );
-  await change(namespace, 'shop', { aclName: 'programs' });
+  expect(await terminal.paste(interactive, 'get greeting\n')).toMatch(/^hello$/m);
+  await terminal.paste(blockOf('docs/how-to/manage-users.md', 'kubectl create secret'));
+  await terminal.paste('kubectl apply -f -', blockOf('docs/how-to/manage-users.md', 'kind: User'));
+  await change(namespace, 'shop', specOf(blockOf('docs/how-to/manage-users.md', 'aclName')));
   await namespace.settled('shop');
   expect(await terminal.paste(asUser)).toBe('hello\n');
   expect(await ask('shop', 'acl whoami')).toBe('app-user\n');
@@ -103,8 +147,11 @@ test('kubectl plugin: connect to a cluster, also as a named user', async () => {
 
 test('backups: back up to a volume', async () => {
   expect(await ask('shop', 'set session ann ex 3600')).toBe('OK\n');
-  await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'PersistentVolumeClaim'));
-  const said = await terminal.paste(blockOf('docs/BACKUP.md', 'kubectl wait snapshot'));
+  await terminal.paste(
+    'kubectl apply -f -',
+    blockOf('docs/how-to/back-up.md', 'PersistentVolumeClaim'),
+  );
+  const said = await terminal.paste(blockOf('docs/how-to/back-up.md', 'kubectl wait snapshot'));
   expect(said).toMatch(/^before-the-sale +shop /m);
   const { status } = await namespace.get('snapshot', 'before-the-sale');
   expect(status?.['manifest']).toMatch(/^shop\/.+\/before-the-sale-\w+\.json$/);
@@ -117,24 +164,24 @@ test('backups: restore with the original or with shifted expiry times', async ()
     return Number(await ask(cluster, 'pexpiretime session'));
   };
   const givenMs = await expiryIn('shop');
-  await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'shop-again'));
+  await terminal.paste('kubectl apply -f -', blockOf('docs/how-to/restore.md', 'shop-again'));
   expect(await expiryIn('shop-again')).toBe(givenMs);
   await namespace.kubectl('delete', 'memorycluster', 'shop-again');
-  const { spec } = parse(blockOf('docs/BACKUP.md', 'expiry: shift')) as { spec: object };
+  const spec = specOf(blockOf('docs/how-to/restore.md', 'expiry: shift'));
   await namespace.apply(memoryCluster('shifted', spec));
   expect(await expiryIn('shifted')).toBeGreaterThan(givenMs);
   await namespace.kubectl('delete', 'memorycluster', 'shifted');
 });
 
 test("operations: replace a member's volume manually", async () => {
-  const line = blockOf('docs/OPERATING.md', 'delete pod shop-0001-002-0$');
+  const line = blockOf('docs/how-to/scale.md', 'delete pod shop-0001-002-0$');
   await expectReplaced(['shop-0001-002'], () => terminal.paste(line));
 });
 
 test('operations: recover a shard that lost its majority from the surviving member', async () => {
-  const lose = blockOf('docs/OPERATING.md', 'shop-0001-002-0 --force');
-  const read = blockOf('docs/OPERATING.md', 'QuorumHealthy');
-  const recover = blockOf('docs/OPERATING.md', 'unsafe-recover');
+  const lose = blockOf('docs/how-to/troubleshoot.md', 'shop-0001-002-0 --force');
+  const read = blockOf('docs/how-to/recover-from-quorum-loss.md', 'QuorumHealthy');
+  const recover = blockOf('docs/how-to/recover-from-quorum-loss.md', 'unsafe-recover');
   await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
     // Delete both at once. Otherwise the first member is replaced before the second is lost.
     await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
@@ -158,15 +205,16 @@ test('operations: with encryption at rest, new writes are not readable on disk',
     return Number(await namespace.kubectl('exec', `${primary}-0`, '--', 'sh', '-c', search)) > 0;
   };
   expect(await isReadable('written-before')).toBe(true);
-  await terminal.paste(blockOf('docs/OPERATING.md', 'openssl rand'));
-  await change(namespace, 'shop', { storage: { encryption: { secretName: 'disk-key' } } });
+  await terminal.paste(blockOf('docs/how-to/tls-and-encryption.md', 'openssl rand'));
+  const encrypted = specOf(blockOf('docs/how-to/tls-and-encryption.md', 'secretName: disk-key'));
+  await change(namespace, 'shop', encrypted);
   expect(await isReadable('written-after')).toBe(false);
 });
 
 test('connecting: standalone mode accepts keys of different slots in one command', async () => {
   const other = await Namespace.create('e2e-pages-plain');
   onTestFinished(() => other.drop());
-  const manifest = blockOf('docs/CONNECTING.md', 'clusterMode: false');
+  const manifest = blockOf('docs/how-to/connect.md', 'clusterMode: false');
   await terminal.paste(`kubectl apply -n ${other.name} -f -`, manifest);
   await other.ready('shop');
   expect(await ask(`shop -n ${other.name}`, 'mset a 1 b 2')).toBe('OK\n');
@@ -191,8 +239,11 @@ async function defineMonitoringKind(kind: string): Promise<void> {
 
 test('monitoring: the chart installs rules, dashboards, and monitors whose selectors match', async () => {
   for (const kind of MONITORING_KINDS) await defineMonitoringKind(kind);
-  await administrator.paste('cat > monitoring.yaml', blockOf('docs/MONITORING.md', 'podMonitor'));
-  await administrator.paste(blockOf('docs/MONITORING.md', 'helm upgrade'));
+  await administrator.paste(
+    'cat > monitoring.yaml',
+    blockOf('docs/how-to/monitor.md', 'podMonitor'),
+  );
+  await administrator.paste(blockOf('docs/how-to/monitor.md', 'helm upgrade'));
   const get = (what: string): Promise<string> => administrator.paste(`kubectl get ${what}`);
   const selectorOf = async (kind: string): Promise<string> => {
     const labels = await get(`${kind} -o 'jsonpath={.items[0].spec.selector.matchLabels}'`);
@@ -214,7 +265,7 @@ test('upgrading: after helm upgrade, the operator and the cluster move to the ne
   mkdirSync(folder);
   writeFileSync(join(folder, 'Dockerfile'), `FROM ${holdfastImage()}\n`);
   await driver().buildAndLoadImage(next, folder);
-  const upgrade = blockOf('docs/UPGRADING.md', 'helm upgrade');
+  const upgrade = blockOf('docs/how-to/upgrade.md', 'helm upgrade');
   await administrator.paste(withReal(upgrade, { '0.2.0': `${TAG}-next` }));
   const images = 'jsonpath={.items[*].spec.containers[0].image}';
   const patience = { timeout: 240_000, interval: 1000 };

@@ -91,7 +91,7 @@ test('the package runs a cluster from a project folder, installed from a tarball
   const before = readdirSync(installed, { recursive: true });
   const [{ client: port }] = await choosePorts(['data', 'data', 'log'], 0);
   const paste = (line: string): Promise<string> => run(project, 'sh', '-c', line);
-  const local = lineOf('README.md', 'npx holdfast local');
+  const local = lineOf('docs/how-to/local-mode.md', 'npx holdfast local');
   const output = await paste(`${local} --once --base-port ${port}`);
   expect(output).toContain('quickstart: ready after');
   expect(output).toContain(`127.0.0.1:${port}`);
@@ -99,8 +99,8 @@ test('the package runs a cluster from a project folder, installed from a tarball
   // The package must not write to its own folder, which another user may own.
   expect(readdirSync(installed, { recursive: true })).toEqual(before);
 
-  const install = lineOf('README.md', 'npm install git+');
+  const install = lineOf('docs/how-to/local-mode.md', 'npm install git+');
   await paste(withReal(install, { '/path/to/holdfast': repository }));
-  const tour = lineOf('README.md', 'npx holdfast quickstart');
+  const tour = lineOf('docs/how-to/local-mode.md', 'npx holdfast quickstart');
   expect(await paste(`${tour} --once`)).toContain('still there');
 });

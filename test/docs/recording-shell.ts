@@ -1,6 +1,6 @@
 /**
- * A shell that takes what people paste as it stands, quotes, pipes and all. The programs that pages name only note
- * there how they are called, and but for a few harmless ones there are no others.
+ * Runs commands from the manual in a real shell, with their quotes and pipes. The programs that the manual uses are
+ * replaced by scripts that record their arguments. Only a few harmless programs really run.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
@@ -18,24 +18,34 @@ import { basename, join } from 'node:path';
 export interface Call {
   readonly program: string;
   readonly args: readonly string[];
-  /** What came by a pipe or a here-document. */
+  /** The standard input, from a pipe or a here-document. */
   readonly input: string;
 }
 
-const NOTED = ['docker', 'grep', 'helm', 'holdfast', 'kubectl', 'npm', 'npx', 'redis-cli'];
+const RECORDED = [
+  'docker',
+  'grep',
+  'helm',
+  'holdfast',
+  'kind',
+  'kubectl',
+  'npm',
+  'npx',
+  'redis-cli',
+];
 const REAL = ['bash', 'cat', 'date', 'openssl'];
-const NOTE = `#!/bin/sh
+const RECORDER = `#!/bin/sh
 { printf '%s\\0' "$#" "\${0##*/}" "$@"; cat; } >"$CALLS/$$"
 `;
 
-/** What the shell says when it cannot run all of it. */
+/** The shell's error output when a command fails. */
 export class PasteError extends Error {
   override readonly name = 'PasteError';
 }
 
-export class NotingShell {
+export class RecordingShell {
   readonly #folder = mkdtempSync(join(tmpdir(), 'holdfast-pasted-'));
-  /** Where it begins: a checkout, as far as `bin/holdfast` goes. */
+  /** The working directory. Like a checkout, it contains `bin/holdfast`. */
   readonly #here = join(this.#folder, 'here');
   readonly #programs = join(this.#folder, 'programs');
   readonly #calls = join(this.#folder, 'calls');
@@ -46,11 +56,12 @@ export class NotingShell {
     const find = `command -v ${REAL.join(' ')}`;
     const found = execFileSync('bash', ['-c', find], { encoding: 'utf8' }).trim().split('\n');
     for (const path of found) symlinkSync(path, join(this.#programs, basename(path)));
-    for (const name of NOTED) writeFileSync(join(this.#programs, name), NOTE, { mode: 0o755 });
-    writeFileSync(join(this.#here, 'bin/holdfast'), NOTE, { mode: 0o755 });
+    for (const name of RECORDED)
+      writeFileSync(join(this.#programs, name), RECORDER, { mode: 0o755 });
+    writeFileSync(join(this.#here, 'bin/holdfast'), RECORDER, { mode: 0o755 });
   }
 
-  /** The calls that `text` makes, in any order. */
+  /** Runs `text` and returns the recorded calls, in no particular order. */
   paste(text: string): readonly Call[] {
     rmSync(this.#calls, { recursive: true, force: true });
     mkdirSync(this.#calls);
@@ -72,8 +83,8 @@ export class NotingShell {
   }
 }
 
-function read(note: string): Call {
-  const [count, program, ...rest] = note.split('\0');
+function read(record: string): Call {
+  const [count, program, ...rest] = record.split('\0');
   return {
     program,
     args: rest.slice(0, Number(count)),
