@@ -8,7 +8,7 @@
  *     word 2      start u16 | end u16 << 16: the byte range that the entries occupy
  *     word 3      count (12 bits) | long elements << 12 (10 bits) | capacity / 8 << 22 (10 bits)
  *     entries     0 to 253 bytes     [length u8][bytes][length u8]
- *                 to MOST_INLINE     [254][length u16][bytes][length u16][254]
+ *                 to MAX_INLINE      [254][length u16][bytes][length u16][254]
  *                 longer             [255][address i32][255]; at the address: [length u32][bytes]
  *
  * An entry stores its size at both ends, so a block can be read in both directions.
@@ -147,7 +147,7 @@ export class ListBlocks {
 
   /**
    * Adds bytes[start, end) at the head or tail, which must have enough free space. `long` is the result of `makeLong`
-   * for an element longer than MOST_INLINE, and 0 otherwise.
+   * for an element longer than MAX_INLINE, and 0 otherwise.
    */
   push(
     block: number,

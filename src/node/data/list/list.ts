@@ -2,7 +2,7 @@
  * Implements the Redis list type in the arena. A push or pop at either end takes constant time.
  *
  * A small (packed) list is one block (blocks.ts), which is also its root. Above NODE_BYTES, or with an element longer
- * than MOST_INLINE, a list becomes a chain of blocks ("nodes") with a separate root. A large list never becomes packed
+ * than MAX_INLINE, a list becomes a chain of blocks ("nodes") with a separate root. A large list never becomes packed
  * again.
  *
  *     packed root   [count][PACKED][the rest of a block]
@@ -10,7 +10,7 @@
  *     node          [previous][next][the rest of a block]
  *
  * Invariants of a large list: head and tail are not 0. No node is empty, except the only node of an empty list. Two
- * adjacent nodes that are neither head nor tail together hold more than LEAST_PAIR bytes of entries, unless there was
+ * adjacent nodes that are neither head nor tail together hold over MERGE_THRESHOLD_BYTES of entries, unless there was
  * no memory to merge them.
  *
  * If a change throws ArenaFullError, the content is unchanged, but `root` may have moved.

@@ -7,7 +7,7 @@
  * Invariants: every separator is the first entry in its child's subtree, so removing that entry or changing its score
  * must update the separator. Exactly one separator refers to the first entry of a leaf, at the lowest level where the
  * path does not take child 0. Inner nodes have at least two children. Nodes that are not at the left or right edge have
- * at least LEAST_IN_LEAF or LEAST_IN_INNER items. Edge nodes may have fewer, because a split at an edge keeps the old
+ * at least MIN_IN_LEAF or MIN_IN_INNER items. Edge nodes may have fewer, because a split at an edge keeps the old
  * node full.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';

@@ -4,7 +4,7 @@
  * values.
  *
  *     node      [header][names][gap][entries]
- *     own words the number of entries ever added; the offset of the last entry; the offsets of every QUARTER-th
+ *     own words the number of entries ever added; the offset of the last entry; the offsets of every MARK_INTERVAL-th
  *               added entry (four u16, 0 if unknown); the size that the node would have in Redis
  *               (listpack-bytes.ts); the offset of the entry that a search skipped last, or 0
  *     names     [count], then for each name [length][bytes]
@@ -383,7 +383,7 @@ export class StreamEntries {
     return start;
   }
 
-  /** Records the offset of an appended entry if `before`, the number of earlier entries, is a multiple of QUARTER. */
+  /** Records an appended entry's offset if `before`, the count of earlier entries, is a multiple of MARK_INTERVAL. */
   #mark(node: number, at: number, before: number): void {
     if (before % QUARTER !== 0 || at > LONGEST_MARK) return;
     const index = before / QUARTER - 1;
