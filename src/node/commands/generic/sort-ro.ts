@@ -13,7 +13,7 @@ export const sortRo: CommandSpec = {
   since: '7.0.0',
   summary:
     'Returns the elements of a list, set or sorted set in sorted order, like SORT without STORE.',
-  complexity: 'O(N + M*log(M)), N = elements, M = elements returned; O(N) without sorting',
+  complexity: 'O(N*log(N)), N = elements; O(N) without sorting',
   flags: ['readonly'],
   categories: ['dangerous', 'list', 'read', 'set', 'sortedset'],
   keys: SORT_KEYS,

@@ -25,7 +25,7 @@ export const sort: CommandSpec = {
   since: '1.0.0',
   summary:
     'Sorts the elements of a list, set or sorted set, and returns them or stores them as a list.',
-  complexity: 'O(N + M*log(M)), N = elements, M = elements returned; O(N) without sorting',
+  complexity: 'O(N*log(N)), N = elements; O(N) without sorting',
   flags: ['write', 'denyoom'],
   categories: ['dangerous', 'list', 'set', 'sortedset', 'write'],
   keys: [
