@@ -56,7 +56,7 @@ class SettingsFilter {
   push(piece: Uint8Array): Uint8Array {
     for (let at = 0; at < piece.length; ) {
       if (this.#isComplete)
-        throw new SnapshotCorruptError(this.#offset + at, 'bytes after the end');
+        throw new SnapshotCorruptError(this.#offset + at, 'unexpected data after the trailer');
       at = this.#reader.take(piece, at);
       if (this.#reader.complete) this.#copyBlock();
     }
@@ -71,7 +71,7 @@ class SettingsFilter {
   }
 
   end(): void {
-    if (!this.#isComplete) throw new SnapshotCorruptError(this.#offset, 'the file ends early');
+    if (!this.#isComplete) throw new SnapshotCorruptError(this.#offset, 'unexpected end of file');
   }
 
   #copyBlock(): void {
