@@ -1,8 +1,8 @@
 /**
- * The data structures of all collections behind one door, for what is done to any of them by its type and root. An
- * instance has one position for each type; whoever reads while commands read has an instance of its own.
+ * Dispatches operations on a collection, given its type and root, to the data structure of that type. An instance has
+ * one cursor for each type, so code that reads concurrently with commands needs its own instance.
  *
- * Commands go to their structure itself, so that each call there has one callee.
+ * Commands call their data structure directly, so that each call has a single target.
  */
 import type { Arena } from '#node/data/arena.ts';
 import type { Hash } from '#node/data/hash/hash.ts';
@@ -20,11 +20,11 @@ import {
   type ValueType,
 } from './record.ts';
 
-/** What a data structure can do, whichever it is. */
+/** The operations that every collection data structure implements. */
 export interface Collection {
-  /** Where the one that was changed last is now. */
+  /** The current root of the collection that was changed last. */
   readonly root: number;
-  /** Elements of the open one. */
+  /** Number of elements in the open collection. */
   readonly size: number;
   create(): number;
   open(root: number): void;
@@ -78,27 +78,27 @@ export class Values {
     return this.#collections[type].create();
   }
 
-  /** Reading is about this collection from now on. */
+  /** Opens the collection for reading. */
   open(type: CollectionType, root: number): void {
     this.#collections[type].open(root);
   }
 
-  /** The root of an equal collection that shares nothing with this one. */
+  /** Returns the root of a deep copy. */
   copy(type: CollectionType, root: number): number {
     return this.#collections[type].copy(root);
   }
 
-  /** Frees up to so many elements; the root of what is left, 0 when all is gone. */
+  /** Frees up to `maxElements` elements. Returns the root of the remainder, or 0 when everything is freed. */
   freeSlice(type: CollectionType, root: number, maxElements: number): number {
     return this.#collections[type].freeSlice(root, maxElements);
   }
 
-  /** One block: cheap to go over. */
+  /** True if the collection is one block, which is cheap to iterate over. */
   isPacked(type: CollectionType, root: number): boolean {
     return this.#collections[type].isPacked(root);
   }
 
-  /** Opens it, and says how many elements it has. */
+  /** Opens the collection and returns its number of elements. */
   size(type: CollectionType, root: number): number {
     const collection = this.#collections[type];
     collection.open(root);
@@ -109,12 +109,14 @@ export class Values {
     return this.#collections[type].memoryBytes(root);
   }
 
-  /** Moves blocks that stand sparse; the cursor to go on with, 0 when done. The root may move: {@link rootOf}. */
+  /**
+   * Moves blocks out of sparse slabs. Returns the next cursor, or 0 when done. The root may move; see {@link rootOf}.
+   */
   compactSlice(type: CollectionType, root: number, cursor: number, maxElements: number): number {
     return this.#collections[type].compactSlice(root, cursor, maxElements);
   }
 
-  /** Where the collection that was changed last is now. */
+  /** Returns the current root of the collection that was changed last. */
   rootOf(type: CollectionType): number {
     return this.#collections[type].root;
   }

@@ -1,4 +1,4 @@
-/** Every way in which a key changes is told to who watches it. */
+/** Tests that every kind of key change is reported to the key's watchers. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
@@ -11,7 +11,7 @@ const SLOT = slotOfKey(fromLatin1('k'), 0, 1);
 const watch = ({ keyspace }: Driver, key = 'k'): WatchToken =>
   keyspace.watch(fromLatin1(key), 0, key.length);
 
-/** By what is done to a primary with the key `k`, whose time is over at 2 000 000. */
+/** Changes to a primary whose key `k` expires at 2,000,000, by description. */
 const CHANGES: Readonly<Record<string, (driver: Driver) => void>> = {
   set: (d) => d.set('k', '2'),
   overwritten: (d) => d.overwrite('k', 0, '2'),
@@ -40,7 +40,7 @@ function primary(): Driver {
 }
 
 for (const [name, change] of Object.entries(CHANGES)) {
-  test(`it is told on the primary, on a replica, and when it is undone: ${name}`, () => {
+  test(`watchers see the change on the primary, on a replica, and when it is undone: ${name}`, () => {
     const driver = primary();
     const replica = new Driver('replica');
     const before = driver.takeEffects();
@@ -65,7 +65,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
   });
 }
 
-test('a key whose elements come and go is told each time', () => {
+test('watchers see every addition and removal of an element', () => {
   const driver = new Driver('primary');
   const steps: (() => unknown)[] = [
     () => driver.push('k', true, 'a'),
@@ -86,14 +86,14 @@ test('a key whose elements come and go is told each time', () => {
   }
 });
 
-test('a replica whose keyspace is read anew tells all, there or not', () => {
+test("clearing a replica's keyspace modifies watched keys, even absent ones", () => {
   const replica = new Driver('replica');
   const token = watch(replica);
   replica.keyspace.clear();
   expect(replica.keyspace.changedSince(token)).toBe(true);
 });
 
-test('a key past its time that is removed for that, or with others, has not changed', () => {
+test('removing an already expired key by expiry, flush or slot drop does not modify it for WATCH', () => {
   for (const remove of [
     (d: Driver) => d.keyspace.expireSlice(1),
     (d: Driver) => d.keyspace.flushAll(),

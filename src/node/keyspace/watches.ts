@@ -1,10 +1,10 @@
 /**
- * The one place that hears of every change of a key, whoever makes it: a command, an effect that a replica applies,
- * expiry, a dropped slot, an undo, a rebuild. It keeps which keys are watched (WATCH), and how often each has changed
- * since; and which are awaited (commands that block), and the order in which those have changed.
+ * Receives every key change, whether from a command, an applied effect, expiry, a dropped slot, an undo or a rebuild.
+ * It tracks watched keys (WATCH) with their change counts, and awaited keys (blocking commands) with the order in which
+ * they changed.
  *
- * A change of a key that nobody listens to costs one comparison: keys are sorted by their hashes into groups, and the
- * listeners of each are counted.
+ * A change to a key without listeners costs one comparison: keys are grouped by hash, and each group has a listener
+ * count.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -12,15 +12,15 @@ import { tableOf } from './databases.ts';
 
 /** The state of one key when it was watched. */
 export interface WatchToken {
-  /** The key, one character a byte. */
+  /** The key, as a Latin-1 string. */
   readonly key: string;
   readonly writes: number;
   readonly removals: number;
-  /** The key was there, and not past its time. */
+  /** True if the key existed and had not expired. */
   readonly wasThere: boolean;
 }
 
-/** What is known of a key while somebody listens to it. */
+/** The state of a key while it is watched or awaited. */
 interface Heard {
   readonly key: string;
   readonly hash: number;
@@ -28,7 +28,7 @@ interface Heard {
   waiters: number;
   writes: number;
   removals: number;
-  /** It is awaited, and among {@link Watches.#changed}. */
+  /** True if the key is queued in {@link Watches.#changed}. */
   hasChanged: boolean;
 }
 
@@ -43,22 +43,22 @@ export interface ChangeListener {
   allChanged(): void;
 }
 
-/** So many that ten thousand keys leave most groups empty; a power of two. */
+/** A power of two, large enough that ten thousand keys leave most groups empty. */
 const GROUPS = 65_536;
 
 export class Watches {
   readonly #heard = new Map<string, Heard>();
-  /** Listeners by the hash of their key. */
+  /** Listener counts by key hash. */
   readonly #groups = new Uint32Array(GROUPS);
-  /** How many there are in all groups, so that nobody looks there for nothing. */
+  /** The total number of listeners. If it is 0, the groups need not be read. */
   #listeners = 0;
-  /** Awaited keys that have changed, in that order; from #firstChanged on. */
+  /** A queue of awaited keys in the order in which they changed. Its head is at #firstChanged. */
   #changed: Heard[] = [];
   #firstChanged = 0;
   /** Replaced, never modified, so that a listener may be added or removed during a notification. */
   #changeListeners: readonly ChangeListener[] = [];
   #isMarked = false;
-  /** Of keys that have changed since the mark: how often they had before. */
+  /** The counts at the mark, for the keys that have changed since. */
   readonly #before = new Map<Heard, { readonly writes: number; readonly removals: number }>();
 
   /** Listeners are notified in the order in which they were added. Adding one twice has no effect. */
@@ -79,22 +79,25 @@ export class Watches {
     this.#changeListeners = listeners;
   }
 
-  /** Somebody may listen to a key with this hash. */
+  /** True if a key with this hash may have a listener. */
   hears(hash: number): boolean {
     return this.#listeners !== 0 && this.#groups[hash & (GROUPS - 1)] !== 0;
   }
 
-  /** Somebody listens to some key. */
+  /** True if any key is watched or awaited. */
   get any(): boolean {
     return this.#heard.size > 0;
   }
 
-  /** The keys that somebody listens to. */
+  /** Returns the watched and awaited keys. */
   keys(): Uint8Array[] {
     return [...this.#heard.keys()].map(fromLatin1);
   }
 
-  /** @param hash of the key, as the keyspace computes it */
+  /**
+   * Starts watching a key.
+   * @param hash the key's hash, as the keyspace computes it.
+   */
   add(key: string, hash: number, wasThere: boolean): WatchToken {
     const heard = this.#listen(key, hash);
     heard.watchers++;
@@ -104,29 +107,32 @@ export class Watches {
 
   remove(token: WatchToken): void {
     const heard = this.#heard.get(token.key);
-    invariant(heard !== undefined && heard.watchers > 0, 'a token is given back once');
+    invariant(heard !== undefined && heard.watchers > 0, 'a watch token is released only once');
     heard.watchers--;
     this.#leave(heard);
   }
 
-  /** Changes of the key are to be told by {@link firstChanged}. */
+  /** Makes {@link firstChanged} report changes of the key. */
   await(key: string, hash: number): void {
     this.#listen(key, hash).waiters++;
   }
 
   awaitNoMore(key: string): void {
     const heard = this.#heard.get(key);
-    invariant(heard !== undefined && heard.waiters > 0, 'who waits no more has waited');
+    invariant(
+      heard !== undefined && heard.waiters > 0,
+      'a key that is no longer awaited had a waiter',
+    );
     heard.waiters--;
     this.#leave(heard);
   }
 
-  /** An awaited key has changed, and was not passed since. */
+  /** True if an awaited key has a change that is not acknowledged yet. */
   get anyChanged(): boolean {
     return this.#firstChanged < this.#changed.length;
   }
 
-  /** The awaited key that changed first; undefined when there is none. It stays until {@link passChanged}. */
+  /** Returns the awaited key that changed first, if any. It remains first until {@link passChanged} is called. */
   firstChanged(): string | undefined {
     for (; this.#firstChanged < this.#changed.length; this.#firstChanged++) {
       const heard = this.#changed[this.#firstChanged];
@@ -138,12 +144,12 @@ export class Watches {
     return undefined;
   }
 
-  /** What the key that changed first has gone through up to now is dealt with. */
+  /** Marks all changes so far to the first changed key as handled. */
   passChanged(): void {
     this.#changed[this.#firstChanged++].hasChanged = false;
   }
 
-  /** The key bytes[start, end) has been made or changed. */
+  /** Reports that the key bytes[start, end) was created or changed. */
   written(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const key = latin1(bytes, start, end);
     this.#notifyChanged(key);
@@ -154,7 +160,7 @@ export class Watches {
     this.#note(heard);
   }
 
-  /** The key bytes[start, end) is there no more. */
+  /** Reports that the key bytes[start, end) was removed. */
   removed(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const key = latin1(bytes, start, end);
     this.#notifyChanged(key);
@@ -165,12 +171,15 @@ export class Watches {
     this.#note(heard);
   }
 
-  /** Many keys have gone or come back; those that somebody listens to are told of one by one. */
+  /**
+   * Notifies the change listeners that many keys were dropped or restored. Watched and awaited keys are reported
+   * separately.
+   */
   manyChanged(): void {
     for (const listener of this.#changeListeners) listener.allChanged();
   }
 
-  /** The keys in these tables are others than they were, or somebody else's. */
+  /** Marks the watched and awaited keys of these tables as changed, after the slots were imported or exported. */
   tablesWritten(first: number, last: number): void {
     for (const heard of this.#heard.values()) {
       const key = fromLatin1(heard.key);
@@ -181,7 +190,7 @@ export class Watches {
     }
   }
 
-  /** Any key may be another than it was. */
+  /** Reports that any key may have changed. */
   allWritten(): void {
     this.manyChanged();
     for (const heard of this.#heard.values()) {
@@ -190,19 +199,19 @@ export class Watches {
     }
   }
 
-  /** Awaited keys may have changed. */
+  /** Marks all awaited keys as changed. */
   noteAwaited(): void {
     for (const heard of this.#heard.values()) this.#note(heard);
   }
 
-  /** A key that was past its time already when it was watched is not changed by being removed for that. */
+  /** True if the key has changed since it was watched. Removing a key that had already expired then is not a change. */
   changedSince({ key, writes, removals, wasThere }: WatchToken): boolean {
     const heard = this.#heard.get(key);
-    invariant(heard !== undefined, 'a token is not used after it was given back');
+    invariant(heard !== undefined, 'a watch token is not used after it was released');
     return heard.writes !== writes || (wasThere && heard.removals !== removals);
   }
 
-  /** What changes from now on may be taken back by {@link goBack}, until {@link forgetMark}. */
+  /** Sets a savepoint to which {@link goBack} can return, until {@link forgetMark} is called. */
   mark(): void {
     this.#isMarked = true;
   }
@@ -212,7 +221,7 @@ export class Watches {
     if (this.#before.size > 0) this.#before.clear();
   }
 
-  /** The keys are what they were at the mark: nobody's watched key has changed since. */
+  /** Restores the change counts from the mark, so that rolled-back changes do not affect WATCH. */
   goBack(): void {
     for (const [heard, { writes, removals }] of this.#before) {
       heard.writes = writes;

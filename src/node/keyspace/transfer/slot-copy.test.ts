@@ -12,14 +12,14 @@ function tableOfText(key: string): number {
   return tableOf(fromLatin1(key), 0, key.length);
 }
 
-/** What a keyspace holds in some slots. */
+/** Returns the content of a keyspace in a range of slots. */
 function contentOf(driver: Driver, first: number, last: number): Map<string, string> {
   const isThere = ([key]: readonly [string, string]): boolean =>
     tableOfText(key) >= first && tableOfText(key) <= last;
   return new Map([...driver.describeAll()].filter(isThere));
 }
 
-/** Two shards: the first copies slots to the second while both go on. */
+/** Two shards. The source copies slots to the target while both keep changing. */
 class Move {
   readonly source = new Driver('primary', [1, 2]);
   readonly target = new Driver('primary', [77, 88]);
@@ -35,7 +35,7 @@ class Move {
     this.sourceChanges = new RandomChanges(this.source, this.random, options);
   }
 
-  /** A batch of the source: a script that is taken back is a part of some. */
+  /** Runs one batch on the source. Some batches include a script that is rolled back. */
   changeSource(most: number): Uint8Array {
     const { random, source, sourceChanges: changes } = this;
     const { keyspace } = source;
@@ -56,7 +56,7 @@ class Move {
     return effects;
   }
 
-  /** The target has keys of its own, all in other slots, and takes back what it has not committed. */
+  /** Changes the target's own keys, which are all in other slots, and sometimes undoes uncommitted batches. */
   changeTarget(names: readonly string[], most: number): void {
     const { random, target } = this;
     const { keyspace } = target;
@@ -84,7 +84,7 @@ class Move {
     keyspace.compactSlice(20);
   }
 
-  /** Copies slots to the keys aside, in steps of up to so many bytes. */
+  /** Copies slots to the target's staged keys, in steps of about `stepBytes`. */
   copy(first: number, last: number, stepBytes: number): void {
     const { random, source, target, out } = this;
     const others = Array.from({ length: 30 }, (_, i) => `t${i}`).filter(
@@ -113,7 +113,7 @@ class Move {
     this.target.keyspace.committed(this.#targetCommitted);
   }
 
-  /** What is in use when all keys were deleted. */
+  /** Deletes all keys and returns the memory and key counts that remain. */
   left(): number[] {
     return [this.source, this.target].flatMap(({ keyspace }) => {
       keyspace.flushAll();
@@ -130,7 +130,7 @@ for (const [seed, keys, elements] of [
   [2, 40, 300],
   [3, 300, 20],
 ]) {
-  test(`slots arrive as they are at the end, whatever happens meanwhile (seed ${seed})`, () => {
+  test(`copied slots match the final state of the source, despite concurrent changes (seed ${seed})`, () => {
     const move = new Move(seed, { keys, elements, drops: true });
     const { random, source, target } = move;
     for (let round = 0; round < 8; round++) {
@@ -155,7 +155,7 @@ for (const [seed, keys, elements] of [
       expect(target.describeAll()).toEqual(new Map([...before, ...expected]));
       expect(target.keyspace.digestOf(first, last)).toBe(digest);
       while (!target.keyspace.walk.step(100));
-      // an undo has ended some before they were through
+      // An undo may have abandoned the scan before it was complete.
       const { seen } = collector;
       expect(seen).toEqual(new Map([...walked].filter(([key]) => seen.has(key))));
       source.keyspace.dropSlots(first, last);
@@ -172,7 +172,7 @@ for (const [seed, keys, elements] of [
   [4, 3, 400],
   [5, 3, 2000],
 ]) {
-  test(`large values arrive as they are, changed while they are copied in parts (seed ${seed})`, () => {
+  test(`large values that change while they are copied in parts match the source (seed ${seed})`, () => {
     const move = new Move(seed, { keys, elements, drops: false });
     const { random, source, target } = move;
     for (let round = 0; round < 10; round++) {
@@ -192,7 +192,7 @@ for (const [seed, keys, elements] of [
   });
 }
 
-test('keys are copied in steps of about as many bytes as are wanted', () => {
+test('each copy step produces about the requested number of bytes', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 1000; i++) driver.set(`{slot}${i}`, 'v'.repeat(80));
   const out = new ByteWriter();

@@ -1,16 +1,16 @@
 /**
- * Copies the keys of some slots as effects, in steps, while commands go on: who applies all that comes out, from the
- * beginning and in this order, has the same keys.
+ * Copies the keys of a range of slots for a slot migration. It produces effects, in steps, while commands continue. A
+ * receiver that applies the whole output in order ends up with the same keys.
  *
- * It goes through the slots, and in each in the order of hashes. What changes a key that was copied is passed on; what
- * changes one that was not is left out, since the copy will have it. A large value is copied in parts, and the same is
- * true of its elements (part-copy.ts).
+ * The copy proceeds slot by slot, and within a slot in hash order. A change to a key that is already copied is
+ * forwarded. A change to any other key is dropped, because the copy will include it. A large value is copied in parts,
+ * and the same rule applies to its elements (part-copy.ts).
  *
- * Left out, because no effect says it: when and how often keys were used, and encodings that a collection owes to what
- * it once was (OBJECT ENCODING).
+ * Not copied, because no effect expresses them: access times and counts, and encodings that result from a collection's
+ * history (OBJECT ENCODING).
  *
- * Invariants: whoever applies it has nothing of a key that is missing, but for the parts of the one under way; a value
- * that is begun is one of a missing key.
+ * A key is *missing* if the cursor has passed it but it is not copied yet. Invariants: the receiver has no data of a
+ * missing key, except for the parts of the value in progress; the value in progress belongs to a missing key.
  */
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -24,13 +24,13 @@ import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import type { PartCopy } from './part-copy.ts';
 import type { RecordReader } from './record-reader.ts';
 
-/** Records that are looked for at a time. */
+/** Number of records that one table scan call visits. */
 const FOUND_AT_ONCE = 64;
-/** A value that had to be begun anew so often does not get through while it changes. */
+/** After this many restarts, a value is assumed to change too fast to be copied. */
 const MOST_BEGINNINGS = 3;
 const NOTHING = new Uint8Array(0);
 
-/** A large value that is under way. */
+/** A large value whose copy is in progress. */
 interface Begun {
   readonly key: Uint8Array;
   readonly name: string;
@@ -41,7 +41,7 @@ interface Begun {
 type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table'>;
 
 export class SlotCopy {
-  /** How many keys were copied. */
+  /** Number of keys that were copied. */
   keys = 0;
   readonly #store: SlotCopyStore;
   readonly #first: number;
@@ -51,13 +51,13 @@ export class SlotCopy {
   /** Indexed by type number; created on first use. */
   readonly #elements: (ElementRecorder | undefined)[] = [];
   readonly #effects = new EffectReader();
-  /** All keys were copied of the slots before this one, and of this one those below the hash. */
+  /** The cursor. It has passed all earlier slots, and the keys of this slot below the hash. */
   #slot: number;
   #hash = 0;
-  /** But these, one character a byte, were not: they are copied next. */
+  /** Latin-1 names of keys that the cursor has passed but that are not copied yet. They are copied next. */
   readonly #missing = new Set<string>();
   #begun: Begun | null = null;
-  /** How often a value was begun anew, since one was through. */
+  /** Number of restarts since a value was last completed. */
   #beginnings = 0;
   #isDone = false;
   readonly #found: number[] = [];
@@ -75,20 +75,20 @@ export class SlotCopy {
     this.#slot = first;
   }
 
-  /** The slot that is copied now. */
+  /** The slot that is being copied. */
   get slot(): number {
     const begun = this.#begun;
     return begun === null ? this.#slot : tableOf(begun.key, 0, begun.key.length);
   }
 
-  /** The {@link slot} that is copied now must not change for a while, or the copy may never get through. */
+  /** True if writes to the current {@link slot} must pause for a while, or the copy may never finish. */
   get needsWritePause(): boolean {
     return this.#beginnings >= MOST_BEGINNINGS;
   }
 
   /**
-   * Appends what concerns what was copied of the recorded effects bytes[start, end): of all that were made since the
-   * last call. When {@link step} has said that all is copied, nothing else is to be done.
+   * Forwards those effects in bytes[start, end) that concern data that is already copied. The range must contain all
+   * effects since the last call. Once {@link step} has returned true, this call alone keeps the copy current.
    */
   pass(bytes: Uint8Array, start: number, end: number): void {
     const effects = this.#effects;
@@ -103,13 +103,13 @@ export class SlotCopy {
       else if (!this.#isMissing(bytes, keyStart, keyEnd)) this.#passWhole();
       else this.#passToMissing();
     }
-    // a key that a script has renamed may have come from slots that are not copied
+    // A script may have renamed a key into the range from a slot that is not copied.
     while (this.#isDone && this.#missing.size > 0) this.#copyMissing(Infinity);
   }
 
   /**
-   * Copies further keys, about so many bytes; true when all are copied. All effects made until now have been passed,
-   * and none of them can be taken back by a savepoint.
+   * Copies about `maxBytes` of further keys. Returns true when all keys are copied. All effects so far must have been
+   * forwarded, and no savepoint may still be able to roll them back.
    */
   step(maxBytes: number): boolean {
     const out = this.#out;
@@ -123,7 +123,10 @@ export class SlotCopy {
     return this.#isDone;
   }
 
-  /** Copies some keys of the slot: all that have the same hash, or none. Large ones are missing after that. */
+  /**
+   * Copies some keys of the slot, never stopping between keys with the same hash. Large values are only marked as
+   * missing.
+   */
   #copySome(most: number): void {
     const { table, index, reader } = this.#store;
     const found = this.#found;
@@ -164,7 +167,7 @@ export class SlotCopy {
     return elements;
   }
 
-  /** Copies the missing key that is under way, or the first: as a whole, or more of it. */
+  /** Continues the value in progress, or else starts on the first missing key. */
   #copyMissing(most: number): void {
     const { reader, index } = this.#store;
     const name = this.#begun?.name ?? this.#missing.values().next().value ?? '';
@@ -172,7 +175,7 @@ export class SlotCopy {
     const record = this.#store.locateUnchecked(key, 0, key.length);
     if (record !== 0) {
       reader.read(record, index.heap);
-      // one that became small, or of another type, was made anew meanwhile
+      // If the value is now small or has another type, it was recreated in the meantime.
       const isOther = !isLarge(reader) || this.#begun?.type !== reader.type;
       if (isOther) this.#beginAnew();
       if (!isLarge(reader)) this.#copyWhole(reader);
@@ -181,7 +184,7 @@ export class SlotCopy {
     this.#through(name);
   }
 
-  /** Copies more of the value that the reader is at; true when that was all. */
+  /** Copies more of the value that the reader is at. Returns true when it is complete. */
   #copyParts(key: Uint8Array, name: string, most: number): boolean {
     const { reader } = this.#store;
     const { type } = reader;
@@ -203,7 +206,7 @@ export class SlotCopy {
     return true;
   }
 
-  /** The key of this name is not missing any more. */
+  /** Marks the key as completely copied. */
   #through(name: string): void {
     this.#missing.delete(name);
     if (this.#begun !== null && this.#begun.name !== name) return;
@@ -211,7 +214,7 @@ export class SlotCopy {
     this.#beginnings = 0;
   }
 
-  /** What there is of the copy of the value under way is no good. */
+  /** Deletes the partial copy of the value in progress, so that its copy restarts. */
   #beginAnew(): void {
     const begun = this.#begun;
     if (begun === null) return;
@@ -220,7 +223,7 @@ export class SlotCopy {
     this.#beginnings++;
   }
 
-  /** Has the copy passed the place of this key? */
+  /** True if the cursor has passed this key. */
   #hasPassed(bytes: Uint8Array, start: number, end: number): boolean {
     const slot = tableOf(bytes, start, end);
     if (slot !== this.#slot) return slot >= this.#first && slot < this.#slot;
@@ -241,12 +244,12 @@ export class SlotCopy {
     this.#out.raw(bytes, start, end);
   }
 
-  /** An effect on a missing key. */
+  /** Handles an effect on a missing key. */
   #passToMissing(): void {
     const effects = this.#effects;
     const { op, bytes, keyStart, keyEnd } = effects;
     if (op === EFFECT.set) {
-      // it brings the whole value
+      // The effect contains the whole value.
       this.#passWhole();
       this.#through(latin1(bytes, keyStart, keyEnd));
       return;
@@ -261,7 +264,7 @@ export class SlotCopy {
     }
   }
 
-  /** RENAME and COPY, whose keys may be in different slots if a script has done it. */
+  /** Handles RENAME and COPY. In a script, their two keys may be in different slots. */
   #passToNewKey(): void {
     const effects = this.#effects;
     const { op, bytes, keyStart, keyEnd } = effects;
@@ -288,7 +291,7 @@ export class SlotCopy {
     this.#missing.add(name);
   }
 
-  /** Deletes a key, which may be there or not. */
+  /** Deletes a key that may not exist at the receiver. */
   #erase(bytes: Uint8Array, start: number, end: number): void {
     this.#recorder.set(bytes, start, end, NOTHING, 0, 0, 0, 0);
     this.#recorder.begin(EFFECT.delete, bytes, start, end);
@@ -299,7 +302,7 @@ export class SlotCopy {
   }
 
   #drop(slot: number): void {
-    // all keys of the database that has slots
+    // This operand drops all of database 0, which is stored in the slot tables.
     if (slot === SLOT_COUNT) this.#dropAll();
     if (slot < this.#first || slot > Math.min(this.#slot, this.#last)) return;
     this.#recorder.dropSlot(slot);

@@ -11,7 +11,7 @@ for (const [seed, keys, elements] of [
   [2, 60, 300],
   [3, 1500, 20],
 ]) {
-  test(`a walk hands out the keyspace as it was when it began, whatever happens (seed ${seed})`, () => {
+  test(`a scan emits the keyspace as it was at its start, despite any changes (seed ${seed})`, () => {
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const { keyspace } = driver;
@@ -36,7 +36,7 @@ for (const [seed, keys, elements] of [
         keyspace.freeSlice(5);
         keyspace.compactSlice(5);
       }
-      // an abandoned one has handed out some of it
+      // An abandoned scan has emitted only a subset.
       const { seen } = collector;
       const all = [...expected].filter(([key]) => abandoned < 0 || seen.has(key));
       expect({ round, seen }).toEqual({ round, seen: new Map(all) });
@@ -44,7 +44,7 @@ for (const [seed, keys, elements] of [
   });
 }
 
-test('walks may be abandoned any number of times in a row', () => {
+test('scans can be abandoned any number of times in a row', () => {
   const driver = new Driver('primary');
   const { walk } = driver.keyspace;
   for (let i = 0; i < 500; i++) driver.set(`k${i}`, String(i));
@@ -61,7 +61,7 @@ test('walks may be abandoned any number of times in a row', () => {
   expect(collector.seen).toEqual(expected);
 });
 
-test('a walk goes on over what a FLUSHALL put aside, and nothing of it is freed before', () => {
+test('a scan continues over flushed keys, which are not freed until it ends', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   for (let i = 0; i < 500; i++) driver.set(`k${i}`, String(i), i % 3 === 0 ? 2_000_000 : 0);
@@ -85,7 +85,7 @@ test('a walk goes on over what a FLUSHALL put aside, and nothing of it is freed 
   expect(keyspace.memoryBytes).toBe(0);
 });
 
-test('a step hands out fewer records when they are longer', () => {
+test('a step emits fewer records if they are larger', () => {
   const driver = new Driver('replica');
   for (let i = 0; i < 3000; i++) driver.set(`k${i}`, 'v'.repeat(16_000));
   const collector = new Collector();
@@ -94,14 +94,14 @@ test('a step hands out fewer records when they are longer', () => {
   let before = 0;
   for (let step = 0; !walk.step(256); step++) {
     const { wholes } = collector;
-    // 256 records of no length, or 128 KiB
+    // The budget is 256 empty records, or 128 KiB.
     expect(wholes - before).toBeLessThan(step === 0 ? 40 : 15);
     before = wholes;
   }
   expect(collector.seen.size).toBe(3000);
 });
 
-test('of keys that come due in dropped slots a walk has those that were there when it began', () => {
+test('if keys expire in dropped slots, a scan emits only those that existed at its start', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const slot = slotOfKey(utf8('a'), 0, 1);

@@ -1,12 +1,12 @@
 /**
- * The point-in-time walk: hands out every record as it was when the walk began, in bounded steps, while the
- * keyspace changes. It goes through the tables, and in each in the order of hashes, but what is about to change
- * and has not been handed out is handed out first. Of large values that holds element by element (large-values.ts).
+ * The point-in-time scan that snapshots use. It emits every record as it was when the scan started, in bounded steps,
+ * while the keyspace changes. It proceeds table by table in hash order, but a record that is about to change is emitted
+ * first if it has not been emitted yet. For large values, this applies to each element (large-values.ts).
  *
- * Each record bears the number of the last walk that it belongs to no more: the one that handed it out, or that
- * was under way when it was made. So what still has to be handed out is what bears another. Walks are counted
- * modulo 8: an abandoned walk leaves records that bear older numbers, and the next that is finished puts all right;
- * before a seventh in a row is abandoned the walk goes on to its end in silence.
+ * Each record stores an epoch: that of the last scan that emitted it or that was running when it was created. The
+ * records with a different epoch are the ones that remain to be emitted. Epochs are counted modulo 8. An abandoned scan
+ * leaves records with older epochs, and the next complete scan updates them all. To keep epochs unambiguous, the sixth
+ * abandoned scan in a row continues to its end without a visitor.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
@@ -20,13 +20,13 @@ import { BYTES_PER_UNIT } from './open-value.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { WalkVisitor } from './scan-visitor.ts';
 
-/** A number may be reused when no record can bear it any more. */
+/** An epoch may be reused only when no record can still have it. */
 const MOST_ABANDONED = EPOCH_MASK - 1;
-/** Slots without keys that cost as much as one record. */
+/** Skipping this many empty slots costs as much as one record. */
 const EMPTY_SLOTS_PER_RECORD = 32;
-/** What a record is taken to cost before any has been seen: a step at the start must not be a long one either. */
+/** The assumed cost of a record before any is measured, which keeps the first step short too. */
 const FIRST_COST = 8;
-/** What a small collection costs. */
+/** The cost of a small collection. */
 const COLLECTION_COST = 4;
 
 /** The part of the store that the point-in-time scan uses. */
@@ -45,24 +45,24 @@ interface ScanStore {
 
 export class Walk {
   active = false;
-  /** What records that the walk need not see bear. */
+  /** The current epoch. The scan does not emit records that have it. */
   epoch = 0;
-  /** How many walks have begun. */
+  /** Number of scans that have started. */
   begun = 0;
-  /** The last, of those counted, that has handed out everything; others were abandoned. */
+  /** The number, as counted by {@link begun}, of the last scan that emitted everything and was not abandoned. */
   completed = 0;
   readonly #store: ScanStore;
-  /** Null when it was abandoned, and goes on to its end in silence. */
+  /** Null if the scan was abandoned but continues to its end to update the epochs. */
   #visitor: WalkVisitor | null = null;
   #index: SlotIndex | null = null;
   #slot = 0;
   #cursor = 0;
-  /** Tables that were dropped meanwhile; walked at the end. */
+  /** Roots of the tables that were dropped during the scan. They are scanned last. */
   readonly #dropped: number[] = [];
-  /** The first of them with each number: all that is in a later one is newer than the walk. */
+  /** The first dropped table for each table number. Later ones contain only keys that are newer than the scan. */
   readonly #firstDropped = new Map<number, number>();
   #abandoned = 0;
-  /** What the records of a step have cost, and how many they were; what each has cost lately. */
+  /** The cost and number of the records in the current step, and the moving average of the cost per record. */
   #cost = 0;
   #seen = 0;
   #costEach = FIRST_COST;
@@ -76,11 +76,11 @@ export class Walk {
     this.#store = store;
   }
 
-  /** What is in the keyspace now will be handed out to `visitor`, each key once. */
+  /** Starts a scan that emits each current key to `visitor` exactly once. */
   begin(visitor: WalkVisitor): void {
-    invariant(!this.active || this.#visitor === null, 'one walk at a time');
-    // they would come into this walk when they are taken
-    invariant(this.#store.beside === null, 'no walk begins while keys lie aside');
+    invariant(!this.active || this.#visitor === null, 'only one snapshot scan runs at a time');
+    // Staged keys would wrongly become part of this scan when their import completes.
+    invariant(this.#store.beside === null, 'no snapshot scan starts while keys are staged');
     while (this.active) this.step(1_000_000);
     while (this.settle(1_000_000));
     this.#store.large.beginWalk(visitor);
@@ -95,8 +95,8 @@ export class Walk {
   }
 
   /**
-   * Goes over about so many records, or elements of large values, where 512 bytes count as one; true when the walk is
-   * over.
+   * Emits about `maxRecords` records or elements of large values, where 512 bytes count as one more. Returns true when
+   * the scan has ended.
    */
   step(maxRecords: number): boolean {
     const { large } = this.#store;
@@ -107,14 +107,14 @@ export class Walk {
     return !this.active;
   }
 
-  /** Ends, in slices, what abandoned walks have begun with large values; true when there is more to do. */
+  /** Finishes, in slices, the large values that abandoned scans left open. Returns true if work remains. */
   settle(maxElements: number): boolean {
     const { large } = this.#store;
     if (!this.active && large.any) large.slice(maxElements);
     return !this.active && large.any;
   }
 
-  /** Ends the walk: the visitor is given nothing more. */
+  /** Abandons the scan. The visitor receives nothing more. */
   abandon(): void {
     if (!this.active) return;
     this.#store.large.abandon();
@@ -126,14 +126,14 @@ export class Walk {
     this.#end();
   }
 
-  /** Ends it because there are no records any more. */
+  /** Ends the scan because the keyspace was cleared. */
   forget(): void {
     this.#store.large.forget();
     this.#abandoned = 0;
     this.#end();
   }
 
-  /** The record is about to change, or go: it is handed out first when that is still to be done. */
+  /** Called before a record is changed or deleted. Emits it first if it has not been emitted yet. */
   beforeChange(record: number): void {
     const words = this.#store.arena.words[record >>> CHUNK_SHIFT];
     const at = (record & UNIT_MASK) << 1;
@@ -153,7 +153,7 @@ export class Walk {
     this.#visitor.whole(reader);
   }
 
-  /** The table `slot` of this index was put aside and is at `root` now. */
+  /** Called after table `slot` of this index was detached and moved to `root`. */
   tableDropped(index: SlotIndex, slot: number, root: number): void {
     if (!this.active || index !== this.#index) return;
     this.#dropped.push(root);
@@ -161,8 +161,8 @@ export class Walk {
   }
 
   /**
-   * As {@link beforeChange}, of a record in a table that was put aside, whose key was located last. If that was before
-   * the walk began it is none of the walk's, whatever number it bears.
+   * Like {@link beforeChange}, for a record in a dropped table. Its key must be the one located last. If the table was
+   * dropped before the scan started, the record is not emitted, regardless of its epoch.
    */
   beforeChangeOfDropped(record: number, key: ByteRange): void {
     const { table, slot, hash } = this.#store;

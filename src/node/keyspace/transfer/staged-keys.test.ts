@@ -9,7 +9,7 @@ function slotOf(key: string): number {
   return slotOfKey(fromLatin1(key), 0, key.length);
 }
 
-/** Gives keys of another shard to these. */
+/** Fills another shard and stages its keys on each of the targets. */
 function handOver(fill: (source: Driver) => void, ...targets: readonly Driver[]): void {
   const source = new Driver('primary', [5, 6]);
   fill(source);
@@ -22,7 +22,7 @@ function applyTo(replica: Driver, effects: Uint8Array): void {
   replica.keyspace.apply(effects, 0, effects.length);
 }
 
-test('keys aside are seen by nobody, and by all when they are taken', () => {
+test('staged keys are invisible until the import completes', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('own', '1');
@@ -41,12 +41,12 @@ test('keys aside are seen by nobody, and by all when they are taken', () => {
   expect([keyspace.staged.size, keyspace.size, keyspace.expiringCount]).toEqual([0, 4, 1]);
   expect(driver.get('b')).toBe('2');
   expect(driver.takeEffects().length).toBe(0);
-  // what was past its time there goes now
+  // Keys and fields that had expired on the source are deleted now.
   while (keyspace.expireSlice(100) > 0);
   expect([...driver.describeAll().keys()].sort()).toEqual(['b', 'own']);
 });
 
-test('keys aside stay when all others are deleted, and are freed when they are dropped', () => {
+test('staged keys survive FLUSHALL and are freed when they are dropped', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('own', '1');
@@ -72,7 +72,7 @@ test('keys aside stay when all others are deleted, and are freed when they are d
   expect(keyspace.heldBytes).toBe(0);
 });
 
-test('keys aside are forgotten with all others', () => {
+test('clearing the keyspace discards staged keys', () => {
   const driver = new Driver('replica');
   handOver((source) => source.set('a', '1'), driver);
   driver.keyspace.clear();
@@ -85,7 +85,7 @@ for (const own of [0, 3]) {
   for (const isUndone of [false, true]) {
     for (const isKept of [false, true]) {
       const state = `${own} keys, ${isKept ? 'kept' : 'not kept'}, ${isUndone ? '' : 'not '}undone`;
-      test(`a FLUSHALL that comes after the taking in the log deletes what was taken (${state})`, () => {
+      test(`a FLUSHALL after the import in the log deletes the imported keys (${state})`, () => {
         const primary = new Driver('primary');
         const replica = new Driver('replica');
         const { keyspace } = primary;
@@ -93,7 +93,7 @@ for (const own of [0, 3]) {
         if (!isKept) primary.hashSet('h', 'f', 'x'.repeat(5000));
         applyTo(replica, primary.takeEffects());
         handOver((source) => source.set('a', '1', 2_000_000), primary, replica);
-        // 1 is the entry of the taking, which is not committed when the primary goes on
+        // Batch 1 completes the import. The primary continues before it is committed.
         keyspace.openBatch = 2;
         keyspace.committed(0);
         if (!isKept) {
@@ -122,7 +122,7 @@ for (const own of [0, 3]) {
   }
 }
 
-test('a FLUSHALL that comes before the taking in the log does not delete what was taken', () => {
+test('a FLUSHALL before the import in the log does not delete the imported keys', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('own', '1');
@@ -130,7 +130,7 @@ test('a FLUSHALL that comes before the taking in the log does not delete what wa
   for (const committed of [1, undefined]) {
     keyspace.flushAll();
     keyspace.openBatch++;
-    // the keyspace has not been told yet that the FLUSHALL is committed
+    // The keyspace has not been notified yet that the FLUSHALL is committed.
     keyspace.staged.take(0, LAST, committed);
     expect(driver.get('a')).toBe('1');
     keyspace.committed(keyspace.openBatch - 1);
@@ -141,7 +141,7 @@ test('a FLUSHALL that comes before the taking in the log does not delete what wa
   }
 });
 
-test('slots that are given away do not come back when a FLUSHALL is undone', () => {
+test('undoing a FLUSHALL does not restore exported slots', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   for (let i = 0; i < 100; i++) driver.set(`k${i}`, 'v', i);
@@ -158,7 +158,7 @@ test('slots that are given away do not come back when a FLUSHALL is undone', () 
   expect(keyspace.expiringCount).toBe(0);
 });
 
-test('who watches keys of slots that come or go is told, be they there or not', () => {
+test('importing or exporting a slot modifies its watched keys, present or absent', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   const watch = (key: string) => keyspace.watch(fromLatin1(key), 0, key.length);

@@ -1,14 +1,15 @@
 /**
- * Keys that another shard still owns and is handing over: they lie aside, in an index of their own, which commands,
- * counts, expiry, eviction, FLUSHALL, the digest and walks do not see, until they are taken or dropped. They are the
- * same on all members, since all apply what is committed of them.
+ * Holds the keys that a slot migration is importing while another shard still owns them. They are staged in a separate
+ * index, which is invisible to commands, key counts, expiry, eviction, FLUSHALL, the digest and snapshot scans, until
+ * they are adopted or dropped. All members have the same staged keys, because all apply the same committed entries.
  *
- * To change them the store has the two indexes change places for as long as that takes, with a digest for them alone,
- * and with nobody who listens; nothing is recorded. So effects are applied as on a replica, and other keys may have
- * changes meanwhile that are not committed.
+ * To change staged keys, this class temporarily swaps the store's two indexes, and installs a separate digest and an
+ * empty set of watches. Nothing is recorded. Effects are therefore applied as on a replica, even while other keys have
+ * uncommitted changes.
  *
- * Invariants: the index is there only while there are keys in it; no walk begins then. So one that is under way has
- * begun before them, and passes them over wherever they are: each record bears its number.
+ * Invariants: the staged index exists only while it has keys, and no snapshot scan starts during that time. A running
+ * scan therefore started before the keys were staged. It skips them, even after they are adopted, because their records
+ * have its epoch.
  */
 import { invariant } from '#base/invariant.ts';
 import { Digest } from '#node/keyspace/digest/digest.ts';
@@ -22,7 +23,7 @@ import { Watches } from '#node/keyspace/watches.ts';
 export class Aside {
   readonly #store: Store;
   readonly #applier: EffectApplier;
-  /** Made when they are first needed; while keys aside are changed, those of all others. */
+  /** Created on first use. While the indexes are swapped, these fields hold those of the main keyspace. */
   #digest: Digest | null = null;
   #watches: Watches | null = null;
 
@@ -31,24 +32,24 @@ export class Aside {
     this.#applier = applier;
   }
 
-  /** Keys aside, of all slots. */
+  /** Number of staged keys in all slots. */
   get size(): number {
     return this.#store.beside?.size ?? 0;
   }
 
-  /** Those in the slots from `first` to `last`. */
+  /** Returns the number of staged keys in the slots from `first` to `last`. */
   count(first: number, last: number): number {
     const { beside } = this.#store;
     return beside === null ? 0 : countOf(beside, first, last + 1);
   }
 
-  /** 32 hexadecimal digits for those in these slots: as `KeyspaceCore.digestOf` has them for the same content. */
+  /** Returns the digest of the staged keys in these slots. It equals `KeyspaceCore.digestOf` for the same content. */
   digest(first: number, last: number): string {
     if (this.#store.beside === null) return '0'.repeat(32);
     return this.#within(() => this.#store.digest.textOf(first, last));
   }
 
-  /** As `KeyspaceCore.digestAhead`. */
+  /** Like `KeyspaceCore.digestAhead`, for staged keys. */
   digestAhead(first: number, last: number): Pick<DigestPass, 'step'> {
     const pass = new DigestPass(this.#store, first, last);
     return {
@@ -56,7 +57,7 @@ export class Aside {
     };
   }
 
-  /** Applies bytes[start, end) of another shard's effects to keys aside; they are made when they are not there. */
+  /** Applies another shard's effects in bytes[start, end) to the staged keys. Creates the staged index if needed. */
   apply(bytes: Uint8Array, start: number, end: number): void {
     const store = this.#store;
     if (store.beside === null) {
@@ -68,9 +69,9 @@ export class Aside {
   }
 
   /**
-   * The keys aside in these slots, which were empty, become keys like any other.
-   * @param committed the last batch before that in the log. If keys may be flushed in one after it, say so: that has
-   *   deleted these, too. Without it no FLUSHALL may be under way that comes after.
+   * Moves the staged keys of these slots into the main keyspace, where the slots were empty.
+   * @param committed the last batch before this point in the log. A FLUSHALL in a later batch deletes these keys too.
+   *   Omit it only if no later FLUSHALL can have run.
    */
   take(first: number, last: number, committed = Infinity): void {
     const store = this.#store;
@@ -83,7 +84,7 @@ export class Aside {
     store.watches.tablesWritten(first, last);
   }
 
-  /** The keys aside in these slots are given up; they are freed in slices. */
+  /** Discards the staged keys of these slots. They are freed in slices. */
   drop(first: number, last: number): void {
     const store = this.#store;
     const { beside } = store;
@@ -92,13 +93,13 @@ export class Aside {
     this.#gone(first, last);
   }
 
-  /** Nothing lies aside in these slots any more. */
+  /** Updates the digest and the accounting after these slots were emptied. */
   #gone(first: number, last: number): void {
     for (let slot = first; slot <= last; slot++) this.#digest?.markSlot(slot);
     this.#settle();
   }
 
-  /** Keys aside were changed, or went: without any there is no index. */
+  /** Frees the staged index if it is empty, and updates the memory accounting. */
   #settle(): void {
     const store = this.#store;
     if (store.beside?.size === 0) {
@@ -108,7 +109,7 @@ export class Aside {
     store.memory.besideChanged();
   }
 
-  /** Does something while the store is about keys aside. */
+  /** Runs `act` with the store switched to the staged keys. */
   #within<T>(act: () => T): T {
     const { recording, accessTimes } = this.#store;
     const { kept } = accessTimes;
@@ -127,7 +128,7 @@ export class Aside {
   #changePlaces(): void {
     const store = this.#store;
     const { index, beside, digest, watches } = store;
-    invariant(beside !== null, 'there are keys aside');
+    invariant(beside !== null, 'the staged index exists');
     store.index = beside;
     store.beside = index;
     store.digest = this.#digest ?? new Digest(store);

@@ -16,20 +16,20 @@ import type { ElementSink, ElementTaker } from './element-visitor.ts';
 import type { TypeStore } from './type-store.ts';
 import type { ValueBuilder } from './value-builder.ts';
 
-/** Where elements are read that were written down: what one consists of comes in the order in which it was given. */
+/** A source of serialized elements. The components of an element are read in the order in which they were written. */
 export interface ElementSource {
-  /** The next byte string; valid until this is called again. */
+  /** Reads the next byte string. The range is valid until the next call. */
   first(): ByteRange;
-  /** The same, for the second one of an element. */
+  /** Like {@link first}, but uses a separate range, for an element's second byte string. */
   second(): ByteRange;
   float64(): number;
 }
 
-/** A value that is there to be read. */
+/** A value that is open for reading. */
 export interface HeldValue {
-  /** Of a string. */
+  /** The value, if it is a string. */
   readonly value: ByteRange;
-  /** The collection, if it is one, is open in the one of these that its type names. */
+  /** If the value is a collection, it is open in the cursor for its type. */
   readonly values: Values;
 }
 

@@ -1,4 +1,4 @@
-/** Generic code handles a type that it knows only through its declaration. */
+/** Tests that generic code handles a type that it knows only through its declaration. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';

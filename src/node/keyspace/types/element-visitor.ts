@@ -1,9 +1,10 @@
-/** Who is given what is in a value: a digest, a snapshot, or anybody else. */
+/** The visitor interface that receives the content of a value, for digests, snapshots and copies. */
 import type { ByteRange } from '#base/byte-range.ts';
 
 /**
- * Takes a value apart from how it lies in an arena: a string whole, of a collection its size and then each element.
- * The element forms are a fixed set. A new type uses an existing form, usually `addPart` or `addElement`.
+ * Receives a value independently of its layout in the arena: a string in one piece, and a collection as its size
+ * followed by each element. The element forms are a fixed set. A new type uses an existing form, usually `addPart` or
+ * `addElement`.
  */
 export interface ElementTaker {
   addString(value: ByteRange): void;

@@ -1,6 +1,6 @@
 /**
- * Copies what is a table when it is large, in the order of hashes: hashes, sets and sorted sets. So each element either
- * was copied, and its changes are passed on, or will be, with all changes until then.
+ * Copies a large hash, set or sorted set for a slot migration, in the hash order of its elements. Changes to an element
+ * that is already copied are forwarded. Any other element is copied later, in its state at that time.
  */
 import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { type Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';
@@ -8,7 +8,7 @@ import { type Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 const FIRST_COUNT = 8;
 const MOST_AT_ONCE = 256;
 
-/** What {@link Hash}, {@link SetValue} and {@link SortedSet} have in common for that. */
+/** The part of {@link Hash}, {@link SetValue} and {@link SortedSet} that the copy uses. */
 interface ScannedTable {
   scan(cursor: number, count: number, visit: () => void): number;
 }
@@ -55,7 +55,7 @@ export class CopiedTable extends PartCopy {
     effect.skip(offset);
     effect.readBytes();
     const { bytes, valueStart, valueEnd } = effect;
-    // tables of keys and of elements have the same hash
+    // Key tables and element tables use the same hash function.
     const hash = this.copying.store.table.hashOf(bytes, valueStart, valueEnd) >>> 0;
     if (hash < this.#cursor) this.passWhole(effect);
     return true;

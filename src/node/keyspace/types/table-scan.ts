@@ -1,10 +1,10 @@
-/** Hands out in steps what is one table when it is large: hashes and sets. */
+/** The point-in-time scan of a large hash or set, both of which are stored as one table. */
 import { invariant } from '#base/invariant.ts';
 import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
 
 const MOST_ENTRIES_AT_ONCE = 256;
 
-/** What {@link Hash} and {@link SetValue} have in common for a pass. */
+/** The part of {@link Hash} and {@link SetValue} that a pass uses. */
 interface PassedTable {
   open(root: number): void;
   beginPass(root: number): void;
@@ -13,7 +13,7 @@ interface PassedTable {
 
 export abstract class MarkedTable extends MarkedValue {
   readonly #table: PassedTable;
-  /** All before this hash have been handed out. */
+  /** All entries before this hash have been emitted. */
   #cursor = 0;
   readonly #visit = (): void => this.handOut();
 
@@ -33,7 +33,7 @@ export abstract class MarkedTable extends MarkedValue {
       const count = this.cost === 0 ? 1 : most;
       const before = this.cost;
       this.#cursor = table.passSlice(this.#cursor, count, this.#visit);
-      invariant(this.#cursor !== 0 || this.left === 0, 'a pass over a table comes to each entry');
+      invariant(this.#cursor !== 0 || this.left === 0, 'a pass over a table reaches every entry');
       if (this.cost === before) this.cost++;
     }
   }
@@ -43,9 +43,9 @@ export abstract class MarkedTable extends MarkedValue {
     if (this.pass(bytes, start, end)) this.handOut();
   }
 
-  /** Goes to the entry of this name in the open table; false when it is not to be handed out any more. */
+  /** Moves to the named entry of the open table and marks it. Returns false if it does not need to be emitted. */
   protected abstract pass(bytes: Uint8Array, start: number, end: number): boolean;
 
-  /** Hands out the entry that the reader is at. */
+  /** Emits the entry that the reader is at. */
   protected abstract handOut(): void;
 }

@@ -1,12 +1,12 @@
 /**
- * Hashes as commands see them. Reading is about the hash that `Keyspace.find` went to last, or `open` did;
- * `field` and `value` are positions, valid until the next change of anything. A change takes the key, records
- * the effect, raises the hazard, and leaves the changed hash open.
+ * The type API through which commands read and change hashes. Reads apply to the open hash, which `Keyspace.find` or
+ * `open` selected last. `field` and `value` point into the arena and are valid until the next change to any value. A
+ * change takes the key, records the effect, raises the hazard, and leaves the changed hash open.
  *
- * Fields may expire. Such a hash has a mark in its encoding (`ENCODING_TIMED`), which it gets with its first expiry and
- * keeps, and each of its values begins with the time; so whatever copies, digests or stores hashes has the times, too.
- * Other hashes have none of that. Reading passes over fields that are past their time; a primary deletes them, and logs
- * that, soon after (`expireFields`).
+ * Fields can expire. With its first field expiry, a hash permanently gets the `ENCODING_TIMED` bit, and each of its
+ * values then starts with the expiry time. Code that copies, digests or stores hashes therefore includes the times
+ * automatically, and other hashes have no overhead. Reads skip expired fields; the primary soon deletes them and logs
+ * the deletion (`expireFields`).
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -25,26 +25,26 @@ import {
 import type { Records } from '#node/keyspace/records.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
-/** Draws of a field until one is found that is not past its time. */
+/** Limit on random draws when searching for an unexpired field. */
 const MOST_TRIES = 100;
-/** Fields that are looked at in one go for those that are past their time. */
+/** Number of fields that one step checks for expiry. */
 const MOST_LOOKED_AT = 256;
-/** All fields of a hash with more than so many are looked at no more often than is a ms for each hundred. */
+/** For a hash with more fields than this, full expiry scans are at least 1 ms apart for every 100 fields. */
 const MANY_FIELDS = 10_000;
 const FIELDS_PER_MS = 100;
 /** Bytes of key names in the effects of one step that expires fields. */
 const MOST_KEY_BYTES_IN_STEP = 256 * 1024;
 
 export class Hashes {
-  /** Where the reading methods stand: a field's name. */
+  /** The name of the current field. */
   readonly field: ByteRange;
-  /** Where the reading methods stand: a field's value. */
+  /** The value of the current field. */
   readonly value: ByteRange;
-  /** Where the reading methods stand: when the field expires, in milliseconds since the epoch; 0 for never. */
+  /** The expiry time of the current field, in milliseconds since the epoch; 0 for never. */
   expiresAtMs = 0;
   /** The record of the open hash if its fields may expire, else 0. */
   #timed = 0;
-  /** A value with its time before it. */
+  /** A buffer for a value prefixed with its expiry time. */
   readonly #prefixed = new ByteWriter();
   readonly #store: TypeStore;
   readonly #hash: Hash;
@@ -56,25 +56,25 @@ export class Hashes {
     this.value = this.#hash.value;
   }
 
-  /** Reading is about the hash of this record (`Keyspace.found`) from now on. */
+  /** Opens the hash of this record (`Keyspace.found`) for reading. */
   open(record: number): void {
     const { records } = this.#store;
     this.#hash.open(records.rootOf(record));
     this.opened(records.isTimed(record) ? record : 0);
   }
 
-  /** The hash of a record was opened; 0 if its fields do not expire. */
+  /** Called after a hash was opened. `timedRecord` is its record if it has field expiry, and 0 otherwise. */
   opened(timedRecord: number): void {
     this.#timed = timedRecord;
     this.expiresAtMs = 0;
   }
 
-  /** May fields of the open hash expire? */
+  /** True if the open hash has field expiry. */
   get fieldsExpire(): boolean {
     return this.#timed !== 0;
   }
 
-  /** Fields of the open hash. While some of them are past their time, all have to be looked at. */
+  /** Number of unexpired fields in the open hash. If any field may have expired, this scans all fields. */
   get size(): number {
     const { records, nowMs } = this.#store;
     if (this.#timed === 0) return this.#hash.size;
@@ -85,30 +85,30 @@ export class Hashes {
     return size;
   }
 
-  /** As {@link size}; of a large hash, fields that are past their time and not deleted yet may count. */
+  /** Like {@link size}, but for a large hash it may include expired fields that are not deleted yet. */
   get length(): number {
     return this.#hash.size > MANY_FIELDS ? this.#hash.size : this.size;
   }
 
-  /** Goes to the field bytes[start, end); false when it is not there. */
+  /** Moves to the field bytes[start, end). Returns false if it does not exist. */
   find(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#hash.find(bytes, start, end) && (this.#timed === 0 || this.#readTime())) return true;
     this.expiresAtMs = 0;
     return false;
   }
 
-  /** Goes to the first field; false when there is none. */
+  /** Moves to the first field. Returns false if there is none. */
   first(): boolean {
     return this.#hash.first() && (this.#timed === 0 || this.#readTime() || this.next());
   }
 
-  /** Goes to the field after the one that `first` or `next` went to. */
+  /** Moves to the next field, after `first` or `next`. */
   next(): boolean {
     while (this.#hash.next()) if (this.#timed === 0 || this.#readTime()) return true;
     return false;
   }
 
-  /** Goes to some field, nearly uniformly. */
+  /** Moves to a random field, chosen almost uniformly. */
   random(random: Prng): boolean {
     for (let tries = MOST_TRIES; tries > 0; tries--) {
       if (!this.#hash.random(random)) return false;
@@ -117,7 +117,7 @@ export class Hashes {
     return this.first();
   }
 
-  /** A step of a walk (HSCAN): goes to about `count` fields and calls `visit` at each; the next cursor. */
+  /** Runs one HSCAN step: moves to about `count` fields, calls `visit` at each, and returns the next cursor. */
   scan(cursor: number, count: number, visit: () => void): number {
     if (this.#timed === 0) return this.#hash.scan(cursor, count, visit);
     return this.#hash.scan(cursor, count, () => {
@@ -125,7 +125,7 @@ export class Hashes {
     });
   }
 
-  /** Takes the time off the value that the hash stands on; false when it is over. */
+  /** Strips the expiry time from the current value. Returns false if the field has expired. */
   #readTime(): boolean {
     const { value } = this;
     this.expiresAtMs = value.view.getFloat64(value.start, true);
@@ -133,7 +133,7 @@ export class Hashes {
     return this.expiresAtMs === 0 || this.expiresAtMs >= this.#store.nowMs;
   }
 
-  /** Sets a field of the key, which is a hash or not there; true when the field is new. */
+  /** Sets a field of the key, which must be a hash or absent. Returns true if the field is new. */
   set(
     key: Uint8Array,
     keyStart: number,
@@ -177,7 +177,7 @@ export class Hashes {
     return isNew;
   }
 
-  /** OBJECT ENCODING follows the longest field and value, and how many there are. */
+  /** Updates the OBJECT ENCODING, which depends on the longest field or value and on the number of fields. */
   #setEncoding(fieldLength: number, valueLength: number): void {
     const store = this.#store;
     if ((store.encoding & ENCODING_LARGE) !== 0) return;
@@ -187,7 +187,7 @@ export class Hashes {
     }
   }
 
-  /** As {@link set}, with an expiry (0: none) of the field, so that fields of the hash may expire from now on. */
+  /** Like {@link set}, with an expiry time for the field (0 for none). Enables field expiry for the hash. */
   setUntil(
     key: Uint8Array,
     keyStart: number,
@@ -205,7 +205,7 @@ export class Hashes {
     const isNewKey = store.locate(key, keyStart, keyEnd) === 0;
     this.makeTimed(key, keyStart, keyEnd);
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_HASH);
-    // undoing the first field would delete the key before its creation is undone
+    // Undoing the first field would delete the key before its creation is undone.
     if (isNewKey) store.keeping = false;
     const isThere = hash.seek(root, field, fieldStart, fieldEnd);
     let isNew = true;
@@ -232,7 +232,7 @@ export class Hashes {
     return isNew;
   }
 
-  /** Gives a field that is there an expiry, or with 0 takes it away. */
+  /** Sets the expiry of an existing field; 0 removes it. */
   expire(
     key: Uint8Array,
     keyStart: number,
@@ -247,7 +247,7 @@ export class Hashes {
     this.makeTimed(key, keyStart, keyEnd);
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_HASH);
     const isThere = hash.seek(root, field, fieldStart, fieldEnd);
-    invariant(isThere, 'a field that gets an expiry is there');
+    invariant(isThere, 'a field whose expiry is set exists');
     if (store.large.any) store.large.beforeElement(root, field, fieldStart, fieldEnd);
     hash.goToSought();
     const { view, start } = hash.value;
@@ -266,7 +266,7 @@ export class Hashes {
     store.recorder.float64(expiresAtMs);
   }
 
-  /** The fields of the key, which is a hash or not there, may expire from now on. That costs a copy of it, once. */
+  /** Enables field expiry for the key, which must be a hash or absent. The first call copies the hash. */
   makeTimed(key: Uint8Array, start: number, end: number): void {
     const store = this.#store;
     const { records, reader } = store;
@@ -290,7 +290,7 @@ export class Hashes {
     store.changedKey();
   }
 
-  /** The root of a hash that has the same fields, none of which expires. */
+  /** Copies a hash, prefixing each value with the time 0 (never). Returns the root of the copy. */
   #copyWithTimes(from: Hash, fromRoot: number): number {
     const { hash } = this.#store.values;
     const prefixed = this.#prefixed;
@@ -313,19 +313,19 @@ export class Hashes {
     return root;
   }
 
-  /** A field of the hash located last has this expiry. */
+  /** Reschedules the hash located last after one of its fields got this expiry time. */
   #noteTime(expiresAtMs: number): void {
     if (expiresAtMs === 0) return;
     const store = this.#store;
     const { record, records } = store;
-    // it may have been looked at already
+    // The running expiry scan may have passed the field already.
     if (records.cursorOf(record) !== 0) lowerTime(records, record, NEXT_TIME_AT, expiresAtMs);
     if (lowerTime(records, record, FIELD_TIME_AT, expiresAtMs)) store.scheduleFields(record, 0);
   }
 
   /**
-   * Looks through some fields of the hash located last, whose key this is a copy of, and deletes those that are past
-   * their time; the key goes with the last one. Returns how many it deleted.
+   * Checks some fields of the hash located last and deletes the expired ones, and the key with its last field. `key` is
+   * a copy of the hash's key. Returns the number of deleted fields.
    */
   expireFields(key: Uint8Array): number {
     const store = this.#store;
@@ -348,7 +348,7 @@ export class Hashes {
       due.view(field.view, field.start, field.end);
       ends.push(due.length);
     });
-    // each effect repeats the key; the fields that are left over are found again at the same cursor
+    // Each effect repeats the key, so limit their number. The next step finds the remaining fields at the same cursor.
     const most = Math.ceil(MOST_KEY_BYTES_IN_STEP / (key.length + 1));
     const isCut = ends.length > most;
     if (isCut) ends.length = most;
@@ -360,12 +360,12 @@ export class Hashes {
     if (store.locate(key, 0, key.length) === 0 || next !== 0 || isCut) return ends.length;
     const left = store.record;
     records.setTimeOf(left, FIELD_TIME_AT, records.timeOf(left, NEXT_TIME_AT));
-    // a large hash is not gone through all the time
+    // Avoid scanning a large hash continuously.
     store.scheduleFields(left, size > MANY_FIELDS ? nowMs + size / FIELDS_PER_MS : 0);
     return ends.length;
   }
 
-  /** Removes a field of the key, and the key with its last field; false when it is not there. */
+  /** Removes a field, and the key with its last field. Returns false if the field does not exist. */
   delete(
     key: Uint8Array,
     keyStart: number,
@@ -398,7 +398,7 @@ export class Hashes {
     return wasThere;
   }
 
-  /** Notes how to undo a change of the field sought last. */
+  /** Writes the undo row for a change to the field that was sought last. */
   #keep(
     key: Uint8Array,
     keyStart: number,
@@ -423,7 +423,7 @@ export class Hashes {
   }
 }
 
-/** Makes a time of a record earlier, if it is later or none; true when it was. */
+/** Sets a time in the record to `time` if it is unset or later. Returns true if it changed. */
 function lowerTime(records: Records, record: number, at: number, time: number): boolean {
   const old = records.timeOf(record, at);
   if (old !== 0 && old <= time) return false;

@@ -1,7 +1,7 @@
 /**
- * Lists as commands see them. Reading is about the list that `Keyspace.find` went to last, or `open` did;
- * `element` is a position, valid until the next change of anything. Indexes count from 0 at the head. A change
- * takes the key, records the effect, raises the hazard, and leaves the changed list open.
+ * The type API through which commands read and change lists. Reads apply to the open list, which `Keyspace.find` or
+ * `open` selected last. `element` points into the arena and is valid until the next change to any value. Indexes count
+ * from 0 at the head. A change takes the key, records the effect, raises the hazard, and leaves the changed list open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { equalBytes } from '#base/bytes.ts';
@@ -13,16 +13,16 @@ import { TYPE_LIST } from '#node/keyspace/record.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { beforeChange, beforeInsert, beforeRemove } from './scan.ts';
 
-/** A change that takes more elements away than this is not prepared for being undone. */
+/** A change that removes more elements than this makes its batch not undoable. */
 const MOST_KEPT_ELEMENTS = 256;
 const NOTHING_WANTED = -1;
 
 export class Lists {
-  /** Where the reading methods stand. */
+  /** The current element. */
   readonly element: ByteRange;
   readonly #store: TypeStore;
   readonly #list: List;
-  /** Indexes of equal elements, in the order in which they were met. */
+  /** Indexes of the matching elements, in the order in which they were found. */
   readonly #found = new Int32Array(MOST_KEPT_ELEMENTS);
 
   constructor(store: TypeStore) {
@@ -31,32 +31,32 @@ export class Lists {
     this.element = this.#list.element;
   }
 
-  /** Reading is about the list of this record (`Keyspace.found`) from now on. */
+  /** Opens the list of this record (`Keyspace.found`) for reading. */
   open(record: number): void {
     this.#list.open(this.#store.records.rootOf(record));
   }
 
-  /** Elements of the open list. */
+  /** Number of elements in the open list. */
   get size(): number {
     return this.#list.size;
   }
 
-  /** Goes to the element of this index (from 0); false when there is none. */
+  /** Moves to the element at this zero-based index. Returns false if there is none. */
   seek(index: number): boolean {
     return this.#list.seek(index);
   }
 
-  /** Goes to the next element towards the tail. */
+  /** Moves to the next element toward the tail. */
   next(): boolean {
     return this.#list.next();
   }
 
-  /** Goes to the next element towards the head. */
+  /** Moves to the next element toward the head. */
   previous(): boolean {
     return this.#list.previous();
   }
 
-  /** Adds an element at an end of the key, which is a list or not there; the new size. */
+  /** Adds an element at the head or tail of the key, which must be a list or absent. Returns the new size. */
   push(
     key: Uint8Array,
     keyStart: number,
@@ -89,7 +89,7 @@ export class Lists {
     return list.size;
   }
 
-  /** Takes the element at an end of the key, which is a list, away (read it first), and the key with its last. */
+  /** Removes the head or tail element of a list, and the key with its last element. Read the element first. */
   pop(key: Uint8Array, keyStart: number, keyEnd: number, atHead: boolean): void {
     const store = this.#store;
     const list = this.#list;
@@ -116,7 +116,7 @@ export class Lists {
     store.recorder.uint8(atHead ? 1 : 0);
   }
 
-  /** Puts an element before the one of this index (or, with the size, at the tail) of the key, a list. */
+  /** Inserts an element before the one at `index`, or at the tail if `index` is the list's size. */
   insert(
     key: Uint8Array,
     keyStart: number,
@@ -150,7 +150,7 @@ export class Lists {
     }
   }
 
-  /** Replaces the element of this index of the key, a list. */
+  /** Replaces the element at `index`. */
   replace(
     key: Uint8Array,
     keyStart: number,
@@ -184,7 +184,7 @@ export class Lists {
     }
   }
 
-  /** Removes `count` elements (as far as there are) from index `from` on, and the key with its last one. */
+  /** Removes up to `count` elements starting at index `from`, and the key with its last element. */
   removeRange(
     key: Uint8Array,
     keyStart: number,
@@ -214,8 +214,8 @@ export class Lists {
   }
 
   /**
-   * Removes up to `maxCount` elements equal to element[elementStart, elementEnd), from the head or the tail on,
-   * of the key, a list, and the key with its last one; returns how many.
+   * Removes up to `maxCount` elements equal to element[elementStart, elementEnd), searching from the head or the tail.
+   * Deletes the key with its last element. Returns the number of removed elements.
    */
   removeEqual(
     key: Uint8Array,
@@ -251,14 +251,15 @@ export class Lists {
     return removed;
   }
 
-  /** Of the list located last: how long its listpack would be. */
+  /** The size that the list located last would have as a Redis listpack. */
   get #listpackBytes(): number {
     return this.#store.records.extraWordOf(this.#store.record, 0);
   }
 
   /**
-   * The list has been changed: by so many bytes of the listpack that Redis would have made of it, for which it
-   * asked for room of `wantedBytes` before. True when the effect is to be recorded.
+   * Completes a change and updates the encoding. `listpackBytes` is the change in size of the equivalent Redis
+   * listpack, and `wantedBytes` is the space that Redis would have reserved beforehand. Returns true if the caller must
+   * record the effect.
    */
   #changed(listpackBytes: number, wantedBytes: number): boolean {
     const store = this.#store;
@@ -279,7 +280,7 @@ export class Lists {
     return store.changed(changed);
   }
 
-  /** Listpack bytes of the open list without [from, from + count): counted at the cheaper side. */
+  /** Returns the listpack size of the open list without [from, from + count). It iterates over the smaller part. */
   #bytesOutside(from: number, count: number): number {
     const list = this.#list;
     const { element } = list;
@@ -302,8 +303,7 @@ export class Lists {
   }
 
   /**
-   * Counts the elements that are equal, up to `maxCount`, and notes the indexes of the first MOST_KEPT_ELEMENTS that
-   * it meets.
+   * Counts the matching elements, up to `maxCount`, and stores the indexes of the first `MOST_KEPT_ELEMENTS` matches.
    */
   #findEqual(
     bytes: Uint8Array,
@@ -329,20 +329,23 @@ export class Lists {
     return count;
   }
 
-  /** Tells the running walk that the elements which #findEqual has noted are removed. */
+  /** Notifies the snapshot scan that the elements that #findEqual found will be removed. */
   #handOutEqual(root: number, count: number, fromTail: boolean): void {
     const { large } = this.#store;
     if (count > MOST_KEPT_ELEMENTS) {
       beforeChange(large, root, 0, Infinity);
       return;
     }
-    // from the last on, so that those before keep their indexes
+    // Start with the highest index, so that the lower indexes stay valid.
     for (let i = 0; i < count; i++) {
       beforeRemove(large, root, this.#found[fromTail ? i : count - 1 - i], 1);
     }
   }
 
-  /** What is undone last is noted first: the elements are put back from the first to the last. */
+  /**
+   * Writes the undo rows for a range, last element first. Undo runs in reverse, so it reinserts them from first to
+   * last.
+   */
   #keepRange(key: Uint8Array, keyStart: number, keyEnd: number, from: number, count: number): void {
     const { undo } = this.#store;
     const list = this.#list;
@@ -360,7 +363,7 @@ export class Lists {
     }
   }
 
-  /** The same for `count` equal elements that #findEqual has noted. */
+  /** Like #keepRange, for the `count` elements that #findEqual found. */
   #keepEqual(
     key: Uint8Array,
     keyStart: number,

@@ -1,4 +1,7 @@
-/** Copies a large list from its head on: changes of what was copied are passed on, with what they say of the rest. */
+/**
+ * Copies a large list for a slot migration, starting at its head. Changes to the copied part are forwarded; changes to
+ * the rest only update the tracked size.
+ */
 import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
@@ -6,9 +9,9 @@ import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
 export class CopiedList extends PartCopy {
-  /** So many of its first elements were copied. */
+  /** Number of elements that are copied, counted from the head. */
   #copied = 0;
-  /** How many it has, after the effects that have been passed. */
+  /** The size of the list after the effects that were processed so far. */
   #size = 0;
 
   override step(mostLength: number): boolean {
@@ -48,7 +51,7 @@ export class CopiedList extends PartCopy {
         this.#removeRange(effect.integer(), effect.integer());
         return true;
       default:
-        // what is equal may be in both parts
+        // LREM may match elements in both the copied and the remaining part.
         return false;
     }
   }

@@ -1,8 +1,8 @@
 /**
- * Which elements of a list a walk has still to hand out, while the list changes: stretches of elements that stand as
- * they stood when the walk began, each with where it is now and what its index was then.
+ * Tracks which elements of a changing list a snapshot scan has not emitted yet. They form ranges of elements that are
+ * unchanged since the scan started. Each range has its current index and its original index.
  *
- * Invariant: stretches are in order, do not overlap and are not empty.
+ * Invariant: the ranges are sorted, do not overlap and are not empty.
  */
 
 /** Elements [at, at + count) had the indexes [first, first + count). */
@@ -13,14 +13,14 @@ export interface Stretch {
 }
 
 export class ListRegions {
-  /** All that has to be handed out, first to last. */
+  /** The ranges that remain to be emitted, from head to tail. */
   readonly stretches: Stretch[];
 
   constructor(size: number) {
     this.stretches = [{ at: 0, first: 0, count: size }];
   }
 
-  /** An element is put before the one at `index`, or at the end. */
+  /** Adjusts the ranges for an element that is inserted before `index`, or at the end. */
   inserted(index: number): void {
     const { stretches } = this;
     for (let i = stretches.length - 1; i >= 0; i--) {
@@ -33,7 +33,7 @@ export class ListRegions {
     }
   }
 
-  /** The elements [index, index + count), which have been handed out, are removed. */
+  /** Adjusts the ranges for the removal of [index, index + count), which must already be emitted. */
   removed(index: number, count: number): void {
     for (let i = this.stretches.length - 1; i >= 0; i--) {
       const stretch = this.stretches[i];
@@ -42,7 +42,7 @@ export class ListRegions {
     }
   }
 
-  /** The elements [from, to), which are in this stretch, have been handed out. */
+  /** Marks the elements [from, to) of this range as emitted. */
   handedOut(stretch: Stretch, from: number, to: number): void {
     const { stretches } = this;
     const i = stretches.indexOf(stretch);
@@ -60,7 +60,7 @@ export class ListRegions {
     }
   }
 
-  /** Leaves [at, from) and [to, end) of a stretch. */
+  /** Splits a range into [at, from) and [to, end). */
   #split(i: number, from: number, to: number): void {
     const stretch = this.stretches[i];
     const end = stretch.at + stretch.count;

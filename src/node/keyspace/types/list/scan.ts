@@ -3,10 +3,12 @@ import { invariant } from '#base/invariant.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
 import { ListRegions, type Stretch } from './regions.ts';
 
-/** With an element that is about to change go neighbours that cost this, which will probably change next. */
+/**
+ * Budget for also emitting the neighbors of an element that is about to change, because they will probably change next.
+ */
 const AHEAD = 64;
 
-/** Handed out by the stretches that are left of it. */
+/** Emits a list by its remaining ranges. */
 export class OpenList extends OpenValue {
   readonly #regions: ListRegions;
 
@@ -23,20 +25,20 @@ export class OpenList extends OpenValue {
     }
   }
 
-  /** An element comes before the one at `index`, or at the end. */
+  /** Called before an element is inserted before the one at `index`, or at the end. */
   beforeInsert(index: number): void {
     this.#regions.inserted(index);
   }
 
-  /** The elements [index, index + count) are removed. */
+  /** Called before the elements [index, index + count) are removed. */
   beforeRemove(index: number, count: number): void {
     this.beforeChange(index, index + count);
     this.#regions.removed(index, count);
   }
 
-  /** What is left of the elements [from, to) is handed out. */
+  /** Emits those of the elements [from, to) that are not emitted yet. */
   beforeChange(from: number, to: number): void {
-    // nothing is known of their size before some have been handed out
+    // The average element cost is unknown until some elements have been emitted.
     const ahead = Math.floor((AHEAD * (this.size - this.left)) / (this.cost + 1));
     for (const stretch of this.#regions.stretches.slice()) {
       const end = stretch.at + stretch.count;
@@ -49,7 +51,7 @@ export class OpenList extends OpenValue {
     }
   }
 
-  /** Elements [from, to) of a stretch, but no more when the value has cost so much. */
+  /** Emits the elements [from, to) of a range, but stops when the value's total cost reaches `limit`. */
   #handOut(stretch: Stretch, from: number, to: number, limit: number): void {
     const { list } = this.store.reader.values;
     const { element } = list;
@@ -57,7 +59,7 @@ export class OpenList extends OpenValue {
     let at = from;
     let more = list.seek(from);
     while (at < to && this.cost < limit) {
-      invariant(more, 'a list has the elements that are to be handed out');
+      invariant(more, 'a list contains the elements that remain to be emitted');
       this.visitor?.element(this, stretch.first + at - stretch.at, element);
       this.count(element.length);
       at++;

@@ -1,7 +1,7 @@
 /**
- * Sets as commands see them. Reading is about the set that `Keyspace.find` went to last, or `open` did;
- * `member` is a position, valid until the next change of anything. A change takes the key, records the effect,
- * raises the hazard, and leaves the changed set open.
+ * The type API through which commands read and change sets. Reads apply to the open set, which `Keyspace.find` or
+ * `open` selected last. `member` points into the arena and is valid until the next change to any value. A change takes
+ * the key, records the effect, raises the hazard, and leaves the changed set open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
@@ -12,7 +12,7 @@ import { ENCODING_LARGE, TYPE_SET } from '#node/keyspace/record.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
 export class Sets {
-  /** Where the reading methods stand. */
+  /** The current member. */
   readonly member: ByteRange;
   readonly #store: TypeStore;
   readonly #set: SetValue;
@@ -23,47 +23,47 @@ export class Sets {
     this.member = this.#set.member;
   }
 
-  /** Reading is about the set of this record (`Keyspace.found`) from now on. */
+  /** Opens the set of this record (`Keyspace.found`) for reading. */
   open(record: number): void {
     this.#set.open(this.#store.records.rootOf(record));
   }
 
-  /** Members of the open set. */
+  /** Number of members in the open set. */
   get size(): number {
     return this.#set.size;
   }
 
-  /** Is bytes[start, end) in the open set? Goes to it. */
+  /** Moves to the member bytes[start, end) of the open set. Returns false if it does not exist. */
   has(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#set.has(bytes, start, end);
   }
 
-  /** Is bytes[start, end) in the set of this record? Neither opens it nor moves the position. */
+  /** True if the set of this record contains bytes[start, end). Does not open the set or move the cursor. */
   contains(record: number, bytes: Uint8Array, start: number, end: number): boolean {
     return this.#set.contains(this.#store.records.rootOf(record), bytes, start, end);
   }
 
-  /** Goes to the first member; false when there is none. */
+  /** Moves to the first member. Returns false if there is none. */
   first(): boolean {
     return this.#set.first();
   }
 
-  /** Goes to the member after the one that `first` or `next` went to. */
+  /** Moves to the next member, after `first` or `next`. */
   next(): boolean {
     return this.#set.next();
   }
 
-  /** Goes to some member, nearly uniformly. */
+  /** Moves to a random member, chosen almost uniformly. */
   random(random: Prng): boolean {
     return this.#set.random(random);
   }
 
-  /** A step of a walk (SSCAN): goes to about `count` members and calls `visit` at each; the next cursor. */
+  /** Runs one SSCAN step: moves to about `count` members, calls `visit` at each, and returns the next cursor. */
   scan(cursor: number, count: number, visit: () => void): number {
     return this.#set.scan(cursor, count, visit);
   }
 
-  /** Adds a member to the key, which is a set or not there; false when it is in it already. */
+  /** Adds a member to the key, which must be a set or absent. Returns false if the member already exists. */
   add(
     key: Uint8Array,
     keyStart: number,
@@ -94,7 +94,7 @@ export class Sets {
     return true;
   }
 
-  /** Removes a member, and the key with its last one; false when it is not in it. */
+  /** Removes a member, and the key with its last member. Returns false if the member does not exist. */
   remove(
     key: Uint8Array,
     keyStart: number,

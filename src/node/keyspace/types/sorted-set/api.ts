@@ -1,7 +1,8 @@
 /**
- * Sorted sets as commands see them, in the order (score, bytes of the member). Reading is about the one that
- * `Keyspace.find` went to last, or `open` did; `member` and `score` are a position, valid until the next change
- * of anything. A change takes the key, records the effect, raises the hazard, and leaves the changed one open.
+ * The type API through which commands read and change sorted sets, which are ordered by score and then by member bytes.
+ * Reads apply to the open sorted set, which `Keyspace.find` or `open` selected last. `member` and `score` describe the
+ * current member and are valid until the next change to any value. A change takes the key, records the effect, raises
+ * the hazard, and leaves the changed sorted set open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
@@ -11,7 +12,7 @@ import { ENCODING_LARGE, TYPE_SORTED_SET } from '#node/keyspace/record.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
 export class SortedSets {
-  /** Where the reading methods stand. */
+  /** The current member. */
   readonly member: ByteRange;
   readonly #store: TypeStore;
   readonly #set: SortedSet;
@@ -22,77 +23,79 @@ export class SortedSets {
     this.member = this.#set.member;
   }
 
-  /** The score where the reading methods stand. */
+  /** The score of the current member. */
   get score(): number {
     return this.#set.score;
   }
 
-  /** Reading is about the sorted set of this record (`Keyspace.found`) from now on. */
+  /** Opens the sorted set of this record (`Keyspace.found`) for reading. */
   open(record: number): void {
     this.#set.open(this.#store.records.rootOf(record));
   }
 
-  /** Members of the open sorted set. */
+  /** Number of members in the open sorted set. */
   get size(): number {
     return this.#set.size;
   }
 
-  /** Goes to the member bytes[start, end); false when it is not there. */
+  /** Moves to the member bytes[start, end). Returns false if it does not exist. */
   find(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#set.find(bytes, start, end);
   }
 
-  /** The member's score in the one of this record, NaN when absent. Neither opens it nor moves the position. */
+  /** Returns the member's score in the sorted set of this record, or NaN. Does not open that set or move the cursor. */
   scoreIn(record: number, bytes: Uint8Array, start: number, end: number): number {
     return this.#set.scoreIn(this.#store.records.rootOf(record), bytes, start, end);
   }
 
-  /** How many members stand before this one; -1 when it is not there. */
+  /** Returns the member's zero-based ascending rank, or -1 if it does not exist. */
   rankOf(bytes: Uint8Array, start: number, end: number): number {
     return this.#set.rankOf(bytes, start, end);
   }
 
-  /** Goes to the member of this ascending rank (from 0); false when there is none. */
+  /** Moves to the member with this zero-based ascending rank. Returns false if there is none. */
   seek(rank: number): boolean {
     return this.#set.seek(rank);
   }
 
-  /** So many members will be read from here on, upwards or down: they are fetched side by side. Changes nothing. */
+  /** Prefetches the next `count` members, in ascending or reverse order. Changes nothing. */
   expect(count: number, reverse: boolean): void {
     this.#set.expect(count, reverse);
   }
 
-  /** Goes to the next higher member. */
+  /** Moves to the next higher member. */
   next(): boolean {
     return this.#set.next();
   }
 
-  /** Goes to the next lower member. */
+  /** Moves to the next lower member. */
   previous(): boolean {
     return this.#set.previous();
   }
 
-  /** Members with a lower, or with `inclusive` not higher, score: the rank where a range starts or ends. */
+  /**
+   * Counts the members with a lower score, or also an equal one if `inclusive`. This is the rank of a range boundary.
+   */
   countBelow(score: number, inclusive: boolean): number {
     return this.#set.countBelow(score, inclusive);
   }
 
-  /** The same by the bytes of members, which is only meant when all scores are equal. */
+  /** Like {@link countBelow}, but compares member bytes. It is meaningful only if all scores are equal. */
   countBelowMember(bytes: Uint8Array, start: number, end: number, inclusive: boolean): number {
     return this.#set.countBelowMember(bytes, start, end, inclusive);
   }
 
-  /** Goes to some member, nearly uniformly. */
+  /** Moves to a random member, chosen almost uniformly. */
   random(random: Prng): boolean {
     return this.#set.random(random);
   }
 
-  /** A step of a walk (ZSCAN): goes to about `count` members and calls `visit` at each; the next cursor. */
+  /** Runs one ZSCAN step: moves to about `count` members, calls `visit` at each, and returns the next cursor. */
   scan(cursor: number, count: number, visit: () => void): number {
     return this.#set.scan(cursor, count, visit);
   }
 
-  /** Gives a member of the key, which is a sorted set or not there, this score. */
+  /** Adds a member or updates its score. The key must be a sorted set or absent. */
   add(
     key: Uint8Array,
     keyStart: number,
@@ -134,7 +137,7 @@ export class SortedSets {
     return outcome;
   }
 
-  /** Removes a member, and the key with its last one; false when it is not there. */
+  /** Removes a member, and the key with its last member. Returns false if the member does not exist. */
   remove(
     key: Uint8Array,
     keyStart: number,

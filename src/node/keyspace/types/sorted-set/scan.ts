@@ -3,10 +3,10 @@ import { invariant } from '#base/invariant.ts';
 import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
 
-/** Handed out in the order of ranks. */
+/** Emits a sorted set in rank order. */
 export class OpenSortedSet extends MarkedValue {
   readonly #set: SortedSet;
-  /** All of a lower rank have been handed out. */
+  /** All members with a lower rank have been emitted. */
   #rank = 0;
 
   constructor(opening: Opening) {
@@ -26,13 +26,13 @@ export class OpenSortedSet extends MarkedValue {
       this.#rank++;
       more = set.next();
     }
-    invariant(more || this.left === 0, 'a pass over a sorted set comes to each member');
+    invariant(more || this.left === 0, 'a pass over a sorted set reaches every member');
   }
 
   override beforeElement(bytes: Uint8Array, start: number, end: number): void {
     this.#set.open(this.address);
     const toHandOut = this.#set.passMember(bytes, start, end);
-    // if it goes, all after it have a lower rank
+    // If the member is removed, the ranks of all later members decrease by one.
     if (this.#rank > 0) this.#rank--;
     if (toHandOut) this.#handOut();
   }

@@ -1,12 +1,13 @@
 /**
- * Streams as commands see them: entries in the order of their ids. Groups are the matter of groups.ts.
+ * The type API through which commands read and change the entries of streams, which are ordered by ID. Consumer groups
+ * are in groups.ts.
  *
- * Reading is about the stream that `Keyspace.find` went to last, or `open` did; `id`, `field` and `value` are a
- * position, valid until the next change of anything. A change takes the key, records the effect, raises the hazard, and
- * leaves the changed stream open. A stream without entries stays.
+ * Reads apply to the open stream, which `Keyspace.find` or `open` selected last. `id`, `field` and `value` describe the
+ * current entry and are valid until the next change to any value. A change takes the key, records the effect, raises
+ * the hazard, and leaves the changed stream open. A stream without entries is not deleted.
  *
- * Ids that are given are read before the method returns; ids that are properties are set anew when another stream is
- * opened, or this one is changed: copy what is to stay (`StreamId.copyFrom`).
+ * IDs that are passed as arguments are not retained. ID properties are overwritten when another stream is opened or
+ * this one changes, so copy an ID to keep it (`StreamId.copyFrom`).
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -21,34 +22,34 @@ import { TYPE_STREAM } from '#node/keyspace/record.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { streamScanAt } from './scan.ts';
 
-/** Up to where a stream is trimmed. */
+/** The threshold to which a stream is trimmed. */
 export type TrimLimit =
-  /** Entries that stay at most. */
+  /** The maximum number of entries to keep. */
   | { readonly maxLength: number }
-  /** The lowest id that stays. */
+  /** The lowest ID to keep. */
   | { readonly minId: StreamId };
 
 const ID_BYTES = 16;
-/** Where an entry that is given begins: its count of fields stands before, as long as it is. */
+/** Offset of a new entry's fields in the buffer. The variable-length field count is written directly before it. */
 const CONTENT = 8;
-/** When more entries go at once, their batch cannot be undone. */
+/** Removing more entries at once makes the batch not undoable. */
 const MOST_KEPT_ENTRIES = 1000;
 
 export class Streams {
-  /** The highest id that an entry of the open stream had, or that was set. */
+  /** The highest ID that was ever added to the open stream, or the one that XSETID set. */
   readonly lastId: StreamId;
-  /** The highest id that was deleted by itself, not by trimming. */
+  /** The highest ID that was deleted with XDEL, as opposed to trimming. */
   readonly maxDeletedId: StreamId;
-  /** The entry gone to. */
+  /** The ID of the current entry. */
   readonly id: StreamId;
-  /** Where {@link nextField} stands. */
+  /** The current field and value; see {@link nextField}. */
   readonly field: ByteRange;
   readonly value: ByteRange;
 
   readonly #store: TypeStore;
   readonly #stream: Stream;
   readonly #entries: StreamEntries;
-  /** The entry that was begun; or one that goes, while it is noted. */
+  /** A buffer for the entry that is being built, or for a deleted entry while its undo row is written. */
   readonly #content = new ByteWriter(1024);
   #strings = 0;
   readonly #last = new StreamId();
@@ -66,69 +67,69 @@ export class Streams {
     this.value = stream.entries.value;
   }
 
-  /** Reading is about the stream of this record (`Keyspace.found`) from now on. */
+  /** Opens the stream of this record (`Keyspace.found`) for reading. */
   open(record: number): void {
     this.#stream.open(this.#store.records.rootOf(record));
   }
 
-  /** Entries of the open stream. */
+  /** Number of entries in the open stream. */
   get length(): number {
     return this.#stream.length;
   }
 
-  /** Entries that were ever added to it. */
+  /** Number of entries that were ever added to it. */
   get entriesAdded(): number {
     return this.#stream.entriesAdded;
   }
 
-  /** The nodes that hold its entries: what `~` trims whole. */
+  /** Number of nodes that hold its entries. Approximate trimming (`~`) removes only whole nodes. */
   get nodeCount(): number {
     return this.#stream.nodeCount;
   }
 
-  /** How many nodes Redis' index of these would have. */
+  /** Number of nodes that Redis' radix tree would have for this stream. */
   get radixNodeCount(): number {
     return this.#stream.radixNodeCount;
   }
 
   // Entries of the open stream.
 
-  /** How many fields the entry gone to has. */
+  /** Number of fields in the current entry. */
   get fieldCount(): number {
     return this.#entries.fieldCount;
   }
 
-  /** Goes to the entry that has this id; false when there is none. */
+  /** Moves to the entry with this ID. Returns false if there is none. */
   find(id: StreamId): boolean {
     return this.#entries.find(id);
   }
 
-  /** Goes to the first entry that has this id or a higher one; false when there is none. */
+  /** Moves to the first entry with this ID or a higher one. Returns false if there is none. */
   seek(id: StreamId): boolean {
     return this.#entries.seek(id);
   }
 
-  /** Goes to the last entry that has this id or a lower one; false when there is none. */
+  /** Moves to the last entry with this ID or a lower one. Returns false if there is none. */
   seekBack(id: StreamId): boolean {
     return this.#entries.seekBack(id);
   }
 
-  /** Goes to the entry with the next higher id. */
+  /** Moves to the entry with the next higher ID. */
   next(): boolean {
     return this.#entries.next();
   }
 
-  /** Goes to the entry with the next lower id. */
+  /** Moves to the entry with the next lower ID. */
   previous(): boolean {
     return this.#entries.previous();
   }
 
-  /** Goes to the next field of the entry gone to, the first at first; false when it has no more. */
+  /** Moves to the next field of the current entry, starting with the first. Returns false after the last. */
   nextField(): boolean {
     return this.#entries.nextField();
   }
 
-  /** Entries from one id to another, both inclusive, but never more than `most`. It leaves the entry gone to. */
+  /** Counts the entries from `from` to `to` inclusive, up to `most`. This moves the cursor. */
   countBetween(from: StreamId, to: StreamId, most: number): number {
     const entries = this.#entries;
     let count = 0;
@@ -142,7 +143,7 @@ export class Streams {
 
   // Changes.
 
-  /** A new entry begins, of which the fields and values follow in turn; {@link append} adds it. */
+  /** Starts a new entry. Add its fields and values alternately, and then call {@link append}. */
   beginEntry(): void {
     this.#content.clear();
     this.#content.float64(0);
@@ -159,8 +160,8 @@ export class Streams {
   }
 
   /**
-   * Adds the entry that was begun to the key, which is a stream or not there.
-   * @param id is higher than {@link lastId}, or than 0-0 when the key is not there.
+   * Adds the entry that was built to the key, which must be a stream or absent.
+   * @param id must be higher than {@link lastId}, or than 0-0 if the key does not exist.
    */
   append(key: Uint8Array, keyStart: number, keyEnd: number, id: StreamId): void {
     const { bytes, length } = this.#content;
@@ -170,7 +171,7 @@ export class Streams {
     this.add(key, keyStart, keyEnd, id, bytes, start, length);
   }
 
-  /** The same with the entry's content (node/data/stream/entries.ts). */
+  /** Like {@link append}, with the entry's encoded content (node/data/stream/entries.ts). */
   add(
     key: Uint8Array,
     keyStart: number,
@@ -201,7 +202,7 @@ export class Streams {
     store.recorder.bytes(content, start, end);
   }
 
-  /** Deletes one entry (XDEL) of the key, a stream; false when it is not there. */
+  /** Deletes one entry of a stream (XDEL). Returns false if the entry does not exist. */
   delete(key: Uint8Array, keyStart: number, keyEnd: number, id: StreamId): boolean {
     const store = this.#store;
     const stream = this.#stream;
@@ -227,9 +228,9 @@ export class Streams {
   }
 
   /**
-   * Deletes the lowest entries of the key, a stream; returns how many.
-   * @param exactly false: only whole nodes, as Redis does for `~`
-   * @param mostDeleted what is deleted at most, in whole nodes (LIMIT); 0 for no such limit
+   * Deletes the entries with the lowest IDs from a stream, and returns their number.
+   * @param exactly if false, deletes only whole nodes, as Redis does for `~`.
+   * @param mostDeleted the maximum number of entries to delete, in whole nodes (LIMIT); 0 for no limit.
    */
   trim(
     key: Uint8Array,
@@ -251,7 +252,7 @@ export class Streams {
     return count;
   }
 
-  /** Deletes the `count` lowest entries of the key, which are there. */
+  /** Deletes the `count` entries with the lowest IDs, which must exist. */
   removeFirst(key: Uint8Array, keyStart: number, keyEnd: number, count: number): void {
     const store = this.#store;
     const stream = this.#stream;
@@ -265,7 +266,7 @@ export class Streams {
     store.recorder.integer(count);
   }
 
-  /** Sets what a stream knows of itself (XSETID); the key becomes an empty stream when it is not there. */
+  /** Sets the stream's metadata (XSETID). Creates an empty stream if the key does not exist. */
   setIds(
     key: Uint8Array,
     keyStart: number,
@@ -278,7 +279,7 @@ export class Streams {
     const stream = this.#stream;
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_STREAM);
     this.#last.copyFrom(lastId);
-    // what is given may be the stream's own, which opening it sets
+    // The arguments may be the stream's own ID objects, which opening it overwrites.
     this.#deleted.copyFrom(maxDeletedId);
     stream.open(root);
     if (store.keeping) this.#keepIds(key, keyStart, keyEnd);
@@ -290,9 +291,9 @@ export class Streams {
     store.recorder.view(stream.maxDeletedId.view, 0, ID_BYTES);
   }
 
-  // For the undo log: the key is there, and nothing is recorded.
+  // The following methods apply undo rows: the key exists, and no effect is recorded.
 
-  /** The last entry was not added; the last id was this. */
+  /** Removes the entry that was added last and restores the previous last ID. */
   unadd(key: Uint8Array, keyStart: number, keyEnd: number, lastId: StreamId): void {
     const store = this.#store;
     const stream = this.#stream;
@@ -303,7 +304,7 @@ export class Streams {
     store.changedKey();
   }
 
-  /** An entry is there again. */
+  /** Restores a deleted entry. */
   putBack(
     key: Uint8Array,
     keyStart: number,
@@ -329,7 +330,7 @@ export class Streams {
     undo.end();
   }
 
-  /** Notes the entry gone to, which is deleted next. */
+  /** Writes the undo row for the current entry, which is about to be deleted. */
   #keepEntry(key: Uint8Array, keyStart: number, keyEnd: number): void {
     const { undo } = this.#store;
     const kept = this.#content;
@@ -341,7 +342,10 @@ export class Streams {
     undo.end();
   }
 
-  /** What is undone last is noted first: the entries are put back from the lowest on. */
+  /**
+   * Writes the undo rows for the first `count` entries, highest ID first. Undo runs in reverse, so it restores the
+   * lowest first.
+   */
   #keepFirst(key: Uint8Array, keyStart: number, keyEnd: number, count: number): void {
     if (count > MOST_KEPT_ENTRIES) {
       this.#store.undo.giveUp();

@@ -1,6 +1,6 @@
 /**
- * Copies a large stream: its entries in the order of ids, and at last, in one go, its groups with what is pending
- * there, which change all the time.
+ * Copies a large stream for a slot migration. Its entries are copied first, in ID order. Its groups and their pending
+ * entries change constantly, so they are copied last and in one step.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { viewOf } from '#base/copy.ts';
@@ -16,7 +16,7 @@ import { recordPart } from './part-effects.ts';
 
 export class CopiedStream extends PartCopy {
   readonly #parts = new StreamPartWriter();
-  /** How many entries the copy has. All below `#next` were copied, those that are gone included. */
+  /** Number of entries in the copy. All entries below `#next` were copied, including any that were deleted since. */
   #count = 0;
   readonly #next = new StreamId();
   readonly #id = new StreamId();
@@ -31,7 +31,7 @@ export class CopiedStream extends PartCopy {
       this.#next.copyFrom(entries.id);
       elements.addPart(this.#parts.entry(stream));
       this.#count++;
-      // there is none after the highest id
+      // No entry can follow the highest possible ID.
       more = this.#next.increment() && entries.next();
     }
     this.#copyRest();
@@ -64,7 +64,7 @@ export class CopiedStream extends PartCopy {
         this.#count--;
       }
     }
-    // new entries come after all others, and the rest is not copied yet
+    // Other effects need no forwarding: new entries follow all copied ones, and groups and metadata are not copied yet.
     return effect.op in STREAM_EFFECTS;
   }
 

@@ -1,15 +1,17 @@
 /**
- * The groups of streams, their consumers, and the pending entries: those that were delivered and not acknowledged.
+ * The type API for the consumer groups of streams, their consumers, and their pending entries (delivered but not
+ * acknowledged).
  *
- * Reading is about the open stream (api.ts), the group in it that was gone to, and the consumer in that. Going to
- * another stream leaves the group, going to another group leaves the consumer. Names are positions, valid until the
- * next change of anything; after a change stream, group and consumer are open as before, but no pending entry.
+ * Reads apply to the open stream (api.ts), its current group, and that group's current consumer. Opening another stream
+ * deselects the group, and moving to another group deselects the consumer. Names point into the arena and are valid
+ * until the next change to any value. After a change, the stream, group and consumer are still selected, but no pending
+ * entry is.
  *
- * A change takes the key, which is the open stream, and is about the group, or consumer, that was gone to.
+ * A change takes the key of the open stream and applies to the current group or consumer.
  *
- * When a consumer was seen, and when it last got something, is known to this member alone: it is in no log, snapshot or
- * digest, so asking for entries that are not there writes nothing. A member that has not seen a consumer says that it
- * saw it when it learnt of it.
+ * A consumer's seen time and active time are local to this member. They are not in the log, snapshots or digests, so a
+ * read that finds no entries writes nothing. A member that has not seen a consumer reports the time at which it learned
+ * of it.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import type { ConsumerGroups } from '#node/data/stream/consumer-groups.ts';
@@ -23,16 +25,16 @@ import { entriesReadAfter, lagOf } from './lag.ts';
 import { streamScanAt } from './scan.ts';
 
 const ID_BYTES = 16;
-/** When more pending entries go at once, their batch cannot be undone. */
+/** Removing more pending entries at once makes the batch not undoable. */
 const MOST_KEPT_PENDING = 1000;
 
 export class StreamGroups {
-  // Of the group gone to.
+  // The current group.
   readonly name: ByteRange;
   readonly lastDeliveredId: StreamId;
-  // Of the consumer gone to.
+  // The current consumer.
   readonly consumerName: ByteRange;
-  // Of the pending entry gone to.
+  // The current pending entry.
   readonly pendingId: StreamId;
 
   readonly #store: TypeStore;
@@ -61,7 +63,7 @@ export class StreamGroups {
     return this.#groups.count;
   }
 
-  /** Goes to the group of this name; false when there is none. */
+  /** Moves to the group with this name. Returns false if there is none. */
   find(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#groups.find(bytes, start, end);
   }
@@ -74,12 +76,12 @@ export class StreamGroups {
     return this.#groups.next();
   }
 
-  /** How many of all entries ever added the group has read; -1 if that cannot be told. */
+  /** How many of all entries ever added the group has read; -1 if unknown. */
   get entriesRead(): number {
     return this.#groups.entriesRead;
   }
 
-  /** Entries that the group has still to read; NaN if that cannot be told. It leaves the entry gone to. */
+  /** Number of entries that the group has not read yet; NaN if unknown. This moves the entry cursor. */
   get lag(): number {
     return lagOf(this.#stream);
   }
@@ -93,7 +95,7 @@ export class StreamGroups {
     return this.#groups.consumerCount;
   }
 
-  // Consumers of the group gone to, in the order of their names.
+  // Consumers of the current group, in the order of their names.
 
   findConsumer(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#groups.findConsumer(bytes, start, end);
@@ -113,31 +115,32 @@ export class StreamGroups {
 
   /** Milliseconds since the epoch. */
   get seenAtMs(): number {
-    // it came with a snapshot
+    // The consumer was loaded from a snapshot.
     if (this.#groups.seenAtMs === 0) this.#groups.setSeen(this.#store.nowMs);
     return this.#groups.seenAtMs;
   }
 
-  /** When the consumer last got an entry; -1 for never. */
+  /** The time at which the consumer last received an entry; -1 for never. */
   get activeAtMs(): number {
     return this.#groups.activeAtMs;
   }
 
-  /** The consumer has asked for something now; nothing is logged. */
+  /** Updates the consumer's seen time. Nothing is logged. */
   sawConsumer(nowMs: number): void {
     this.#groups.setSeen(nowMs);
   }
 
-  /** The consumer has got something now; nothing is logged. {@link deliver} and {@link give} say it themselves. */
+  /** Updates the consumer's active time. Nothing is logged. {@link deliver} and {@link give} update it themselves. */
   servedConsumer(nowMs: number): void {
     this.#groups.setActive(nowMs);
   }
 
-  // Pending entries, in the order of their ids.
+  // Pending entries, in ID order.
 
   /**
-   * Goes to the first pending entry that has this id or a higher one; false when there is none.
-   * @param ofConsumer only those of the consumer gone to, here and in {@link nextPending}; else of the whole group
+   * Moves to the first pending entry with this ID or a higher one. Returns false if there is none.
+   * @param ofConsumer if true, this call and {@link nextPending} visit only the current consumer's entries, and not the
+   *   whole group's.
    */
   seekPending(id: StreamId, ofConsumer: boolean): boolean {
     const groups = this.#groups;
@@ -149,12 +152,12 @@ export class StreamGroups {
     return this.#pending.next(this.#ofConsumer);
   }
 
-  /** Goes to the last pending entry of the group, which has some. */
+  /** Moves to the group's last pending entry, which must exist. */
   seekLastPending(): void {
     this.#pending.seekLast();
   }
 
-  /** Whose the pending entry is; the consumer gone to stays another. */
+  /** The name of the consumer that owns the current pending entry. This does not change the current consumer. */
   get ownerName(): ByteRange {
     this.#groups.showOwner(this.#owner);
     return this.#owner;
@@ -171,8 +174,8 @@ export class StreamGroups {
   // Changes.
 
   /**
-   * Makes a group and goes to it; false when there is one of this name. The key becomes an empty stream when it is not
-   * there (MKSTREAM).
+   * Creates a group and moves to it. Returns false if the name is taken. Creates an empty stream if the key does not
+   * exist (MKSTREAM).
    */
   create(
     key: Uint8Array,
@@ -186,7 +189,7 @@ export class StreamGroups {
   ): boolean {
     const store = this.#store;
     const groups = this.#groups;
-    // it may be the open stream's own
+    // The argument may be one of the open stream's own ID objects.
     this.#id.copyFrom(lastDeliveredId);
     const old = store.locateRoot(key, keyStart, keyEnd);
     if (old !== 0) {
@@ -205,19 +208,19 @@ export class StreamGroups {
     return true;
   }
 
-  /** Deletes the group with all that is in it. */
+  /** Deletes the current group with its consumers and pending entries. */
   destroy(key: Uint8Array, keyStart: number, keyEnd: number): void {
     const store = this.#store;
     const groups = this.#groups;
     const root = this.#begin(key, keyStart, keyEnd);
     if (store.large.any) streamScanAt(store.large, root)?.beforeGroup(groups.name);
     if (store.keeping) this.#keepWhole(key, keyStart, keyEnd);
-    // who waits for entries of this group is told
+    // `changed` wakes the clients that are blocked on this group.
     if (store.changed(root)) this.#record(EFFECT.streamGroupDelete, key, keyStart, keyEnd);
     groups.destroy();
   }
 
-  /** Sets from where on the group reads. */
+  /** Sets the group's last delivered ID and its count of read entries. */
   setId(
     key: Uint8Array,
     keyStart: number,
@@ -232,7 +235,7 @@ export class StreamGroups {
     this.#recordGroup(key, keyStart, keyEnd, store.changedAside(root));
   }
 
-  /** Makes a consumer and goes to it; false, and goes to it, when there is one of this name. */
+  /** Moves to the consumer with this name, creating it if needed. Returns false if it already existed. */
   createConsumer(
     key: Uint8Array,
     keyStart: number,
@@ -258,7 +261,7 @@ export class StreamGroups {
     return true;
   }
 
-  /** Deletes the consumer and its pending entries; returns how many these were. */
+  /** Deletes the current consumer and its pending entries. Returns the number of those entries. */
   deleteConsumer(key: Uint8Array, keyStart: number, keyEnd: number): number {
     const store = this.#store;
     const groups = this.#groups;
@@ -283,9 +286,10 @@ export class StreamGroups {
   }
 
   /**
-   * The consumer gets the next `count` entries after {@link lastDeliveredId}, which are there: they become its pending
-   * entries, even if they are pending already, and the group has read them. Read them before.
-   * @param acknowledged they do not become pending (NOACK)
+   * Delivers to the current consumer the next `count` entries after {@link lastDeliveredId}, which must exist. They
+   * become its pending entries, even if they are already pending, and the group advances past them. Read the entries
+   * before this call.
+   * @param acknowledged if true, they do not become pending (NOACK).
    */
   deliver(
     key: Uint8Array,
@@ -299,7 +303,7 @@ export class StreamGroups {
     this.deliverNext(key, keyStart, keyEnd, count, acknowledged, nowMs, entriesRead);
   }
 
-  /** The same, when it is known how many entries the group has read then. */
+  /** Like {@link deliver}, with the group's resulting count of read entries given by the caller. */
   deliverNext(
     key: Uint8Array,
     keyStart: number,
@@ -347,8 +351,8 @@ export class StreamGroups {
   }
 
   /**
-   * The entry `id` is pending at the consumer from now on, whoever had it, with this time and count (XCLAIM, and
-   * XREADGROUP of what a consumer has already).
+   * Makes the entry `id` pending for the current consumer, with this delivery time and count, replacing any previous
+   * owner. Used by XCLAIM, and by XREADGROUP when a consumer rereads its own pending entries.
    */
   give(
     key: Uint8Array,
@@ -360,7 +364,7 @@ export class StreamGroups {
   ): void {
     const store = this.#store;
     const groups = this.#groups;
-    // it may be that of the pending entry gone to
+    // The argument may be the ID object of the current pending entry.
     this.#id.copyFrom(id);
     const given = this.#id;
     const root = this.#begin(key, keyStart, keyEnd);
@@ -380,7 +384,7 @@ export class StreamGroups {
     recorder.integer(deliveryCount);
   }
 
-  /** The entry is pending no more; false when it was not. */
+  /** Removes the entry from the group's pending entries. Returns false if it was not pending. */
   acknowledge(key: Uint8Array, keyStart: number, keyEnd: number, id: StreamId): boolean {
     const store = this.#store;
     const groups = this.#groups;
@@ -396,7 +400,7 @@ export class StreamGroups {
     return true;
   }
 
-  /** For the undo log: what {@link deliver} did of the last `count` entries is taken back. */
+  /** Applies an undo row: reverts the last {@link deliver} of `count` entries. */
   undeliver(
     key: Uint8Array,
     keyStart: number,
@@ -418,7 +422,10 @@ export class StreamGroups {
     this.#store.changedKey();
   }
 
-  /** Makes an entry pending at the consumer; true when it was not pending, else what it was is noted for an undo. */
+  /**
+   * Makes an entry pending for the current consumer. Returns true if it was not pending; otherwise writes an undo row
+   * for its old state.
+   */
   #give(
     key: Uint8Array,
     keyStart: number,
@@ -437,12 +444,12 @@ export class StreamGroups {
     return false;
   }
 
-  /** The open stream, which the key is, is about to change; its root. */
+  /** Prepares a change to the open stream, which must be the key's value. Returns its root. */
   #begin(key: Uint8Array, keyStart: number, keyEnd: number): number {
     return this.#store.openForChange(key, keyStart, keyEnd, TYPE_STREAM);
   }
 
-  // Effects: their operands up to the group, or the consumer.
+  // These methods start an effect and write its operands up to the group or the consumer.
 
   #record(op: number, key: Uint8Array, keyStart: number, keyEnd: number): void {
     const { name } = this.#groups;
@@ -485,7 +492,7 @@ export class StreamGroups {
     this.#store.undo.end();
   }
 
-  /** Notes the pending entry gone to. */
+  /** Writes the undo row for the current pending entry. */
   #keepGiven(key: Uint8Array, keyStart: number, keyEnd: number): void {
     const { undo } = this.#store;
     const pending = this.#pending;
@@ -513,7 +520,7 @@ export class StreamGroups {
     for (; more; more = pending.next(consumer)) this.#keepGiven(key, keyStart, keyEnd);
   }
 
-  /** Notes the group with all that is in it; what is undone last is noted first. */
+  /** Writes the undo rows for a whole group, in the reverse of the order in which they are applied. */
   #keepWhole(key: Uint8Array, keyStart: number, keyEnd: number): void {
     const groups = this.#groups;
     this.#keepPending(key, keyStart, keyEnd, ANY_CONSUMER, groups.pendingCount);

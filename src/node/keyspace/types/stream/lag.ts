@@ -1,16 +1,16 @@
 /**
- * How much of a stream a group has read. That is counted along as long as nothing was deleted from the middle; from
- * then on it can only be told at the ends of the stream, as in Redis.
+ * Computes a consumer group's lag and its count of read entries. The count is maintained incrementally as long as no
+ * entry was deleted from the middle of the stream. After that it is known only at the ends of the stream, as in Redis.
  */
 import type { Stream } from '#node/data/stream/stream.ts';
 import { LOWEST, StreamId } from '#node/data/stream/id.ts';
 
-/** It cannot be told. */
+/** The count of read entries cannot be determined. */
 const UNKNOWN = -1;
 
 const id = new StreamId();
 
-/** What the group gone to has still to read; NaN if that cannot be told. XGROUP may have made it negative. */
+/** Returns how many entries the current group has not read yet, or NaN if unknown. XGROUP can make it negative. */
 export function lagOf(stream: Stream): number {
   const { groups, entriesAdded } = stream;
   if (entriesAdded === 0) return 0;
@@ -22,7 +22,7 @@ export function lagOf(stream: Stream): number {
   return read === UNKNOWN ? Number.NaN : entriesAdded - read;
 }
 
-/** How many entries the group gone to has read when it has got the next `count`. */
+/** Returns the current group's count of read entries after the next `count` entries are delivered. */
 export function entriesReadAfter(stream: Stream, count: number): number {
   const { groups, entries } = stream;
   let read = groups.entriesRead;
@@ -40,15 +40,15 @@ export function entriesReadAfter(stream: Stream, count: number): number {
   return read;
 }
 
-/** Has an entry of this id or a higher one been deleted by itself? */
+/** True if XDEL has left a gap at this ID or a higher one. */
 function hasGapsFrom(stream: Stream, from: StreamId): boolean {
   const { maxDeletedId, entries } = stream;
   if (maxDeletedId.isLowest || from.compare(maxDeletedId) > 0) return false;
-  // what was deleted before the first entry left no gap
+  // A deletion before the first entry leaves no gap.
   return entries.seek(LOWEST) && entries.id.compare(maxDeletedId) <= 0;
 }
 
-/** How many entries were ever added up to this id. */
+/** Returns how many entries were ever added up to this ID, or `UNKNOWN`. */
 function entriesUpTo(stream: Stream, to: StreamId): number {
   const { entriesAdded, length, maxDeletedId, entries } = stream;
   if (entriesAdded === 0) return 0;

@@ -1,4 +1,4 @@
-/** Records what makes a stream of its parts (node/data/stream/parts.ts): the effect that adds each to its key. */
+/** Converts each serialized part of a stream (node/data/stream/parts.ts) into the effect that adds it to a key. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { unreachable } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
@@ -16,7 +16,9 @@ const EFFECTS: readonly number[] = [
 
 const names = new LebReader();
 
-/** Names and numbers stand in a part as they do in an effect; ids have their length before them in an effect alone. */
+/**
+ * Names and numbers have the same encoding in a part and in an effect. Only an effect prefixes IDs with their length.
+ */
 export function recordPart(
   recorder: EffectWriter,
   key: Uint8Array,
@@ -55,7 +57,7 @@ export function recordPart(
   writer.view(view, at + ID_BYTES, end);
 }
 
-/** Where so many byte strings from `at` on end. */
+/** Returns the offset after `count` byte strings that start at `at`. */
 function endOfNames(bytes: Uint8Array, at: number, count: number): number {
   names.bytes = bytes;
   names.at = at;

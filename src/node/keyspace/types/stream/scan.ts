@@ -9,21 +9,21 @@ import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';
 import type { Stream } from '#node/data/stream/stream.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
 
-/** What is to be handed out of something that is in the order of ids: from one to another. */
+/** The range of IDs that remain to be emitted, for entries or for a group's pending entries. */
 class Stretch {
   readonly from = new StreamId();
   readonly to = new StreamId();
   isDone = false;
-  /** Ids between them that have come, or were handed out because they changed. */
+  /** IDs in the range to skip: they were added during the scan, or emitted early because they changed. */
   readonly others = new Set<string>();
 
-  /** Is this id still to be handed out, if it is there? */
+  /** True if the entry with this ID, if it exists, remains to be emitted. */
   covers(id: StreamId): boolean {
     if (this.isDone || id.compare(this.from) < 0 || id.compare(this.to) > 0) return false;
     return this.others.size === 0 || !this.others.has(id.toString());
   }
 
-  /** All up to this id have been handed out. */
+  /** Marks all IDs up to this one as emitted. */
   handedOutTo(id: StreamId): void {
     this.from.copyFrom(id);
     if (!this.from.increment()) this.isDone = true;
@@ -36,8 +36,8 @@ interface OpenGroup {
 }
 
 /**
- * Handed out in the order of ids, the pending entries of each group before the entries. What is no entry is copied at
- * first: it is little, and changes all the time.
+ * Emits a stream in ID order: the pending entries of each group, and then the entries. Metadata, groups and consumers
+ * are copied at the start, because they are small and change constantly.
  */
 export class OpenStream extends OpenValue {
   readonly #stream: Stream;
@@ -75,10 +75,10 @@ export class OpenStream extends OpenValue {
     for (const group of this.#groups) if (this.cost < limit) this.#slicePending(group, limit);
     if (this.cost < limit) this.#sliceEntries(limit);
     const isThrough = this.#entries.isDone && this.#groups.every(({ pending }) => pending.isDone);
-    invariant(!isThrough || this.left === 0, 'each part of a stream is handed out once');
+    invariant(!isThrough || this.left === 0, 'each part of a stream is emitted exactly once');
   }
 
-  /** The entry of this id goes, or comes. */
+  /** Called before the entry with this ID is deleted or added. */
   beforeEntry(id: StreamId): void {
     const stretch = this.#entries;
     if (!stretch.covers(id)) return;
@@ -89,7 +89,7 @@ export class OpenStream extends OpenValue {
     stretch.others.add(id.toString());
   }
 
-  /** The first `count` entries go. */
+  /** Called before the first `count` entries are deleted. */
   beforeFirst(count: number): void {
     const stretch = this.#entries;
     const { entries } = this.#stream;
@@ -105,7 +105,7 @@ export class OpenStream extends OpenValue {
     }
   }
 
-  /** The pending entry of this id, in the group of this name, changes, comes or goes. */
+  /** Called before the pending entry with this ID in the named group is added, changed or removed. */
   beforePending(name: ByteRange, id: StreamId): void {
     const group = this.#groupOf(name);
     if (group === undefined || !group.pending.covers(id)) return;
@@ -117,7 +117,7 @@ export class OpenStream extends OpenValue {
     group.pending.others.add(id.toString());
   }
 
-  /** The group of this name goes. */
+  /** Called before the named group is deleted. */
   beforeGroup(name: ByteRange): void {
     const group = this.#groupOf(name);
     if (group === undefined) return;

@@ -3,7 +3,7 @@ import { CHUNK_BYTES } from '#node/data/arena-chunks.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 
 test.each([-24, 24])(
-  'a new string has zeros before what is written, at a chunk and %i bytes',
+  'a new string is zero-filled up to the write offset, at a length of one chunk plus %i bytes',
   (more) => {
     const length = CHUNK_BYTES + more;
     const [fresh, used] = [new Driver('replica'), new Driver('replica')];

@@ -1,9 +1,8 @@
 /**
- * Changing strings: setting them whole, and writing into them. A string lies in its key's record, so it is written
- * in place when the block is about as large as a new one would be, and moved when not.
+ * The type API that sets strings and writes into them. A string is stored in its key's record. It is overwritten in
+ * place if the block has about the right size, and reallocated otherwise.
  *
- * A string that grows gets half as much again, so that appending piece by piece copies each byte a bounded number
- * of times.
+ * A growing string gets 50% extra capacity, so repeated appends copy each byte a bounded number of times on average.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
@@ -22,9 +21,9 @@ import {
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { beforeBytes } from './scan.ts';
 
-/** A longer value is not copied for an undo: its record is kept. */
+/** A longer value is not copied into an undo row; its record is kept instead. */
 const MOST_COPIED_VALUE = 256;
-/** A block may be this much larger than needed, or an eighth. */
+/** A block is reused if it exceeds the needed size by at most this many bytes, or by an eighth. */
 const SPARE_BYTES = 16;
 
 export class Strings {
@@ -34,7 +33,10 @@ export class Strings {
     this.#store = store;
   }
 
-  /** The key becomes the string value[valueStart, valueEnd), whatever it was, with this expiry (0: none). */
+  /**
+   * Sets the key to the string value[valueStart, valueEnd) with this expiry (0 for none), replacing a value of any
+   * type.
+   */
   set(
     key: Uint8Array,
     keyStart: number,
@@ -77,8 +79,8 @@ export class Strings {
   }
 
   /**
-   * Writes value[valueStart, valueEnd) at `offset` into the key, which is a string or not there; what is missing
-   * up to `offset` becomes zeros. Its expiry stays. Returns the string's new length.
+   * Writes value[valueStart, valueEnd) at `offset` into the key, which must be a string or absent. A gap before
+   * `offset` is filled with zeros, and the expiry is kept. Returns the string's new length.
    */
   overwrite(
     key: Uint8Array,
@@ -97,7 +99,7 @@ export class Strings {
     let isZero = false;
     if (store.locate(key, keyStart, keyEnd) === 0) {
       store.insert(store.makeRecord(key, keyStart, keyEnd, TYPE_STRING, STRING_RAW, end, 0));
-      // so large a block is new from the system; touching all its pages would hold everybody up
+      // The arena returns such a large block already zeroed. Touching all its pages would stall other commands.
       isZero = end > CHUNK_BYTES;
       store.keepAbsence(key, keyStart, keyEnd);
     } else {
@@ -124,7 +126,7 @@ export class Strings {
     return length;
   }
 
-  /** Undoes an {@link overwrite}: puts back what was at `offset`, and the length. */
+  /** Undoes an {@link overwrite}: restores the bytes at `offset` and the length. */
   unwrite(
     key: Uint8Array,
     keyStart: number,
@@ -138,7 +140,7 @@ export class Strings {
     const store = this.#store;
     const { arena } = store;
     const record = store.locate(key, keyStart, keyEnd);
-    invariant(record !== 0, 'a string that was written into is there');
+    invariant(record !== 0, 'the string of an undone overwrite exists');
     const chunk = record >>> CHUNK_SHIFT;
     const valueAt = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
     copyBytes(arena.views[chunk], valueAt + offset, viewOf(old), oldStart, oldEnd - oldStart);
@@ -150,7 +152,10 @@ export class Strings {
     return this.#store.arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 3];
   }
 
-  /** May a string of this length be written over the record's value, as it is kept for an undo? */
+  /**
+   * True if a string of this length can overwrite the record's value in place, given the needs of undo and the snapshot
+   * scan.
+   */
   #mayStay(record: number, keyLength: number, length: number): boolean {
     const store = this.#store;
     if (store.records.typeOf(record) !== TYPE_STRING) return false;
@@ -163,7 +168,7 @@ export class Strings {
     return spare >= 0 && (spare <= SPARE_BYTES || spare <= wanted >> 3);
   }
 
-  /** Puts `record` in the place of the one located last, which is kept for an undo or freed. */
+  /** Replaces the record located last with `record`. The old one is kept for undo or freed. */
   #replace(record: number): void {
     const store = this.#store;
     const old = store.record;
@@ -174,7 +179,7 @@ export class Strings {
     else store.discards.releaseRecord(old);
   }
 
-  /** Makes room for a value of `length` bytes in the record located last, and gives it that length. */
+  /** Sets the value length of the record located last, reallocating the record if it is too small. */
   #grow(
     key: Uint8Array,
     keyStart: number,

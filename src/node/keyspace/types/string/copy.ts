@@ -1,4 +1,6 @@
-/** Copies a large string, whose copy has its length from the beginning: so what is written into it is passed on. */
+/**
+ * Copies a large string for a slot migration. The copy gets its full length first, so every overwrite can be forwarded.
+ */
 import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';

@@ -7,7 +7,7 @@ import { CopiedString, StringRecorder } from './copy.ts';
 import { STRING_EFFECTS, StringEffects } from './effects.ts';
 import { OpenString } from './scan.ts';
 
-/** Longest string that Redis keeps in one piece with its header. */
+/** The longest string that Redis encodes as `embstr`. */
 const EMBEDDED_BYTES = 44;
 /** A slot migration copies a longer string in parts. */
 const LONG_STRING_BYTES = 128 * 1024;

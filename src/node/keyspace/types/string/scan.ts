@@ -3,11 +3,11 @@ import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena-chunks.ts';
 import { CHUNK_BYTES, HEADER_BYTES } from '#node/keyspace/record.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
 
-/** Handed out in chunks. */
+/** Emits a string in chunks. */
 export class OpenString extends OpenValue {
-  /** 1 for each chunk that has been handed out. */
+  /** 1 for each chunk that has been emitted. */
   readonly #chunks: Uint8Array;
-  /** All before this chunk have been handed out. */
+  /** All chunks before this one have been emitted. */
   #next = 0;
 
   constructor(opening: Opening) {
