@@ -254,7 +254,7 @@ export class KeyspaceCore {
     return this.store.admitted;
   }
 
-  /** Commits the batches up to and including `index`: ends their hazards and frees their undo data. */
+  /** Commits the batches up to and including `batch`: ends their hazards and frees their undo data. */
   committed(index: number): void {
     this.store.hazards.committed(index);
     this.store.undo.committed(index);

@@ -384,9 +384,9 @@ export class Keyspace extends KeyspaceCore {
 
   /** Deletes all keys. Every key, present or absent, becomes a hazard. */
   flushAll(): void {
-    const places = this.places.known ? this.places.all() : null;
+    const physicalDbs = this.places.known ? this.places.all() : null;
     flushAll(this.store);
-    if (places !== null) this.places.set(places);
+    if (physicalDbs !== null) this.places.set(physicalDbs);
   }
 
   /** Deletes all keys of a database. */
@@ -548,10 +548,10 @@ export class Keyspace extends KeyspaceCore {
     const at = (record & UNIT_MASK) << 1;
     const words = arena.words[chunk];
     const head = words[at];
-    const place = words[at + 1];
+    const heapPosition = words[at + 1];
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
     this.#head = head;
-    this.expiresAtMs = place === 0 ? 0 : index.heap.timeAt(place - 1);
+    this.expiresAtMs = heapPosition === 0 ? 0 : index.heap.timeAt(heapPosition - 1);
     const type = typeOfRecord(arena, record, head);
     if (type === TYPE_STRING) {
       this.value.set(arena.bytes[chunk], arena.views[chunk], valueAt, valueAt + words[at + 3]);

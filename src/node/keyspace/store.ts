@@ -137,9 +137,9 @@ export class Store implements TypeStore {
     return this.#openBatch;
   }
 
-  set openBatch(index: number) {
-    this.#openBatch = index;
-    this.undo.openBatch(index);
+  set openBatch(batch: number) {
+    this.#openBatch = batch;
+    this.undo.openBatch(batch);
   }
 
   /** Invalidates the cached lookup, because the key's bytes or records have moved. */

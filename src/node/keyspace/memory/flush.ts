@@ -220,10 +220,10 @@ function moveExpiries(
   if (from.heap.size === 0) return;
   table.begin(to.rootOf(slot));
   for (let record = table.next(); record !== 0; record = table.next()) {
-    const place = records.heapPlaceOf(record);
-    if (place === 0) continue;
-    const time = from.heap.timeAt(place - 1);
-    from.heap.remove(place - 1);
+    const heapPosition = records.heapPlaceOf(record);
+    if (heapPosition === 0) continue;
+    const time = from.heap.timeAt(heapPosition - 1);
+    from.heap.remove(heapPosition - 1);
     to.heap.insert(record, time);
   }
 }

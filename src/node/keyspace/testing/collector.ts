@@ -89,14 +89,14 @@ export class Collector implements WalkVisitor {
 
   #add(number: number, name: string | number, content: string | number): void {
     const { key, parts, size } = this.#begun[number];
-    invariant(!parts.has(name), `${name} of ${key} is handed out once`);
-    invariant(parts.size < size, `${key} has no more than it had`);
+    invariant(!parts.has(name), `${name} of ${key} is emitted only once`);
+    invariant(parts.size < size, `${key} emits no more parts than its size`);
     parts.set(name, content);
     this.parts++;
   }
 
   #checkNew(key: string): void {
-    invariant(!this.#names.has(key), `${key} is handed out once`);
+    invariant(!this.#names.has(key), `${key} is emitted only once`);
     this.#names.add(key);
   }
 }

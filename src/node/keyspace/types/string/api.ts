@@ -99,7 +99,7 @@ export class Strings {
     let isZero = false;
     if (store.locate(key, keyStart, keyEnd) === 0) {
       store.insert(store.makeRecord(key, keyStart, keyEnd, TYPE_STRING, STRING_RAW, end, 0));
-      // The arena returns such a large block already zeroed. Touching all its pages would stall other commands.
+      // Such a large block is a fresh, zeroed buffer. Touching all its pages would stall other commands.
       isZero = end > CHUNK_BYTES;
       store.keepAbsence(key, keyStart, keyEnd);
     } else {
