@@ -88,7 +88,7 @@ export class AdmittedKeys {
   #search(start: number, end: number): number {
     if (this.#length > 2 * KEPT_KEYS && !this.#isAt(0, start, end)) {
       const pair = (this.#byStart ??= this.#index()).get(start) ?? 0;
-      // an empty key can share its start with the next key
+      // An empty key can share its start with the next key.
       if (this.#isAt(pair, start, end)) return pair;
     }
     for (let pair = 0; pair < this.#length; pair += 2)
