@@ -1,6 +1,6 @@
 /** Runs the keyspace's maintenance and scans as a shard does, for the stall benchmark. */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
+import type { ScanVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 
 const EXPIRED_PER_TURN = 200;
 const FREED_PER_TURN = 256;
@@ -9,7 +9,7 @@ const SCANNED_PER_STEP = 256;
 
 /** The visitor does nothing, because writing a snapshot file is not a cost of the keyspace. */
 const NOTHING = (): void => undefined;
-const UNSEEN: WalkVisitor = {
+const UNSEEN: ScanVisitor = {
   whole: NOTHING,
   begin: NOTHING,
   chunk: NOTHING,
@@ -29,10 +29,10 @@ export function maintain(keyspace: Keyspace): void {
 
 /** Starts a point-in-time scan. */
 export function beginScan(keyspace: Keyspace): void {
-  keyspace.walk.begin(UNSEEN);
+  keyspace.snapshotScan.begin(UNSEEN);
 }
 
 /** Advances the scan. Returns true when it is complete. */
 export function stepScan(keyspace: Keyspace): boolean {
-  return keyspace.walk.step(SCANNED_PER_STEP);
+  return keyspace.snapshotScan.step(SCANNED_PER_STEP);
 }

@@ -107,7 +107,7 @@ while (performance.now() - startMs < seconds * 1000) {
   timed('maintenance', () => maintain(keyspace));
   if (!withScan) continue;
   timed('walk', () => {
-    if (!keyspace.walk.active) beginScan(keyspace);
+    if (!keyspace.snapshotScan.active) beginScan(keyspace);
     else if (stepScan(keyspace)) walks++;
   });
 }

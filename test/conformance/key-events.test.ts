@@ -100,7 +100,8 @@ async function compareEvents(oracle: OracleName, family: string, seed: number): 
   const { events } = engine.keyspace;
   events.flags = parseEventClasses('AEnm') ?? 0;
   let raised: string[] = [];
-  events.taker = (event, bytes, start, end) => raised.push(`${event} ${latin1(bytes, start, end)}`);
+  events.listener = (event, bytes, start, end) =>
+    raised.push(`${event} ${latin1(bytes, start, end)}`);
   const differences = new Map<string, object>();
   const random = new Prng(seed);
   for (let sent = 0; sent < 1000; sent += 100) {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Reshape } from '#backup/convert/reshard.ts';
+import { Resharder } from '#backup/convert/reshard.ts';
 import { openContent } from '#backup/job/restore-source.ts';
 import { FolderStore } from '#backup/store/folder.ts';
 import { startReplicated } from './redis-server.ts';
@@ -33,7 +33,7 @@ async function restoredKeys(source: string): Promise<number> {
   const content = await openContent(new FolderStore(root), wanted);
   const slots = [[0, 16383]] as const;
   const shard = { clusterId: 'id', name: '0001', slots, voters: [], emit: () => undefined };
-  const reshape = new Reshape([shard], content.heads);
+  const reshape = new Resharder([shard], content.heads);
   await content.streamInto(reshape, () => Promise.resolve());
   return reshape.finish()[0].records;
 }

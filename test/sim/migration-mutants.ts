@@ -92,7 +92,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   mutant(
     'WATCH does not hear that slots went and came',
     'src/node/keyspace/watches.ts',
-    'if (table < first || table > last) continue;\n      heard.writes++;',
+    'if (table < first || table > last) continue;\n      watched.writes++;',
     'if (table < first || table > last) continue;',
   ),
   {

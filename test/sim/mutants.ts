@@ -139,7 +139,7 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/keyspace/keyspace.ts',
-        find: 'if (index > store.awaitedBatch) store.awaitedBatch = index;',
+        find: 'if (batch > store.awaitedBatch) store.awaitedBatch = batch;',
         replace: '',
       },
     ],
@@ -149,8 +149,8 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/keyspace/keyspace.ts',
-        find: 'if (index > store.awaitedBatch) store.awaitedBatch = index;',
-        replace: 'if (record !== 0 && index > store.awaitedBatch) store.awaitedBatch = index;',
+        find: 'if (batch > store.awaitedBatch) store.awaitedBatch = batch;',
+        replace: 'if (record !== 0 && batch > store.awaitedBatch) store.awaitedBatch = batch;',
       },
     ],
   },

@@ -8,7 +8,7 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { ByteReader, latin1 } from '#base/bytes.ts';
-import { ownNameOf } from '#node/keyspace/databases.ts';
+import { clientNameOf } from '#node/keyspace/databases.ts';
 import { EFFECT, OPERANDS } from '#node/keyspace/effects/effects.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import type { Member } from '#node/shard/member.ts';
@@ -291,5 +291,5 @@ function readBytes(reader: ByteReader, bytes: Uint8Array): string {
   const start = reader.skip(length);
   const text = latin1(bytes, start, start + length);
   // All clients use the same database.
-  return ownNameOf(text) ?? text;
+  return clientNameOf(text) ?? text;
 }

@@ -1,11 +1,11 @@
 /** A record visitor that accepts every record and discards it. */
-import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 
-const SOME = 1;
+const DUMMY_RECORD = 1;
 
-export const NO_TAKER: RecordTaker = {
+export const NULL_VISITOR: RecordVisitor = {
   addString: () => true,
-  begin: () => SOME,
+  begin: () => DUMMY_RECORD,
   end() {},
   addField: () => true,
   addMember: () => true,

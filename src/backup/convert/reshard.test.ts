@@ -8,9 +8,9 @@ import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 import { readSnapshotHead } from '#node/snapshot/reader.ts';
 import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
 import { planRdb } from './rdb/export.ts';
-import { type NewShard, Reshape } from './reshard.ts';
+import { type NewShard, Resharder } from './reshard.ts';
 
-const WHOLE = [0, 16_383] as const;
+const ALL_SLOTS = [0, 16_383] as const;
 const THIRDS = [[0, 5460] as const, [5461, 10_922] as const, [10_923, 16_383] as const];
 const DAY_MS = 86_400_000;
 const HALVES = [[0, 8191] as const, [8192, 16_383] as const];
@@ -32,7 +32,7 @@ function reshape(
     }),
   );
   const heads = sources.map((source) => readSnapshotHead(source) ?? HEAD);
-  const work = new Reshape(shards, heads);
+  const work = new Resharder(shards, heads);
   for (const source of sources) {
     const reader = work.reader(laterMs);
     for (let at = 0; at < source.length; at += 70_001)
@@ -51,7 +51,7 @@ function reshape(
 function thereAndBack(keyspace: Keyspace): ReturnType<typeof load> {
   const thirds = reshape([fileOf(keyspace)], THIRDS);
   const halves = reshape(thirds.files, HALVES);
-  const { files, digests, records } = reshape(halves.files, [WHOLE]);
+  const { files, digests, records } = reshape(halves.files, [ALL_SLOTS]);
   expect([thirds.records, halves.records, records]).toEqual(Array(3).fill(keyspace.size));
   expect(digests).toEqual([keyspace.digest()]);
   for (const [i, file] of halves.files.entries()) {
@@ -121,7 +121,7 @@ test('expiry times are shifted in large hashes and next to long names and values
   }
   for (let i = 0; i < 3000; i++) driver.hashSetUntil('large', `f${i}`, 2_000_000 + i, `${i}`);
   driver.set(`${long}s`, 'v', 2_000_000);
-  const { files } = reshape([fileOf(driver.keyspace)], [WHOLE], DAY_MS);
+  const { files } = reshape([fileOf(driver.keyspace)], [ALL_SLOTS], DAY_MS);
   const later = load(files[0]).driver;
   expect(later.find(`${long}s`)?.expiresAtMs).toBe(2_000_000 + DAY_MS);
   const timesOf = (key: string): unknown => {
@@ -136,7 +136,7 @@ test('expiry times are shifted in large hashes and next to long names and values
   expect(timesOf('large')).toEqual(
     new Map(Array.from({ length: 3000 }, (_, i) => [`f${i}`, 2_000_000 + i + DAY_MS])),
   );
-  const back = reshape(files, [WHOLE], -DAY_MS);
+  const back = reshape(files, [ALL_SLOTS], -DAY_MS);
   expect(back.digests).toEqual([driver.keyspace.digest()]);
 });
 
@@ -144,7 +144,7 @@ test('a new file names its new cluster and shard, and keeps no previous users or
   const driver = new Driver('primary');
   driver.set('k', 'v');
   const older = fileOf(driver.keyspace, { ...HEAD, shardTimeMs: 5, formatLevel: 2 });
-  const { files } = reshape([older, fileOf(new Driver('primary').keyspace)], [WHOLE]);
+  const { files } = reshape([older, fileOf(new Driver('primary').keyspace)], [ALL_SLOTS]);
   expect(readSnapshotHead(files[0])).toMatchObject({
     clusterId: 'new',
     shard: '0001',
@@ -177,8 +177,8 @@ test('a restore and an export skip a key whose slot was not owned by the shard o
 
   const pieces: Uint8Array[] = [];
   const emit = (bytes: Uint8Array): void => void pieces.push(bytes.slice());
-  const work = new Reshape(
-    [{ clusterId: 'c', name: '0001', slots: [WHOLE], voters: ['a'], emit }],
+  const work = new Resharder(
+    [{ clusterId: 'c', name: '0001', slots: [ALL_SLOTS], voters: ['a'], emit }],
     [HEAD],
   );
   for (const [i, file] of files.entries()) work.reader().onlySlots([HALVES[i]]).push(file);

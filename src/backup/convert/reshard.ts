@@ -6,9 +6,13 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
-import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { FileWriter } from '#node/snapshot/file-writer.ts';
-import { SEED_INDEX, SEED_TERM, type SnapshotHead } from '#node/snapshot/format.ts';
+import {
+  INITIAL_SNAPSHOT_INDEX,
+  INITIAL_SNAPSHOT_TERM,
+  type SnapshotHead,
+} from '#node/snapshot/format.ts';
 import { OpCopier } from '#node/snapshot/op-copier.ts';
 import { OpShifter } from '#node/snapshot/op-shifter.ts';
 import { RecordFiler } from '#node/snapshot/record-filer.ts';
@@ -31,7 +35,7 @@ export type SourceHead = Pick<SnapshotHead, 'shardTimeMs' | 'formatLevel' | 'lib
 
 const NOTHING = new Uint8Array(0);
 
-export class Reshape {
+export class Resharder {
   readonly #files: readonly FileWriter[];
   /**
    * The file index for each slot, or -1 for none. Databases other than 0 exist only with a single shard and go to file
@@ -49,14 +53,14 @@ export class Reshape {
       const head: SnapshotHead = {
         clusterId: shard.clusterId,
         shard: shard.name,
-        index: SEED_INDEX,
-        term: SEED_TERM,
+        index: INITIAL_SNAPSHOT_INDEX,
+        term: INITIAL_SNAPSHOT_TERM,
         configIndex: 0,
         membership: { voters: shard.voters, learners: [] },
         shardTimeMs: Math.max(...sources.map(({ shardTimeMs }) => shardTimeMs)),
         settings: NOTHING,
         ownership: NOTHING,
-        moves: NOTHING,
+        migrations: NOTHING,
         formatLevel: Math.max(...sources.map(({ formatLevel }) => formatLevel)),
         libraries,
       };
@@ -73,7 +77,7 @@ export class Reshape {
   }
 
   /** Returns a visitor for the records of a source that is not a snapshot file. */
-  taker(): RecordTaker {
+  visitor(): RecordVisitor {
     return new RecordFiler(this.#fileOf);
   }
 

@@ -2,12 +2,12 @@
  * Collects statistics while a snapshot file is read: the bytes in each slot and the number of keys outside database 0.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { PLACES_TABLE, tableOf } from '#node/keyspace/databases.ts';
+import { DATABASE_MAP_TABLE, tableOf } from '#node/keyspace/databases.ts';
 import { OP_OPEN, OP_PART } from '#node/snapshot/format.ts';
 import type { OpListener, OpReader } from '#node/snapshot/op-reader.ts';
 
 /** The statistics of one file. */
-export class Census implements OpListener {
+export class SnapshotStatistics implements OpListener {
   /** The number of keys in databases other than 0. */
   furtherKeys = 0;
   /** The number of bytes that the keys of each slot occupy in the file. */
@@ -15,7 +15,7 @@ export class Census implements OpListener {
   /** The slot of each unfinished large value, by record number. */
   readonly #slots = new Map<number, number>();
 
-  seen(ops: OpReader): void {
+  onOp(ops: OpReader): void {
     const { key, number, kind, start, end, pieces } = ops;
     const bytes = end - start + pieces.length;
     if (kind === OP_PART) {
@@ -24,7 +24,7 @@ export class Census implements OpListener {
       return;
     }
     const table = tableOf(key.bytes, key.start, key.end);
-    if (table > PLACES_TABLE) this.furtherKeys++;
+    if (table > DATABASE_MAP_TABLE) this.furtherKeys++;
     this.#add(table, bytes);
     if (kind === OP_OPEN) this.#slots.set(number, table);
   }

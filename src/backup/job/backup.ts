@@ -14,7 +14,7 @@ import {
 } from '#backup/catalog/manifest.ts';
 import { manifestName, partName } from '#backup/catalog/names.ts';
 import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
-import { Census } from '#backup/convert/statistics.ts';
+import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
@@ -38,7 +38,7 @@ const ROUNDS = 3;
 
 interface Transferred {
   readonly part: Part;
-  readonly statistics: Census;
+  readonly statistics: SnapshotStatistics;
 }
 
 /**
@@ -146,7 +146,7 @@ async function transferShard(
 
 /** Streams a snapshot file to the store, removing its settings and verifying it on the way. */
 class SnapshotTransfer {
-  readonly statistics = new Census();
+  readonly statistics = new SnapshotStatistics();
   readBytes = 0;
   readonly #source: ShardSource;
   readonly #file: SourceFile;

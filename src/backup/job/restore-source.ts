@@ -21,7 +21,7 @@ import {
   type RdbContent,
   RdbCorruptError,
 } from '#backup/convert/rdb/rdb.ts';
-import type { Reshape, SourceHead } from '#backup/convert/reshard.ts';
+import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
@@ -42,7 +42,7 @@ export interface Content {
   readonly leftOut: readonly string[];
   /** Estimates the memory in bytes for the keys of these slots; 0 if it cannot be known in advance. */
   memoryFor(slots: readonly SlotRange[]): number;
-  streamInto(into: Reshape, after: After): Promise<void>;
+  streamInto(into: Resharder, after: After): Promise<void>;
 }
 
 /** The fields of a restore task that describe its source. */

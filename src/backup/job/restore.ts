@@ -1,6 +1,6 @@
 /** Restores a backup by uploading it as initial snapshots to the first voters of new, unformed shards. */
 import type { RestoreTask } from '#backup/catalog/task.ts';
-import { Reshape } from '#backup/convert/reshard.ts';
+import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { loadableBytes } from '#node/config/budget.ts';
 import { type Content, openContent } from './restore-source.ts';
@@ -25,7 +25,7 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
       voters: delivery.shard.members.map(({ memberId }) => memberId),
       emit: (bytes: Uint8Array) => delivery.add(bytes),
     }));
-    const reshape = new Reshape(shards, content.heads);
+    const reshape = new Resharder(shards, content.heads);
     const progress = new Progress(emit);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {

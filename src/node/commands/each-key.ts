@@ -1,5 +1,5 @@
 /** Iterates over the keys of a multi-key command and prefetches their records. */
-import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
+import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
 import type { CommandContext } from './spec.ts';
 
 /** Processes the key in argument `i`. Returns true if the key should be counted. */
@@ -15,16 +15,16 @@ export function countKeys(context: CommandContext, step: number, visit: KeyVisit
   if (args.count <= 1 + step) return visit(context, 1) ? 1 : 0;
   let counted = 0;
   try {
-    for (let first = 1; first < args.count; first += step * MOST_KEYS_AHEAD) {
-      const end = Math.min(args.count, first + step * MOST_KEYS_AHEAD);
-      keyspace.expectKeysIn(args.bytes);
-      for (let i = first; i < end; i += step) keyspace.expectKey(args.start(i), args.end(i));
-      keyspace.readExpected();
+    for (let first = 1; first < args.count; first += step * MAX_PREFETCH_KEYS) {
+      const end = Math.min(args.count, first + step * MAX_PREFETCH_KEYS);
+      keyspace.beginPrefetch(args.bytes);
+      for (let i = first; i < end; i += step) keyspace.addPrefetchKey(args.start(i), args.end(i));
+      keyspace.runPrefetch();
       for (let i = first; i < end; i += step) if (visit(context, i)) counted++;
     }
   } finally {
     // The next command of a script or EXEC may have different keys at the same buffer offsets.
-    keyspace.forgetExpected();
+    keyspace.endPrefetch();
   }
   return counted;
 }

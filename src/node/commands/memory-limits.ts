@@ -6,7 +6,7 @@
  * changes anything.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
@@ -75,7 +75,7 @@ export function unitRefusal(context: Context, takesMemory: boolean): string | nu
 
 /** Deleted and replaced values count here, because they are not freed until their execution unit is committed. */
 function holdsTooMuch(keyspace: Keyspace, maxmemoryBytes: number, moreBytes: number): boolean {
-  return keyspace.heldBytes + moreBytes > mostHeldBytes(maxmemoryBytes);
+  return keyspace.heldBytes + moreBytes > maxHeldBytes(maxmemoryBytes);
 }
 
 /** Like {@link writeRefusal}, but writes the error and returns false. */

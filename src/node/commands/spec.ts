@@ -170,7 +170,7 @@ export interface CommandContext {
   readonly reply: ReplyWriter;
   readonly keyspace: Keyspace;
   /** The internal index of the connection's database in the keyspace (`#node/keyspace/databases.ts`). */
-  readonly databaseIndex: number;
+  readonly physicalDb: number;
   readonly session: SessionPort;
   readonly node: NodePort;
   /**

@@ -41,6 +41,6 @@ class ContentSize implements ElementTaker {
 export function sizeOfFound(keyspace: Keyspace): number {
   const estimate = keyspace.memoryOfFound();
   const content = new ContentSize();
-  keyspace.giveFound(content);
+  keyspace.visitFound(content);
   return Math.max(estimate, content.bytes);
 }

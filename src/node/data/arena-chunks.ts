@@ -10,7 +10,7 @@
  * same memory.
  *
  * Returning 16 MiB to the operating system takes a millisecond, and hundreds of chunks can become empty at once.
- * Released chunks are therefore only queued, and the owner calls `giveBack` periodically.
+ * Released chunks are therefore only queued, and the owner calls `releaseToSystem` periodically.
  */
 import { invariant } from '#base/invariant.ts';
 
@@ -21,7 +21,7 @@ export const CHUNK_SHIFT = 21;
  */
 export const UNIT_MASK = 0x1fffff;
 export const CHUNK_BYTES = 1 << 24;
-export const MOST_CHUNKS = 2048;
+export const MAX_CHUNKS = 2048;
 
 /** address >>> PAGE_SHIFT is the number of the page. */
 export const PAGE_SHIFT = 13;
@@ -72,10 +72,10 @@ export class ArenaChunks {
 
   readonly #firstChunk: number;
   readonly #endChunk: number;
-  readonly #use = new Int8Array(MOST_CHUNKS).fill(NOT_HELD);
-  readonly #usedSlabs = new Int32Array(MOST_CHUNKS);
+  readonly #use = new Int8Array(MAX_CHUNKS).fill(NOT_HELD);
+  readonly #usedSlabs = new Int32Array(MAX_CHUNKS);
   /** For each chunk, the first page of its first free slab. That page's record links to the next free slab. */
-  readonly #freeSlab = new Int32Array(MOST_CHUNKS);
+  readonly #freeSlab = new Int32Array(MAX_CHUNKS);
   /** For each slab kind, the chunk that supplies new slabs, or 0. */
   readonly #source = new Int32Array(SLAB_BYTES.length);
   /** For each slab kind, the number of free slabs in all chunks. */
@@ -85,7 +85,7 @@ export class ArenaChunks {
   readonly #released: ArrayBuffer[] = [];
 
   constructor(firstChunk: number, endChunk: number) {
-    invariant(firstChunk >= 1 && endChunk <= MOST_CHUNKS, 'chunk numbers must be from 1 to 2047');
+    invariant(firstChunk >= 1 && endChunk <= MAX_CHUNKS, 'chunk numbers must be from 1 to 2047');
     this.#firstChunk = firstChunk;
     this.#endChunk = endChunk;
     this.chunksLeft = endChunk - firstChunk;
@@ -97,10 +97,10 @@ export class ArenaChunks {
   }
 
   /** Allocates a slab of `kind` for a size class and returns its first page. Throws {@link ArenaFullError}. */
-  takeSlab(kind: number, sizeClass: number): number {
+  allocSlab(kind: number, sizeClass: number): number {
     let chunk = this.#sourceOf(kind);
     if (chunk === 0) {
-      chunk = this.#cutChunk(kind);
+      chunk = this.#divideChunk(kind);
       this.#source[kind] = chunk;
     }
     this.#freeSlabs[kind]--;
@@ -117,7 +117,7 @@ export class ArenaChunks {
   }
 
   /** Frees a slab that has no blocks in use. */
-  giveSlab(page: number, kind: number): void {
+  freeSlab(page: number, kind: number): void {
     const chunk = page >>> (CHUNK_SHIFT - PAGE_SHIFT);
     this.#setClass(page, kind, 0);
     this.slabs[(page << 3) + NEXT_SLAB] = this.#freeSlab[chunk];
@@ -144,21 +144,21 @@ export class ArenaChunks {
   }
 
   /** Allocates a block in its own chunk, records its size class and returns its address. */
-  takeBlock(byteLength: number, sizeClass: number): number {
-    const chunk = this.#hold((byteLength + 7) & ~7);
+  allocBlock(byteLength: number, sizeClass: number): number {
+    const chunk = this.#allocChunk((byteLength + 7) & ~7);
     this.#use[chunk] = ONE_BLOCK;
     const page = chunk << (CHUNK_SHIFT - PAGE_SHIFT);
     this.slabs[(page << 3) + CLASS] = sizeClass;
     return chunk << CHUNK_SHIFT;
   }
 
-  giveBlock(chunk: number): void {
+  freeBlock(chunk: number): void {
     this.slabs[(chunk << (CHUNK_SHIFT - PAGE_SHIFT)) << 3] = 0;
     this.#release(chunk);
   }
 
   /** Returns one released chunk to the operating system. Returns true if more remain. */
-  giveBack(): boolean {
+  releaseToSystem(): boolean {
     this.#released.pop()?.transfer(0);
     return this.#released.length > 0;
   }
@@ -202,9 +202,9 @@ export class ArenaChunks {
   }
 
   /** Divides a new or spare chunk into free slabs of `kind` and returns its number. */
-  #cutChunk(kind: number): number {
+  #divideChunk(kind: number): number {
     let chunk = this.#spare;
-    if (chunk === 0) chunk = this.#hold(CHUNK_BYTES);
+    if (chunk === 0) chunk = this.#allocChunk(CHUNK_BYTES);
     else this.#spare = 0;
     this.#use[chunk] = kind;
     this.#usedSlabs[chunk] = 0;
@@ -222,7 +222,7 @@ export class ArenaChunks {
   }
 
   /** Allocates a chunk's buffer and assigns it the lowest unused chunk number. */
-  #hold(byteLength: number): number {
+  #allocChunk(byteLength: number): number {
     const chunk = this.#use.indexOf(NOT_HELD, this.#firstChunk);
     if (chunk === -1 || chunk >= this.#endChunk) {
       throw new ArenaFullError(`all ${this.#endChunk - this.#firstChunk} chunks are in use`);
@@ -231,7 +231,7 @@ export class ArenaChunks {
     let buffer: ArrayBuffer;
     try {
       if (this.slabs.length < pages << 3) {
-        const slabs = new Int32Array(Math.min(pages * 2, MOST_CHUNKS * PAGES_PER_CHUNK) << 3);
+        const slabs = new Int32Array(Math.min(pages * 2, MAX_CHUNKS * PAGES_PER_CHUNK) << 3);
         slabs.set(this.slabs);
         this.slabs = slabs;
       }
@@ -242,7 +242,7 @@ export class ArenaChunks {
         cause: error,
       });
     }
-    while (this.bytes.length <= chunk) this.#addPlace();
+    while (this.bytes.length <= chunk) this.#addChunkSlot();
     this.bytes[chunk] = new Uint8Array(buffer);
     this.words[chunk] = new Int32Array(buffer);
     this.floats[chunk] = new Float64Array(buffer);
@@ -252,7 +252,7 @@ export class ArenaChunks {
     return chunk;
   }
 
-  #addPlace(): void {
+  #addChunkSlot(): void {
     this.bytes.push(NO_BYTES);
     this.words.push(NO_WORDS);
     this.floats.push(NO_FLOATS);

@@ -20,7 +20,7 @@ import {
   CLASS,
   FREE_BLOCK,
   FRESH_BLOCK,
-  MOST_CHUNKS,
+  MAX_CHUNKS,
   NEXT_SLAB,
   PAGE_SHIFT,
   PREVIOUS_SLAB,
@@ -81,7 +81,7 @@ export class Arena {
    * @param firstChunk the first chunk number to use.
    * @param endChunk the chunk number after the last one to use.
    */
-  constructor(firstChunk = 1, endChunk = MOST_CHUNKS) {
+  constructor(firstChunk = 1, endChunk = MAX_CHUNKS) {
     this.#chunks = new ArenaChunks(firstChunk, endChunk);
     this.bytes = this.#chunks.bytes;
     this.words = this.#chunks.words;
@@ -108,7 +108,7 @@ export class Arena {
     return this.#usedBytes[0];
   }
 
-  /** Bytes held from the operating system, excluding chunks that are queued for {@link giveBack}. */
+  /** Bytes held from the operating system, excluding chunks that are queued for {@link releaseToSystem}. */
   get reservedBytes(): number {
     return this.#chunks.reservedBytes;
   }
@@ -173,7 +173,7 @@ export class Arena {
     slabs[at + USED_BLOCKS] = used - 1;
     if (used === 1) {
       this.#unlink(page, sizeClass);
-      this.#chunks.giveSlab(page, slabKind(sizeClass));
+      this.#chunks.freeSlab(page, slabKind(sizeClass));
       return;
     }
     this.words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << 1] = slabs[at + FREE_BLOCK];
@@ -219,8 +219,8 @@ export class Arena {
   }
 
   /** Returns some free memory to the operating system, which takes about 1 ms. Returns true if more remains. */
-  giveBack(): boolean {
-    return this.#chunks.giveBack();
+  releaseToSystem(): boolean {
+    return this.#chunks.releaseToSystem();
   }
 
   /** Frees every block. */
@@ -231,19 +231,19 @@ export class Arena {
   }
 
   #allocOwn(byteLength: number): number {
-    const address = this.#chunks.takeBlock(byteLength, OWN_BUFFER);
+    const address = this.#chunks.allocBlock(byteLength, OWN_BUFFER);
     this.#usedBytes[0] += this.bytes[address >>> CHUNK_SHIFT].length;
     return address;
   }
 
   #freeOwn(address: number): void {
     this.#usedBytes[0] -= this.bytes[address >>> CHUNK_SHIFT].length;
-    this.#chunks.giveBlock(address >>> CHUNK_SHIFT);
+    this.#chunks.freeBlock(address >>> CHUNK_SHIFT);
   }
 
   /** Allocates a slab and makes it the head of its list. The caller allocates from it immediately. */
   #openSlab(sizeClass: number): number {
-    const page = this.#chunks.takeSlab(slabKind(sizeClass), sizeClass);
+    const page = this.#chunks.allocSlab(slabKind(sizeClass), sizeClass);
     const { slabs } = this.#chunks;
     const next = this.#open[sizeClass];
     slabs[(page << 3) + NEXT_SLAB] = next;

@@ -17,12 +17,12 @@ export interface LongDouble {
 
 const MANTISSA_BITS = 64;
 /** Values are below 2^16384. */
-const MOST_BITS = 16384;
+const MAX_BITS = 16384;
 /** Decimal exponents outside this range overflow or underflow, regardless of the digits. */
-const MOST_DECIMAL = 4933;
-const LEAST_DECIMAL = -4951;
+const MAX_DECIMAL = 4933;
+const MIN_DECIMAL = -4951;
 /** The length limit for parsed text (Redis: MAX_LONG_DOUBLE_CHARS). */
-const MOST_CHARACTERS = 5 * 1024;
+const MAX_CHARACTERS = 5 * 1024;
 const DECIMALS = 17;
 
 export const LONG_DOUBLE_ZERO: LongDouble = {
@@ -41,7 +41,7 @@ const INFINITE = /^([+-]?)inf(?:inity)?$/i;
  * overflow and underflow.
  */
 export function parseLongDouble(text: string): LongDouble | undefined {
-  if (text.length === 0 || text.length >= MOST_CHARACTERS) return undefined;
+  if (text.length === 0 || text.length >= MAX_CHARACTERS) return undefined;
   const infinite = INFINITE.exec(text);
   if (infinite !== null) {
     return { ...LONG_DOUBLE_ZERO, negative: infinite[1] === '-', infinite: true };
@@ -84,14 +84,14 @@ function fromDigits(match: RegExpExecArray, base: 10 | 16): LongDouble | undefin
   const exponent = Number(exponentText) - perDigit * fraction.length;
   const value = base === 10 ? fromDecimal(negative, number, exponent) : undefined;
   if (base === 10) return value;
-  if (Math.abs(exponent) > 4 * MOST_BITS) return undefined;
+  if (Math.abs(exponent) > 4 * MAX_BITS) return undefined;
   const rounded = roundRatio(negative, number, 1n, exponent);
   return rounded.infinite ? undefined : rounded;
 }
 
 function fromDecimal(negative: boolean, digits: bigint, exponent: number): LongDouble | undefined {
   const magnitude = exponent + digits.toString().length - 1;
-  if (magnitude > MOST_DECIMAL || magnitude < LEAST_DECIMAL) return undefined;
+  if (magnitude > MAX_DECIMAL || magnitude < MIN_DECIMAL) return undefined;
   const scale = 10n ** BigInt(Math.abs(exponent));
   const value =
     exponent >= 0
@@ -117,7 +117,7 @@ function roundRatio(
   const extra = Math.max(0, bitLength(quotient) - MANTISSA_BITS);
   const mantissa = shiftRight(quotient, extra, rest);
   const scale = exponent - shift + extra;
-  const infinite = bitLength(mantissa) + scale > MOST_BITS;
+  const infinite = bitLength(mantissa) + scale > MAX_BITS;
   return { negative, infinite, mantissa, exponent: scale };
 }
 

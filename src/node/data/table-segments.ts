@@ -26,7 +26,7 @@ export const PHASE = 1 << 29;
 /** Words of a root. */
 export const COUNT = 0;
 export const FORM = 1;
-const PLACES = 2;
+const DIRECTORY = 2;
 const DEEPEST = 3;
 
 const DEPTH_MASK = 0xff;
@@ -34,13 +34,13 @@ const DEPTH_MASK = 0xff;
 export const SLOTS_MASK = 31;
 export const SEGMENT_DEPTH_SHIFT = 8;
 
-const FEWEST_SLOTS_LOG = 4;
+const MIN_SLOTS_LOG = 4;
 /** A segment with 2^SPLIT_SLOTS_LOG slots splits instead of growing. */
 const SPLIT_SLOTS_LOG = 10;
-const MOST_DEPTH = 20;
+const MAX_DEPTH = 20;
 
 /** Returns how many entries a segment holds before it grows or splits. */
-function mostEntries(slots: number): number {
+function maxEntries(slots: number): number {
   return slots - (slots >> 2) + (slots >> 4);
 }
 
@@ -87,11 +87,11 @@ export class TableSegments {
   find(root: number, hash: number): number {
     const words = this.#words[root >>> CHUNK_SHIFT];
     const at = (root & UNIT_MASK) << 1;
-    const places = words[at + PLACES];
+    const positions = words[at + DIRECTORY];
     const depth = words[at + FORM] & DEPTH_MASK;
-    if (depth === 0) return places;
-    return this.#words[places >>> CHUNK_SHIFT][
-      ((places & UNIT_MASK) << 1) + (hash >>> (32 - depth))
+    if (depth === 0) return positions;
+    return this.#words[positions >>> CHUNK_SHIFT][
+      ((positions & UNIT_MASK) << 1) + (hash >>> (32 - depth))
     ];
   }
 
@@ -99,18 +99,18 @@ export class TableSegments {
   insert(root: number, hash: number, entry: number): void {
     let segment = this.find(root, hash);
     if (segment === 0) {
-      segment = this.#create(FEWEST_SLOTS_LOG, 0);
-      this.#setWord(root, PLACES, segment);
+      segment = this.#create(MIN_SLOTS_LOG, 0);
+      this.#setWord(root, DIRECTORY, segment);
     }
     for (;;) {
       const words = this.#words[segment >>> CHUNK_SHIFT];
       const at = (segment & UNIT_MASK) << 1;
-      if (words[at] < mostEntries(1 << (words[at + 1] & SLOTS_MASK))) {
+      if (words[at] < maxEntries(1 << (words[at + 1] & SLOTS_MASK))) {
         put(words, at, hash, entry);
         this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1]++;
         return;
       }
-      this.#makeRoom(root, segment, hash);
+      this.#growOrSplit(root, segment, hash);
       segment = this.find(root, hash);
     }
   }
@@ -128,7 +128,7 @@ export class TableSegments {
   }
 
   /** After a removal, merges or shrinks mostly empty segments, and frees the memory of an empty table. */
-  settle(root: number, hash: number): void {
+  shrinkAfterRemoval(root: number, hash: number): void {
     if (this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1] === 0) {
       this.freeAll(root);
       return;
@@ -140,7 +140,7 @@ export class TableSegments {
     const at = (segment & UNIT_MASK) << 1;
     const slotsLog = words[at + 1] & SLOTS_MASK;
     let wantedLog = slotsLog;
-    while (wantedLog > FEWEST_SLOTS_LOG && words[at] << 2 < 1 << wantedLog) wantedLog--;
+    while (wantedLog > MIN_SLOTS_LOG && words[at] << 2 < 1 << wantedLog) wantedLog--;
     if (words[at] << 3 >= 1 << slotsLog || wantedLog === slotsLog) return;
     const next = this.#arena.allocOrNone(8 << wantedLog);
     if (next !== 0) this.#resize(root, segment, hash, wantedLog, next);
@@ -148,34 +148,34 @@ export class TableSegments {
 
   /** Frees the segments and the directory, not the entries. */
   freeAll(root: number): void {
-    const places = this.placeCount(root);
-    for (let place = 0; place < places; ) {
-      const segment = this.at(root, place);
+    const positions = this.directorySize(root);
+    for (let position = 0; position < positions; ) {
+      const segment = this.at(root, position);
       if (segment === 0) break;
-      place += this.span(root, segment);
+      position += this.span(root, segment);
       this.#arena.free(segment);
     }
-    if (places > 1) this.#arena.free(this.#word(root, PLACES));
+    if (positions > 1) this.#arena.free(this.#word(root, DIRECTORY));
     this.initialize(root);
   }
 
   initialize(root: number): void {
     this.#setWord(root, COUNT, 0);
     this.#setWord(root, FORM, TABLE);
-    this.#setWord(root, PLACES, 0);
+    this.#setWord(root, DIRECTORY, 0);
     this.#setWord(root, DEEPEST, 0);
   }
 
   /** Returns the number of directory positions, or 1 if there is no directory. */
-  placeCount(root: number): number {
+  directorySize(root: number): number {
     return 1 << (this.#word(root, FORM) & DEPTH_MASK);
   }
 
   /** Returns the segment at a directory position. */
-  at(root: number, place: number): number {
-    const places = this.#word(root, PLACES);
-    if ((this.#word(root, FORM) & DEPTH_MASK) === 0) return places;
-    return this.#words[places >>> CHUNK_SHIFT][((places & UNIT_MASK) << 1) + place];
+  at(root: number, position: number): number {
+    const positions = this.#word(root, DIRECTORY);
+    if ((this.#word(root, FORM) & DEPTH_MASK) === 0) return positions;
+    return this.#words[positions >>> CHUNK_SHIFT][((positions & UNIT_MASK) << 1) + position];
   }
 
   /** Returns the number of directory positions that point to a segment. */
@@ -193,26 +193,26 @@ export class TableSegments {
 
   /** Bytes of the directory and the segments. */
   memoryBytes(root: number): number {
-    const places = this.placeCount(root);
-    let sum = places > 1 ? this.#arena.capacity(this.#word(root, PLACES)) : 0;
-    for (let place = 0; place < places; ) {
-      const segment = this.at(root, place);
+    const positions = this.directorySize(root);
+    let sum = positions > 1 ? this.#arena.capacity(this.#word(root, DIRECTORY)) : 0;
+    for (let position = 0; position < positions; ) {
+      const segment = this.at(root, position);
       if (segment === 0) break;
       sum += this.#arena.capacity(segment);
-      place += this.span(root, segment);
+      position += this.span(root, segment);
     }
     return sum;
   }
 
   /** Moves the directory if it is in a sparse slab. */
   compactDirectory(root: number): void {
-    const places = this.#word(root, PLACES);
-    if (this.placeCount(root) === 1 || !this.#arena.isSparse(places)) return;
-    const next = this.#arena.allocOrNone(this.placeCount(root) << 2);
+    const positions = this.#word(root, DIRECTORY);
+    if (this.directorySize(root) === 1 || !this.#arena.isSparse(positions)) return;
+    const next = this.#arena.allocOrNone(this.directorySize(root) << 2);
     if (next === 0) return;
-    this.#copyWords(places, next, this.placeCount(root));
-    this.#setWord(root, PLACES, next);
-    this.#arena.free(places);
+    this.#copyWords(positions, next, this.directorySize(root));
+    this.#setWord(root, DIRECTORY, next);
+    this.#arena.free(positions);
   }
 
   /** Moves the segment for `hash` if it is in a sparse slab. */
@@ -262,13 +262,13 @@ export class TableSegments {
     this.#words[to >>> CHUNK_SHIFT].set(source, (to & UNIT_MASK) << 1);
   }
 
-  #makeRoom(root: number, segment: number, hash: number): void {
+  #growOrSplit(root: number, segment: number, hash: number): void {
     const slotsLog = this.#header(segment) & SLOTS_MASK;
     const depth = this.depth(segment);
     const wider = depth + 1;
     const maySplit =
       depth < (this.#word(root, FORM) & DEPTH_MASK) ||
-      (wider <= MOST_DEPTH && 1 << wider <= this.#word(root, COUNT) >>> 5);
+      (wider <= MAX_DEPTH && 1 << wider <= this.#word(root, COUNT) >>> 5);
     if (slotsLog >= SPLIT_SLOTS_LOG && maySplit) this.#split(root, segment, hash);
     else this.#resize(root, segment, hash, slotsLog + 1, this.#arena.alloc(16 << slotsLog));
   }
@@ -297,13 +297,13 @@ export class TableSegments {
   #point(root: number, hash: number, depth: number, segment: number): void {
     const directoryDepth = this.#word(root, FORM) & DEPTH_MASK;
     if (directoryDepth === 0) {
-      this.#setWord(root, PLACES, segment);
+      this.#setWord(root, DIRECTORY, segment);
       return;
     }
     const span = 1 << (directoryDepth - depth);
-    const places = this.#word(root, PLACES);
-    const first = ((places & UNIT_MASK) << 1) + ((hash >>> (32 - directoryDepth)) & -span);
-    const words = this.#words[places >>> CHUNK_SHIFT];
+    const positions = this.#word(root, DIRECTORY);
+    const first = ((positions & UNIT_MASK) << 1) + ((hash >>> (32 - directoryDepth)) & -span);
+    const words = this.#words[positions >>> CHUNK_SHIFT];
     for (let i = first; i < first + span; i++) words[i] = segment;
   }
 
@@ -319,7 +319,7 @@ export class TableSegments {
       if (words[i + 1] !== 0 && (words[i] & bit) !== 0) highCount++;
     }
     const slotsLog = words[at + 1] & SLOTS_MASK;
-    let highLog = FEWEST_SLOTS_LOG;
+    let highLog = MIN_SLOTS_LOG;
     while (highLog < slotsLog && 1 << highLog <= highCount << 1) highLog++;
     if (depth === (this.#word(root, FORM) & DEPTH_MASK)) this.#widen(root);
     const high = this.#create(highLog, depth + 1);
@@ -343,16 +343,16 @@ export class TableSegments {
   /** Doubles the directory. */
   #widen(root: number): void {
     const depth = this.#word(root, FORM) & DEPTH_MASK;
-    const old = this.#word(root, PLACES);
+    const old = this.#word(root, DIRECTORY);
     const next = this.#arena.alloc(8 << depth);
     const words = this.#words[next >>> CHUNK_SHIFT];
     const at = (next & UNIT_MASK) << 1;
-    for (let place = 0; place < 1 << depth; place++) {
-      const segment = this.at(root, place);
-      words[at + (place << 1)] = segment;
-      words[at + (place << 1) + 1] = segment;
+    for (let position = 0; position < 1 << depth; position++) {
+      const segment = this.at(root, position);
+      words[at + (position << 1)] = segment;
+      words[at + (position << 1) + 1] = segment;
     }
-    this.#setWord(root, PLACES, next);
+    this.#setWord(root, DIRECTORY, next);
     this.#setDepth(root, depth + 1);
     this.#setWord(root, DEEPEST, 0);
     if (depth > 0) this.#arena.free(old);
@@ -372,7 +372,7 @@ export class TableSegments {
     const words = this.#words[larger >>> CHUNK_SHIFT];
     const at = (larger & UNIT_MASK) << 1;
     const count = words[at] + this.#words[smaller >>> CHUNK_SHIFT][(smaller & UNIT_MASK) << 1];
-    if (count << 1 > mostEntries(this.slots(larger))) return false;
+    if (count << 1 > maxEntries(this.slots(larger))) return false;
     this.#moveAll(smaller, larger);
     words[at + 1] -= 1 << SEGMENT_DEPTH_SHIFT;
     this.#point(root, hash, depth - 1, larger);
@@ -388,11 +388,11 @@ export class TableSegments {
     for (;;) {
       const depth = (this.#word(root, FORM) & DEPTH_MASK) - 1;
       if (depth < 0 || this.#word(root, DEEPEST) > 0) return;
-      const old = this.#word(root, PLACES);
+      const old = this.#word(root, DIRECTORY);
       const next = depth === 0 ? this.at(root, 0) : this.#arena.allocOrNone(4 << depth);
       if (next === 0) return;
       const deepest = depth === 0 ? 1 : this.#copyEveryOther(root, next, depth);
-      this.#setWord(root, PLACES, next);
+      this.#setWord(root, DIRECTORY, next);
       this.#setDepth(root, depth);
       this.#setWord(root, DEEPEST, deepest);
       this.#arena.free(old);
@@ -405,9 +405,9 @@ export class TableSegments {
    */
   #copyEveryOther(root: number, directory: number, depth: number): number {
     let deepest = 0;
-    for (let place = 0; place < 1 << depth; place++) {
-      const segment = this.at(root, place << 1);
-      this.#setWord(directory, place, segment);
+    for (let position = 0; position < 1 << depth; position++) {
+      const segment = this.at(root, position << 1);
+      this.#setWord(directory, position, segment);
       if (this.depth(segment) === depth) deepest++;
     }
     return deepest;

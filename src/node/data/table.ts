@@ -26,7 +26,7 @@ export { ROOT_BYTES, TABLE } from './table-segments.ts';
 /** The size of the key length and value length fields. */
 const LENGTHS_BYTES = 8;
 /** A scan step checks at most this many empty hash ranges. */
-const MOST_EMPTY_RANGES = 64;
+const MAX_EMPTY_RANGES = 64;
 /** Slots are numbered below this, so that hash * 2^21 + slot is an exact integer. */
 const SLOT_RANGE = 2 ** 21;
 const HASH_RANGE = 2 ** 32;
@@ -61,10 +61,10 @@ export class Table {
   readonly #key1: number;
   /** Sort buffer for a scan step, with hash * 2^21 + slot for each entry. */
   #order = new Float64Array(1024);
-  #walkRoot = 0;
-  #walkPlace = 0;
-  #walkSegment = 0;
-  #walkSlot = 0;
+  #iteratorRoot = 0;
+  #iteratorPosition = 0;
+  #iteratorSegment = 0;
+  #iteratorSlot = 0;
 
   constructor(arena: Arena, prefixBytes: 0 | 8, hashSeed: readonly [number, number]) {
     this.prefixBytes = prefixBytes;
@@ -165,16 +165,16 @@ export class Table {
   }
 
   /**
-   * Prefetches `count` lookups. Replaces each table root in `places` with the first entry that has the corresponding
+   * Prefetches `count` lookups. Replaces each table root in `positions` with the first entry that has the corresponding
    * hash, or 0, without comparing keys. Each step runs for all lookups before the next, so that their cache misses
    * overlap. The caller must store the result, as for {@link Arena.touch}.
    */
-  findAhead(places: Int32Array, hashes: Int32Array, count: number): number {
-    for (let i = 0; i < count; i++) places[i] = this.#segments.find(places[i], hashes[i]);
-    let seen = this.#arena.touch(places, count);
+  prefetch(positions: Int32Array, hashes: Int32Array, count: number): number {
+    for (let i = 0; i < count; i++) positions[i] = this.#segments.find(positions[i], hashes[i]);
+    let seen = this.#arena.touch(positions, count);
     // Read the home slots first: a search branches on its reads, and a misprediction would end the overlap.
-    for (let i = 0; i < count; i++) seen ^= this.#atHome(places[i], hashes[i]);
-    for (let i = 0; i < count; i++) places[i] = this.#firstOf(places[i], hashes[i]);
+    for (let i = 0; i < count; i++) seen ^= this.#atHome(positions[i], hashes[i]);
+    for (let i = 0; i < count; i++) positions[i] = this.#firstOf(positions[i], hashes[i]);
     return seen;
   }
 
@@ -229,7 +229,8 @@ export class Table {
     const at = (segment & UNIT_MASK) << 1;
     removeSlot(words, at, this.#segments.slotOf(segment, hash, entry));
     this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1]--;
-    if (words[at] << 3 < 1 << (words[at + 1] & SLOTS_MASK)) this.#segments.settle(root, hash);
+    if (words[at] << 3 < 1 << (words[at + 1] & SLOTS_MASK))
+      this.#segments.shrinkAfterRemoval(root, hash);
   }
 
   /** Starts a pass over the current entries. The previous pass must be complete. */
@@ -262,7 +263,7 @@ export class Table {
   scan(root: number, cursor: number, count: number, visit: (entry: number) => void): number {
     let from = cursor;
     let left = count;
-    for (let ranges = MOST_EMPTY_RANGES; ; ranges--) {
+    for (let ranges = MAX_EMPTY_RANGES; ; ranges--) {
       const segment = this.#segments.find(root, from | 0);
       if (segment === 0) return 0;
       const held = this.#words[segment >>> CHUNK_SHIFT][(segment & UNIT_MASK) << 1];
@@ -279,46 +280,47 @@ export class Table {
 
   /** Starts an unordered iteration with {@link next}. The table must not change during the iteration. */
   begin(root: number): void {
-    this.#walkRoot = root;
-    this.#walkPlace = 0;
-    this.#walkSegment = this.#segments.at(root, 0);
-    this.#walkSlot = this.#walkSegment === 0 ? 0 : this.#segments.slots(this.#walkSegment);
+    this.#iteratorRoot = root;
+    this.#iteratorPosition = 0;
+    this.#iteratorSegment = this.#segments.at(root, 0);
+    this.#iteratorSlot =
+      this.#iteratorSegment === 0 ? 0 : this.#segments.slots(this.#iteratorSegment);
   }
 
   /** The next entry; 0 when there are no more. */
   next(): number {
     for (;;) {
-      const segment = this.#walkSegment;
+      const segment = this.#iteratorSegment;
       if (segment === 0) return 0;
       const words = this.#words[segment >>> CHUNK_SHIFT];
       const at = ((segment & UNIT_MASK) << 1) + 1;
-      for (let slot = this.#walkSlot - 1; slot > 0; slot--) {
+      for (let slot = this.#iteratorSlot - 1; slot > 0; slot--) {
         const entry = words[at + (slot << 1)];
         if (entry === 0) continue;
-        this.#walkSlot = slot;
+        this.#iteratorSlot = slot;
         return entry;
       }
-      this.#walkPlace += this.#segments.span(this.#walkRoot, segment);
-      if (this.#walkPlace >= this.#segments.placeCount(this.#walkRoot)) {
-        this.#walkSegment = 0;
+      this.#iteratorPosition += this.#segments.span(this.#iteratorRoot, segment);
+      if (this.#iteratorPosition >= this.#segments.directorySize(this.#iteratorRoot)) {
+        this.#iteratorSegment = 0;
         return 0;
       }
-      this.#walkSegment = this.#segments.at(this.#walkRoot, this.#walkPlace);
-      this.#walkSlot = this.#segments.slots(this.#walkSegment);
+      this.#iteratorSegment = this.#segments.at(this.#iteratorRoot, this.#iteratorPosition);
+      this.#iteratorSlot = this.#segments.slots(this.#iteratorSegment);
     }
   }
 
   /** Returns a random entry, or 0 if the table is empty. The choice is uniform if the hashes are. */
   random(root: number, prng: Prng): number {
     if (this.size(root) === 0) return 0;
-    const places = this.#segments.placeCount(root);
+    const positions = this.#segments.directorySize(root);
     for (let attempt = 0; attempt < 256; attempt++) {
-      const place = prng.below(places);
-      const segment = this.#segments.at(root, place);
+      const position = prng.below(positions);
+      const segment = this.#segments.at(root, position);
       // A segment that fills several positions counts only once, and a smaller segment is rejected more often.
-      if ((place & (this.#segments.span(root, segment) - 1)) !== 0) continue;
+      if ((position & (this.#segments.span(root, segment) - 1)) !== 0) continue;
       const slots = this.#segments.slots(segment);
-      const slot = prng.below(places === 1 ? slots : Math.max(slots, 1024));
+      const slot = prng.below(positions === 1 ? slots : Math.max(slots, 1024));
       if (slot === 0 || slot >= slots) continue;
       const at = ((segment & UNIT_MASK) << 1) + (slot << 1);
       const entry = this.#words[segment >>> CHUNK_SHIFT][at + 1];
@@ -367,7 +369,7 @@ export class Table {
       }
       this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1] -= before - words[at];
       const span = 2 ** (32 - this.#segments.depth(segment));
-      if (words[at] < before) this.#segments.settle(root, from | 0);
+      if (words[at] < before) this.#segments.shrinkAfterRemoval(root, from | 0);
       from = (Math.floor(from / span) + 1) * span;
     }
     return freed;
@@ -425,8 +427,8 @@ export class Table {
   /** Returns the length of the longest probe sequence, which is short unless the hashes were chosen to collide. */
   longestProbe(root: number): number {
     let longest = 0;
-    for (let place = 0; place < this.#segments.placeCount(root); ) {
-      const segment = this.#segments.at(root, place);
+    for (let position = 0; position < this.#segments.directorySize(root); ) {
+      const segment = this.#segments.at(root, position);
       if (segment === 0) break;
       const words = this.#words[segment >>> CHUNK_SHIFT];
       const at = (segment & UNIT_MASK) << 1;
@@ -435,7 +437,7 @@ export class Table {
         if (words[at + (slot << 1) + 1] === 0) continue;
         longest = Math.max(longest, ((slot - words[at + (slot << 1)]) & (slots - 1)) + 1);
       }
-      place += this.#segments.span(root, segment);
+      position += this.#segments.span(root, segment);
     }
     return longest;
   }

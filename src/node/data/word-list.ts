@@ -4,7 +4,7 @@
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
 
-const LEAST_BYTES = 16;
+const MIN_BYTES = 16;
 
 export class WordList {
   readonly #arena: Arena;
@@ -74,7 +74,7 @@ export class WordList {
 
   #widen(list: number): number {
     if (list === 0) {
-      const made = this.#arena.alloc(LEAST_BYTES);
+      const made = this.#arena.alloc(MIN_BYTES);
       this.set(made, -1, 0);
       return made;
     }

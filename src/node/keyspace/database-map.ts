@@ -7,7 +7,7 @@
  * Reading the map never changes which key the store has located: keyspace events read it in the middle of a change.
  */
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { DATABASE_COUNT, PLACES_TABLE, prefixOf } from './databases.ts';
+import { DATABASE_COUNT, DATABASE_MAP_TABLE, prefixOf } from './databases.ts';
 import { HEADER_BYTES, STRING_RAW } from './record.ts';
 import type { Store } from './store.ts';
 import type { Strings } from './types/string/api.ts';
@@ -19,7 +19,7 @@ type DatabaseMapStore = Pick<
   'admitted' | 'arena' | 'awaitedBatch' | 'events' | 'hazards' | 'index' | 'table' | 'watches'
 >;
 
-export class Places {
+export class DatabaseMap {
   readonly #store: DatabaseMapStore;
   readonly #strings: Strings;
   readonly #hash: number;
@@ -31,53 +31,56 @@ export class Places {
   }
 
   /** True if SWAPDB has created the map record. */
-  get known(): boolean {
-    return this.#store.index.counts[PLACES_TABLE] !== 0;
+  get isStored(): boolean {
+    return this.#store.index.counts[DATABASE_MAP_TABLE] !== 0;
   }
 
   /** Returns the physical database of a logical one. Reads depend on the map, so this notes its hazard (rule W2). */
-  of(database: number): number {
+  physicalDbOf(database: number): number {
     const record = this.#find();
-    return record === 0 ? database : this.#placeIn(record, database);
+    return record === 0 ? database : this.#readPhysicalDb(record, database);
   }
 
   /** Returns the logical database that is stored in this physical database. */
-  databaseIn(place: number): number {
+  logicalDbOf(physicalDb: number): number {
     const record = this.#find();
-    let database = place;
-    if (record !== 0) for (database = 0; this.#placeIn(record, database) !== place; database++);
+    let database = physicalDb;
+    if (record !== 0)
+      for (database = 0; this.#readPhysicalDb(record, database) !== physicalDb; database++);
     return database;
   }
 
   swap(one: number, other: number): void {
-    const places = this.all();
-    [places[one], places[other]] = [places[other], places[one]];
-    this.set(places);
+    const physicalDbs = this.all();
+    [physicalDbs[one], physicalDbs[other]] = [physicalDbs[other], physicalDbs[one]];
+    this.set(physicalDbs);
   }
 
   /** Returns the physical databases, indexed by logical database. */
   all(): Uint8Array {
-    return Uint8Array.from({ length: DATABASE_COUNT }, (_, database) => this.of(database));
+    return Uint8Array.from({ length: DATABASE_COUNT }, (_, database) =>
+      this.physicalDbOf(database),
+    );
   }
 
-  set(places: Uint8Array): void {
+  set(physicalDbs: Uint8Array): void {
     const { events } = this.#store;
     // Creating the map record must not raise the `new` event.
-    events.replacing = events.classes !== 0 && !this.known;
+    events.replacing = events.classes !== 0 && !this.isStored;
     this.#store.admitted.addName(NAME);
-    this.#strings.set(NAME, 0, NAME.length, places, 0, places.length, STRING_RAW, 0);
+    this.#strings.set(NAME, 0, NAME.length, physicalDbs, 0, physicalDbs.length, STRING_RAW, 0);
     this.#store.watches.manyChanged();
   }
 
   #find(): number {
     const { table, index, hazards } = this.#store;
-    if (index.counts[PLACES_TABLE] === 0) return 0;
+    if (index.counts[DATABASE_MAP_TABLE] === 0) return 0;
     const hazard = hazards.ofKey(this.#hash);
     if (hazard > this.#store.awaitedBatch) this.#store.awaitedBatch = hazard;
-    return table.find(index.rootOf(PLACES_TABLE), NAME, 0, NAME.length, this.#hash);
+    return table.find(index.rootOf(DATABASE_MAP_TABLE), NAME, 0, NAME.length, this.#hash);
   }
 
-  #placeIn(record: number, database: number): number {
+  #readPhysicalDb(record: number, database: number): number {
     const chunk = record >>> CHUNK_SHIFT;
     const at = (record & UNIT_MASK) << 3;
     return this.#store.arena.bytes[chunk][at + HEADER_BYTES + NAME.length + database];

@@ -4,11 +4,11 @@ import { prefixOf, tableOf } from './databases.ts';
 import { Driver } from './testing/driver.ts';
 
 /** Returns the stored name of a key in a physical database. */
-const named = (place: number, key: string): string => latin1(prefixOf(place)) + key;
+const named = (physicalDb: number, key: string): string => latin1(prefixOf(physicalDb)) + key;
 
-function namesIn({ keyspace }: Driver, place: number): string[] {
+function namesIn({ keyspace }: Driver, physicalDb: number): string[] {
   const names: string[] = [];
-  keyspace.forEachKey(place, (bytes, start, end) => {
+  keyspace.forEachKey(physicalDb, (bytes, start, end) => {
     names.push(latin1(bytes, start, end));
   });
   return names.toSorted();
@@ -25,12 +25,12 @@ function filled(): Driver {
 test('each database has its own keys, key counts and expiry times', () => {
   const driver = filled();
   const { keyspace } = driver;
-  expect([0, 3, 15].map((place) => namesIn(driver, place))).toEqual([
+  expect([0, 3, 15].map((physicalDb) => namesIn(driver, physicalDb))).toEqual([
     ['a', 'b', 'c', '{a}d'],
     ['', 'a', '{a}'],
     ['a'],
   ]);
-  expect([0, 1, 3, 15].map((place) => keyspace.sizeOf(place))).toEqual([4, 0, 3, 1]);
+  expect([0, 1, 3, 15].map((physicalDb) => keyspace.sizeOf(physicalDb))).toEqual([4, 0, 3, 1]);
   driver.set('b', 'in 0', 1_100_000);
   expect(keyspace.databases()).toEqual([
     { number: 0, keys: 4, withExpiry: 1, averageTtlMs: 100_000 },
@@ -57,7 +57,7 @@ test('a scan with a foreign or invalid cursor returns no key twice', () => {
 });
 
 test('W6: flushing one database leaves the others intact, is replicated and can be undone', () => {
-  for (const [place, left] of [
+  for (const [physicalDb, left] of [
     [0, [0, 3, 1]],
     [3, [4, 0, 1]],
     [15, [4, 3, 0]],
@@ -68,7 +68,7 @@ test('W6: flushing one database leaves the others intact, is replicated and can 
     const sizes = (of = keyspace): number[] => [0, 3, 15].map((one) => of.sizeOf(one));
     keyspace.openBatch = 2;
     const digest = keyspace.digest();
-    keyspace.flush(place);
+    keyspace.flush(physicalDb);
     expect(sizes()).toEqual(left);
     const effects = driver.takeEffects();
     replica.keyspace.apply(effects, 0, effects.length);
@@ -85,8 +85,10 @@ test('W2: only reads of the flushed database wait for the flush to commit', () =
   driver.keyspace.openBatch = 2;
   driver.keyspace.committed(1);
   driver.keyspace.flush(3);
-  expect([driver.waitOf(named(3, 'a')), driver.waitOf(named(3, 'x'))]).toEqual([2, 2]);
-  expect([driver.waitOf('a'), driver.waitOf(named(15, 'a'))]).toEqual([0, 0]);
+  expect([driver.awaitedBatchOf(named(3, 'a')), driver.awaitedBatchOf(named(3, 'x'))]).toEqual([
+    2, 2,
+  ]);
+  expect([driver.awaitedBatchOf('a'), driver.awaitedBatchOf(named(15, 'a'))]).toEqual([0, 0]);
 });
 
 test('W6: undoing a flush restores the expiry of keys that became due in the meantime', () => {
@@ -105,39 +107,45 @@ test('a database swap survives FLUSHALL and can be undone', () => {
   const driver = filled();
   const replica = new Driver('replica');
   const { keyspace } = driver;
-  const { places } = keyspace;
-  expect([0, 3, 15].map((database) => places.of(database))).toEqual([0, 3, 15]);
+  const { databaseMap } = keyspace;
+  expect([0, 3, 15].map((database) => databaseMap.physicalDbOf(database))).toEqual([0, 3, 15]);
   keyspace.openBatch = 2;
   keyspace.committed(1);
-  places.swap(0, 3);
-  places.swap(3, 15);
-  expect([0, 3, 15, 7].map((database) => places.of(database))).toEqual([3, 15, 0, 7]);
-  expect([3, 15, 0, 7].map((place) => places.databaseIn(place))).toEqual([0, 3, 15, 7]);
+  databaseMap.swap(0, 3);
+  databaseMap.swap(3, 15);
+  expect([0, 3, 15, 7].map((database) => databaseMap.physicalDbOf(database))).toEqual([
+    3, 15, 0, 7,
+  ]);
+  expect([3, 15, 0, 7].map((physicalDb) => databaseMap.logicalDbOf(physicalDb))).toEqual([
+    0, 3, 15, 7,
+  ]);
   expect([keyspace.size, keyspace.sizeOf(0)]).toEqual([8, 4]);
   keyspace.beginCommand();
-  expect([places.of(7), keyspace.awaitedBatch]).toEqual([7, 2]);
+  expect([databaseMap.physicalDbOf(7), keyspace.awaitedBatch]).toEqual([7, 2]);
   keyspace.flushAll();
   const effects = driver.takeEffects();
   replica.keyspace.apply(effects, 0, effects.length);
   for (const one of [keyspace, replica.keyspace]) {
-    expect([one.size, one.places.of(0), one.places.of(3)]).toEqual([0, 3, 15]);
+    expect([one.size, one.databaseMap.physicalDbOf(0), one.databaseMap.physicalDbOf(3)]).toEqual([
+      0, 3, 15,
+    ]);
   }
   expect(keyspace.undo(1)).toBe(true);
-  expect([places.known, places.of(0), keyspace.size]).toEqual([false, 0, 8]);
+  expect([databaseMap.isStored, databaseMap.physicalDbOf(0), keyspace.size]).toEqual([false, 0, 8]);
 });
 
 test('the database map is not evicted and raises no keyspace event', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
-  const told: string[] = [];
-  keyspace.events.taker = (event) => told.push(event);
+  const raised: string[] = [];
+  keyspace.events.listener = (event) => raised.push(event);
   keyspace.events.flags = 0xffff;
-  keyspace.places.swap(1, 2);
+  keyspace.databaseMap.swap(1, 2);
   driver.set(named(1, 'k'), 'v');
-  expect(told).toEqual(['new']);
+  expect(raised).toEqual(['new']);
   keyspace.eviction.rules = { policy: 'allkeys-lru', samples: 5, logFactor: 10, decayMinutes: 1 };
   expect(keyspace.evictSlice(0, 10)).toBe(false);
-  expect([keyspace.size, keyspace.places.of(1)]).toEqual([0, 2]);
+  expect([keyspace.size, keyspace.databaseMap.physicalDbOf(1)]).toEqual([0, 2]);
 });
 
 test('the table of a key depends only on its name', () => {

@@ -17,73 +17,73 @@ export const DATABASE_COUNT = 16;
  * map.
  */
 export const TABLE_COUNT = SLOT_COUNT + DATABASE_COUNT;
-export const PLACES_TABLE = SLOT_COUNT;
+export const DATABASE_MAP_TABLE = SLOT_COUNT;
 
 /** The first byte never occurs in UTF-8 text. */
 const MARK = [0xff, 0x9d, 0x3b, 0xe6, 0x41, 0xc8, 0x72] as const;
 const MARK_TEXT = String.fromCharCode(...MARK);
 const FIRST_BYTE = MARK[0];
-const PLACE_AT = MARK.length;
+const PHYSICAL_DB_AT = MARK.length;
 /** Length of the prefix before the client's key name. */
-export const PREFIX_LENGTH = PLACE_AT + 1;
+export const PREFIX_LENGTH = PHYSICAL_DB_AT + 1;
 
 /** Returns the table of the key bytes[start, end): its slot, or {@link SLOT_COUNT} plus its physical database. */
 export function tableOf(bytes: Uint8Array, start: number, end: number): number {
   if (bytes[start] === FIRST_BYTE && hasPrefix(bytes, start, end)) {
-    return SLOT_COUNT + (bytes[start + PLACE_AT] & (DATABASE_COUNT - 1));
+    return SLOT_COUNT + (bytes[start + PHYSICAL_DB_AT] & (DATABASE_COUNT - 1));
   }
   return slotOfKey(bytes, start, end);
 }
 
 /** Returns the first table of a physical database. */
-export function firstTableOf(place: number): number {
-  return place === 0 ? 0 : SLOT_COUNT + place;
+export function firstTableOf(physicalDb: number): number {
+  return physicalDb === 0 ? 0 : SLOT_COUNT + physicalDb;
 }
 
 /** Returns the number after the last table of a physical database. */
-export function endOfTables(place: number): number {
-  return SLOT_COUNT + (place === 0 ? 0 : place + 1);
+export function endOfTables(physicalDb: number): number {
+  return SLOT_COUNT + (physicalDb === 0 ? 0 : physicalDb + 1);
 }
 
 /** True for a key outside physical database 0, and for a reserved name that clients may not use. */
 export function hasPrefix(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start < PREFIX_LENGTH) return false;
-  for (let i = 0; i < PLACE_AT; i++) if (bytes[start + i] !== MARK[i]) return false;
+  for (let i = 0; i < PHYSICAL_DB_AT; i++) if (bytes[start + i] !== MARK[i]) return false;
   return true;
 }
 
 /** Returns the offset at which the client-visible name starts in the stored name bytes[start, end). */
-export function ownNameStart(bytes: Uint8Array, start: number, end: number): number {
+export function clientNameStart(bytes: Uint8Array, start: number, end: number): number {
   return hasPrefix(bytes, start, end) ? start + PREFIX_LENGTH : start;
 }
 
 /** Returns the client-visible part of a Latin-1 stored name, or null for an internal key. */
-export function ownNameOf(name: string): string | null {
+export function clientNameOf(name: string): string | null {
   if (name.charCodeAt(0) !== FIRST_BYTE || !name.startsWith(MARK_TEXT)) return name;
   if (name.length < PREFIX_LENGTH) return name;
-  return name.charCodeAt(PLACE_AT) === 0 ? null : name.slice(PREFIX_LENGTH);
+  return name.charCodeAt(PHYSICAL_DB_AT) === 0 ? null : name.slice(PREFIX_LENGTH);
 }
 
 /** Returns the physical database of a stored name. */
-export function placeOf(bytes: Uint8Array, start: number, end: number): number {
-  return hasPrefix(bytes, start, end) ? bytes[start + PLACE_AT] : 0;
+export function physicalDbOfKey(bytes: Uint8Array, start: number, end: number): number {
+  return hasPrefix(bytes, start, end) ? bytes[start + PHYSICAL_DB_AT] : 0;
 }
 
 /** Returns the stored name of a client's key in a physical database. */
-export function nameIn(place: number, own: Uint8Array): Uint8Array {
-  const prefix = PREFIXES[place];
-  const name = new Uint8Array(prefix.length + own.length);
+export function storedNameIn(physicalDb: number, clientName: Uint8Array): Uint8Array {
+  const prefix = PREFIXES[physicalDb];
+  const name = new Uint8Array(prefix.length + clientName.length);
   name.set(prefix);
-  name.set(own, prefix.length);
+  name.set(clientName, prefix.length);
   return name;
 }
 
 /** Returns the key prefix of a physical database. Client keys in database 0 do not use it. */
-export function prefixOf(place: number): Uint8Array {
-  return Uint8Array.of(...MARK, place);
+export function prefixOf(physicalDb: number): Uint8Array {
+  return Uint8Array.of(...MARK, physicalDb);
 }
 
 /** The prefix of client keys in each physical database; empty for database 0. */
-export const PREFIXES = Array.from({ length: DATABASE_COUNT }, (_, place) =>
-  place === 0 ? new Uint8Array(0) : prefixOf(place),
+export const PREFIXES = Array.from({ length: DATABASE_COUNT }, (_, physicalDb) =>
+  physicalDb === 0 ? new Uint8Array(0) : prefixOf(physicalDb),
 );

@@ -37,7 +37,7 @@ export function defaultLimits(): EncodingLimits {
   };
 }
 
-const MOST_INTSET_ENTRIES = 2 ** 30;
+const MAX_INTSET_ENTRIES = 2 ** 30;
 
 /** The encoding of a set to which bytes[start, end) was added; it has `size` members now. */
 export function setEncodingAfterAdd(
@@ -50,8 +50,8 @@ export function setEncodingAfterAdd(
 ): number {
   if (encoding === ENCODING_SMALL) {
     if (isInt64(bytes, start, end)) {
-      const most = Math.min(limits.setMaxIntsetEntries, MOST_INTSET_ENTRIES);
-      return size <= most ? ENCODING_SMALL : ENCODING_LARGE;
+      const limit = Math.min(limits.setMaxIntsetEntries, MAX_INTSET_ENTRIES);
+      return size <= limit ? ENCODING_SMALL : ENCODING_LARGE;
     }
   } else if (encoding === ENCODING_LARGE) {
     return encoding;
@@ -68,8 +68,8 @@ export function listEncodingAfterGrowing(
   size: number,
 ): number {
   if (encoding === ENCODING_LARGE) return encoding;
-  const most = limits.listMaxListpackSize;
-  const exceeds = most >= 0 ? size > Math.max(most, 1) : bytes > nodeBytes(most);
+  const limit = limits.listMaxListpackSize;
+  const exceeds = limit >= 0 ? size > Math.max(limit, 1) : bytes > nodeBytes(limit);
   return exceeds ? ENCODING_LARGE : encoding;
 }
 
@@ -81,9 +81,9 @@ export function listEncodingAfterShrinking(
   size: number,
 ): number {
   if (encoding !== ENCODING_LARGE) return encoding;
-  const most = limits.listMaxListpackSize;
+  const limit = limits.listMaxListpackSize;
   const exceeds =
-    most >= 0 ? size > Math.floor(Math.max(most, 1) / 2) : bytes > nodeBytes(most) / 2;
+    limit >= 0 ? size > Math.floor(Math.max(limit, 1) / 2) : bytes > nodeBytes(limit) / 2;
   return exceeds ? encoding : ENCODING_SMALL;
 }
 

@@ -101,7 +101,7 @@ const CLASS_OF = {
 export type KeyEvent = keyof typeof CLASS_OF;
 
 /** Receives an event on the key bytes[start, end). The bytes are valid only during the call. */
-export type KeyEventTaker = (
+export type KeyEventListener = (
   event: KeyEvent,
   bytes: Uint8Array,
   start: number,
@@ -133,7 +133,7 @@ export class KeyEvents {
   /** The enabled event classes; 0 for none. */
   classes = 0;
   /** Receives the enabled events. */
-  taker: KeyEventTaker = () => {};
+  listener: KeyEventListener = () => {};
   /** True if the running command deleted a key in order to recreate it. This suppresses the `new` event. */
   replacing = false;
   #flags = 0;
@@ -145,8 +145,8 @@ export class KeyEvents {
 
   set flags(flags: number) {
     this.#flags = flags;
-    const isTold = (flags & (BY_KEY | BY_EVENT)) !== 0;
-    this.classes = isTold ? flags & (ALL | CLASSES.n | CLASSES.m) : 0;
+    const isPublished = (flags & (BY_KEY | BY_EVENT)) !== 0;
+    this.classes = isPublished ? flags & (ALL | CLASSES.n | CLASSES.m) : 0;
   }
 
   /** True if events are published on the channel of their key. */
@@ -164,6 +164,6 @@ export class KeyEvents {
    * disabled.
    */
   raise(event: KeyEvent, bytes: Uint8Array, start: number, end: number): void {
-    if ((this.classes & CLASSES[CLASS_OF[event]]) !== 0) this.taker(event, bytes, start, end);
+    if ((this.classes & CLASSES[CLASS_OF[event]]) !== 0) this.listener(event, bytes, start, end);
   }
 }

@@ -1,7 +1,7 @@
 /** Iterates over and samples keys, for SCAN, KEYS, RANDOMKEY and CLUSTER GETKEYSINSLOT. */
 import type { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { endOfTables, firstTableOf, ownNameStart } from './databases.ts';
+import { endOfTables, firstTableOf, clientNameStart } from './databases.ts';
 import { HEADER_BYTES } from './record.ts';
 import type { Store } from './store.ts';
 
@@ -11,7 +11,7 @@ const KEYS_FOR_MEAN = 1000;
 
 type KeyScanStore = Pick<Store, 'arena' | 'expiryOf' | 'index' | 'table'>;
 
-export class KeyWalks {
+export class KeyScan {
   /** Records that the last step found, and the slots they are in. */
   records = new Int32Array(64);
   slots = new Int32Array(64);
@@ -31,17 +31,17 @@ export class KeyWalks {
   /**
    * Finds about `count` records of a physical database, starting at `cursor`. Returns the next cursor, or 0 at the end.
    */
-  scan(place: number, cursor: number, count: number): number {
+  scan(physicalDb: number, cursor: number, count: number): number {
     const { table, index } = this.#store;
     this.count = 0;
     let slot = Math.floor(cursor / SLOT_SPAN);
     let hash = cursor % SLOT_SPAN;
-    const first = firstTableOf(place);
+    const first = firstTableOf(physicalDb);
     if (slot < first) {
       slot = first;
       hash = 0;
     }
-    const end = endOfTables(place);
+    const end = endOfTables(physicalDb);
     while (slot < end) {
       if (index.counts[slot] > 0) {
         if (this.count >= count) return slot * SLOT_SPAN + hash;
@@ -59,26 +59,26 @@ export class KeyWalks {
   }
 
   /** Returns the number of keys in a physical database. */
-  size(place: number): number {
+  size(physicalDb: number): number {
     const { index } = this.#store;
-    if (place !== 0) return index.counts[firstTableOf(place)];
+    if (physicalDb !== 0) return index.counts[firstTableOf(physicalDb)];
     return index.size - sumOfRest(index.counts);
   }
 
   /** Returns the number of keys with an expiry in a physical database. */
-  expiringCount(place: number): number {
+  expiringCount(physicalDb: number): number {
     const { index } = this.#store;
-    if (place !== 0) return index.expiring[firstTableOf(place)];
+    if (physicalDb !== 0) return index.expiring[firstTableOf(physicalDb)];
     return index.expiringCount - sumOfRest(index.expiring);
   }
 
   /** Returns a uniformly random record of a database, or 0 if it is empty. The record's slot is in `slots[0]`. */
-  random(place: number, random: Prng): number {
+  random(physicalDb: number, random: Prng): number {
     const { table, index } = this.#store;
-    const size = this.size(place);
+    const size = this.size(physicalDb);
     if (size === 0) return 0;
     let left = random.below(size);
-    let slot = firstTableOf(place);
+    let slot = firstTableOf(physicalDb);
     while (left >= index.counts[slot]) left -= index.counts[slot++];
     this.slots[0] = slot;
     return table.random(index.rootOf(slot), random);
@@ -94,16 +94,16 @@ export class KeyWalks {
   }
 
   /** A copy of a record's key without the database prefix. */
-  ownNameOf(record: number): Uint8Array {
+  clientNameOf(record: number): Uint8Array {
     const key = this.keyOf(record);
-    return key.subarray(ownNameStart(key, 0, key.length));
+    return key.subarray(clientNameStart(key, 0, key.length));
   }
 
   /** Estimates the mean expiry time in a database from the first keys of a scan. Returns 0 if none of them expires. */
-  meanExpiry(place: number): number {
+  meanExpiry(physicalDb: number): number {
     let sum = 0;
     let count = 0;
-    this.scan(place, 0, KEYS_FOR_MEAN);
+    this.scan(physicalDb, 0, KEYS_FOR_MEAN);
     for (let i = 0; i < this.count; i++) {
       const expiresAtMs = this.#store.expiryOf(this.records[i]);
       if (expiresAtMs === 0) continue;

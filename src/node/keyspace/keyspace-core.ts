@@ -5,7 +5,7 @@
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { AdmittedKeys } from './admitted-keys.ts';
-import { PLACES_TABLE } from './databases.ts';
+import { DATABASE_MAP_TABLE } from './databases.ts';
 import { DigestPass } from './digest/digest-pass.ts';
 import { EffectApplier } from './effects/applier.ts';
 import type { Conflicts } from './effects/conflicts.ts';
@@ -15,14 +15,14 @@ import type { KeyEvents } from './key-events.ts';
 import type { Libraries } from './libraries.ts';
 import { Compaction } from './memory/compaction.ts';
 import { Eviction } from './memory/eviction.ts';
-import { countOf, dropGivenAway } from './memory/flush.ts';
+import { countOf, dropExportedSlots } from './memory/flush.ts';
 import { SlotSizes } from './memory/slot-sizes.ts';
 import { NewValue } from './new-value.ts';
 import { Store } from './store.ts';
 import { Loader } from './transfer/loader.ts';
 import { SlotCopy } from './transfer/slot-copy.ts';
-import type { Walk } from './transfer/snapshot-scan.ts';
-import { Aside } from './transfer/staged-keys.ts';
+import type { SnapshotScan } from './transfer/snapshot-scan.ts';
+import { StagedKeys } from './transfer/staged-keys.ts';
 import type { ValueDeclaration } from './types/declaration.ts';
 import type { Hashes } from './types/hash/api.ts';
 import { hashType } from './types/hash/declaration.ts';
@@ -44,9 +44,9 @@ import { type ChangeListener, Watches } from './watches.ts';
  * Maximum keys that one command evicts, which takes a fraction of a millisecond. Later commands and slices evict the
  * rest.
  */
-const MOST_EVICTED = 200;
+const MAX_EVICTED = 200;
 /** The maximum when memory is far over the limit, as when new values are much larger than the evicted ones. */
-const MOST_EVICTED_FAR_OVER = 2000;
+const MAX_EVICTED_FAR_OVER = 2000;
 const FAR_OVER = 1.0625;
 
 export class KeyspaceCore {
@@ -66,7 +66,7 @@ export class KeyspaceCore {
   /** Builds a complete value from its elements. */
   readonly newValue: NewValue;
   /** Keys that a slot migration is importing from another shard. */
-  readonly staged: Aside;
+  readonly staged: StagedKeys;
   readonly #savepoint: Savepoint;
   protected readonly strings: Strings;
   protected readonly watches = new Watches();
@@ -91,7 +91,7 @@ export class KeyspaceCore {
     this.newValue = new NewValue(store, this.strings);
     this.#compaction = new Compaction(store);
     this.#applier = new EffectApplier(store, this.#types);
-    this.staged = new Aside(store, this.#applier);
+    this.staged = new StagedKeys(store, this.#applier);
     this.#savepoint = new Savepoint(store, this.#undoRow);
   }
 
@@ -153,8 +153,8 @@ export class KeyspaceCore {
     return this.store.openBatch;
   }
 
-  set openBatch(index: number) {
-    this.store.openBatch = index;
+  set openBatch(batch: number) {
+    this.store.openBatch = batch;
   }
 
   /** The highest batch on which the reads and changes since {@link beginCommand} depend; 0 for none. */
@@ -162,14 +162,14 @@ export class KeyspaceCore {
     return this.store.awaitedBatch;
   }
 
-  set awaitedBatch(index: number) {
-    this.store.awaitedBatch = index;
+  set awaitedBatch(batch: number) {
+    this.store.awaitedBatch = batch;
   }
 
   /** Number of keys, including expired keys that are not deleted yet (as DBSIZE counts). */
   get size(): number {
     const { index } = this.store;
-    return index.size - index.counts[PLACES_TABLE];
+    return index.size - index.counts[DATABASE_MAP_TABLE];
   }
 
   /** Number of keys that have an expiry. */
@@ -212,13 +212,13 @@ export class KeyspaceCore {
     if (this.eviction.isOff) return false;
     const { memory } = this.store;
     const isFarOver = memory.usedBytes > limitBytes * FAR_OVER;
-    const most = isFarOver ? MOST_EVICTED_FAR_OVER : MOST_EVICTED;
-    return this.evictSlice(limitBytes, most) && memory.mayGoOn(limitBytes);
+    const maxKeys = isFarOver ? MAX_EVICTED_FAR_OVER : MAX_EVICTED;
+    return this.evictSlice(limitBytes, maxKeys) && memory.canAllocateAfterEviction(limitBytes);
   }
 
-  /** Evicts up to `most` keys while usage exceeds `limitBytes`. Returns false if no evictable key is left. */
-  evictSlice(limitBytes: number, most: number): boolean {
-    return this.eviction.slice(limitBytes, most);
+  /** Evicts up to `maxKeys` keys while usage exceeds `limitBytes`. Returns false if no evictable key is left. */
+  evictSlice(limitBytes: number, maxKeys: number): boolean {
+    return this.eviction.slice(limitBytes, maxKeys);
   }
 
   /** Memory held from the system for keys and values, in bytes. */
@@ -239,8 +239,8 @@ export class KeyspaceCore {
   }
 
   /** The point-in-time scan that snapshots use. */
-  get walk(): Walk {
-    return this.store.walk;
+  get snapshotScan(): SnapshotScan {
+    return this.store.snapshotScan;
   }
 
   /** Starts a command or execution unit: resets the awaited batch and the cached key lookup. */
@@ -255,10 +255,10 @@ export class KeyspaceCore {
   }
 
   /** Commits the batches up to and including `batch`: ends their hazards and frees their undo data. */
-  committed(index: number): void {
-    this.store.hazards.committed(index);
-    this.store.undo.committed(index);
-    this.store.libraries.committed(index);
+  committed(batch: number): void {
+    this.store.hazards.committed(batch);
+    this.store.undo.committed(batch);
+    this.store.libraries.committed(batch);
   }
 
   /** Where {@link apply} and {@link load} report data that does not fit. */
@@ -269,26 +269,26 @@ export class KeyspaceCore {
   /** Applies the committed effects in bytes[start, end). An effect that does not fit is skipped and reported. */
   apply(bytes: Uint8Array, start: number, end: number): void {
     invariant(!this.recording, 'effects are applied only while recording is off');
-    this.store.accessTimes.kept = false;
+    this.store.accessTimes.noTouch = false;
     this.#applier.apply(bytes, start, end);
     this.store.forget();
   }
 
   /**
-   * Reverts all batches after `afterIndex` and removes their hazards. Only the order of hash fields may differ from the
+   * Reverts all batches after `afterBatch` and removes their hazards. Only the order of hash fields may differ from the
    * earlier state. Returns false, and changes nothing, if one of the batches is not undoable.
    */
-  undo(afterIndex: number): boolean {
+  undo(afterBatch: number): boolean {
     const store = this.store;
-    if (!store.undo.canUndo(afterIndex)) return false;
+    if (!store.undo.canUndo(afterBatch)) return false;
     this.rewinds++;
-    store.walk.abandon();
+    store.snapshotScan.abandon();
     const { recording } = store;
     store.recording = false;
-    store.undo.takeRows(afterIndex, this.#undoRow);
+    store.undo.takeRows(afterBatch, this.#undoRow);
     store.recording = recording;
-    store.libraries.undo(afterIndex);
-    store.hazards.undone(afterIndex);
+    store.libraries.undo(afterBatch);
+    store.hazards.undone(afterBatch);
     store.forget();
     return true;
   }
@@ -307,14 +307,14 @@ export class KeyspaceCore {
     return this.store.effects.length + this.store.undo.openRowBytes;
   }
 
-  /** False if the changes since {@link setSavepoint} are too large for {@link goBack}. */
-  get mayGoBack(): boolean {
-    return this.#savepoint.reachable;
+  /** False if the changes since {@link setSavepoint} are too large for {@link rollBack}. */
+  get canRollBack(): boolean {
+    return this.#savepoint.canRollBack;
   }
 
   /** Reverts the running unit's changes since {@link setSavepoint}. Its batch must still be logged. */
-  goBack(): void {
-    if (this.#savepoint.goBack()) this.rewinds++;
+  rollBack(): void {
+    if (this.#savepoint.rollBack()) this.rewinds++;
   }
 
   readonly #undoRow = (bytes: Uint8Array, start: number, end: number): void => {
@@ -341,7 +341,7 @@ export class KeyspaceCore {
   }
 
   /** Returns a pass that precomputes {@link digestOf} for these slots in steps. */
-  digestAhead(first: number, last: number): DigestPass {
+  startDigestPass(first: number, last: number): DigestPass {
     return new DigestPass(this.store, first, last);
   }
 
@@ -365,22 +365,22 @@ export class KeyspaceCore {
    * cannot be undone. The slots must have no uncommitted changes.
    */
   dropSlots(first: number, last: number): number {
-    return dropGivenAway(this.store, first, last);
+    return dropExportedSlots(this.store, first, last);
   }
 
   /** Frees about `maxElements` deleted elements and returns memory to the system. Returns true if work remains. */
   freeSlice(maxElements: number): boolean {
     const { store } = this;
-    const more = store.arena.giveBack() || store.walk.settle(maxElements);
-    if (store.discards.empty) return more;
+    const more = store.arena.releaseToSystem() || store.snapshotScan.settle(maxElements);
+    if (store.lazyFree.empty) return more;
     // If the arena holds nothing else, release all of it at once.
-    const isEmpty = store.index.size === 0 && store.beside === null;
-    if (isEmpty && store.undo.empty && !store.walk.active) {
-      store.startAnew();
+    const isEmpty = store.index.size === 0 && store.stagedIndex === null;
+    if (isEmpty && store.undo.empty && !store.snapshotScan.active) {
+      store.resetArena();
       this.#compaction.stop();
-      return store.arena.giveBack();
+      return store.arena.releaseToSystem();
     }
-    return store.discards.freeSlice(maxElements) || more;
+    return store.lazyFree.freeSlice(maxElements) || more;
   }
 
   /** The next expiry time of a key or hash field, in milliseconds since the epoch; Infinity if there is none. */

@@ -40,20 +40,24 @@ test('W2: readers of a changed key, present or absent, wait until its batch is c
   driver.delete('gone');
   driver.keyspace.openBatch = 6;
   driver.set('b', '1');
-  expect(['a', 'gone', 'b', 'other'].map((key) => driver.waitOf(key))).toEqual([5, 5, 6, 0]);
+  expect(['a', 'gone', 'b', 'other'].map((key) => driver.awaitedBatchOf(key))).toEqual([
+    5, 5, 6, 0,
+  ]);
   driver.keyspace.committed(5);
-  expect(['a', 'gone', 'b', 'other'].map((key) => driver.waitOf(key))).toEqual([0, 0, 6, 0]);
+  expect(['a', 'gone', 'b', 'other'].map((key) => driver.awaitedBatchOf(key))).toEqual([
+    0, 0, 6, 0,
+  ]);
   driver.keyspace.openBatch = 7;
   driver.keyspace.flushAll();
-  expect(['a', 'b', 'other'].map((key) => driver.waitOf(key))).toEqual([7, 7, 7]);
+  expect(['a', 'b', 'other'].map((key) => driver.awaitedBatchOf(key))).toEqual([7, 7, 7]);
   driver.keyspace.committed(7);
-  expect(['a', 'b', 'other'].map((key) => driver.waitOf(key))).toEqual([0, 0, 0]);
+  expect(['a', 'b', 'other'].map((key) => driver.awaitedBatchOf(key))).toEqual([0, 0, 0]);
   driver.keyspace.openBatch = 8;
   driver.set('{x}1', '1');
   driver.keyspace.committed(8);
   driver.keyspace.openBatch = 9;
   driver.keyspace.dropSlot(slotOfKey(fromLatin1('x'), 0, 1));
-  expect(['{x}1', '{x}2', 'y'].map((key) => driver.waitOf(key))).toEqual([9, 9, 0]);
+  expect(['{x}1', '{x}2', 'y'].map((key) => driver.awaitedBatchOf(key))).toEqual([9, 9, 0]);
 });
 
 test('W8: a primary deletes an expired key on lookup, logs the deletion and waits for its commit', () => {
@@ -66,7 +70,7 @@ test('W8: a primary deletes an expired key on lookup, logs the deletion and wait
   keyspace.nowMs = 1_000_500;
   expect(driver.get('a')).toBe('1');
   keyspace.nowMs = 1_000_501;
-  expect(driver.waitOf('a')).toBe(2);
+  expect(driver.awaitedBatchOf('a')).toBe(2);
   expect(driver.find('a')).toBe(null);
   expect(keyspace.size).toBe(0);
   expect(driver.takeEffects().length).toBeGreaterThan(0);
@@ -170,22 +174,22 @@ test('prefetching any number of keys, present or absent and of any type, is not 
   const names = ['hash', 'absent', '{x}absent', '', 'x'.repeat(1000)];
   for (let i = 0; i < 40; i++) names.push(`{x}${i}`);
   const bytes = fromLatin1(names.join(''));
-  const places: [name: string, start: number, end: number][] = [];
+  const ranges: [name: string, start: number, end: number][] = [];
   for (const name of names) {
-    const start = places.at(-1)?.[2] ?? 0;
-    places.push([name, start, start + name.length]);
+    const start = ranges.at(-1)?.[2] ?? 0;
+    ranges.push([name, start, start + name.length]);
   }
-  keyspace.expectKeysIn(bytes);
-  for (const [, start, end] of places) keyspace.expectKey(start, end);
-  keyspace.readExpected();
+  keyspace.beginPrefetch(bytes);
+  for (const [, start, end] of ranges) keyspace.addPrefetchKey(start, end);
+  keyspace.runPrefetch();
   expect(state()).toEqual(before);
   // Lookups return the same results for keys that were prefetched or not, in any order.
-  for (const [name, start, end] of [...places, ...places.toReversed()]) {
+  for (const [name, start, end] of [...ranges, ...ranges.toReversed()]) {
     const isThere = keyspace.find(bytes, start, end) !== 'none';
     expect([name, isThere]).toEqual([name, driver.find(name) !== null]);
     expect(keyspace.slotOf(bytes, start, end)).toBe(slotOfKey(bytes, start, end));
   }
-  keyspace.forgetExpected();
+  keyspace.endPrefetch();
   bytes.fill(0);
   expect(keyspace.find(bytes, 0, 4)).toBe('none');
 });

@@ -16,10 +16,10 @@ import { ByteWriter, fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { Places } from './database-map.ts';
-import { DATABASE_COUNT, ownNameStart } from './databases.ts';
+import { DatabaseMap } from './database-map.ts';
+import { DATABASE_COUNT, clientNameStart } from './databases.ts';
 import { EFFECT } from './effects/effects.ts';
-import { KeyWalks } from './key-scan.ts';
+import { KeyScan } from './key-scan.ts';
 import { KeyspaceCore } from './keyspace-core.ts';
 import { dropDatabase, dropSlot, flushAll } from './memory/flush.ts';
 import {
@@ -40,19 +40,19 @@ import { typeOfRecord } from './records.ts';
 import { copy, rename } from './renaming.ts';
 import type { RdbForm } from './types/declaration.ts';
 import { DECLARATIONS } from './types/declarations.ts';
-import type { ElementTaker } from './types/element-visitor.ts';
+import type { ElementVisitor } from './types/element-visitor.ts';
 import type { WatchToken } from './watches.ts';
 
 export type { EncodingLimits } from './encodings.ts';
 export type { KeyType, StringEncoding } from './record.ts';
-export type { ElementTaker } from './types/element-visitor.ts';
+export type { ElementVisitor as ElementTaker } from './types/element-visitor.ts';
 export type { WatchToken } from './watches.ts';
 
 /** Called for each key of a scan. Its client-visible name is bytes[start, end). */
 export type KeyVisitor = (bytes: Uint8Array, start: number, end: number, type: KeyType) => void;
 
 /** The statistics that INFO reports for a database. */
-export interface DatabaseFacts {
+export interface DatabaseStats {
   readonly number: number;
   readonly keys: number;
   readonly withExpiry: number;
@@ -61,7 +61,7 @@ export interface DatabaseFacts {
 }
 
 /** Checking some fields of a hash for expiry costs about as much as deleting this many keys. */
-const LOOK_COST = 25;
+const FIELD_SCAN_COST = 25;
 
 export class Keyspace extends KeyspaceCore {
   /** For RANDOMKEY and the like; nothing that is logged depends on it. */
@@ -78,50 +78,50 @@ export class Keyspace extends KeyspaceCore {
   countsLookUps = true;
 
   /** Maps logical to physical databases. Methods of this class take the physical database. */
-  readonly places: Places;
+  readonly databaseMap: DatabaseMap;
 
   /** A buffer for bytes that were read from the arena and are passed to a change. */
   readonly scratch = new ByteWriter(1024);
 
   /** The first word of the found record, from before the access updated it. */
   #head = 0;
-  readonly #walks: KeyWalks;
+  readonly #keyScan: KeyScan;
 
   /** @param options.hashSeed two 32-bit integers that clients cannot know; the same on all members. */
   constructor(options: { readonly hashSeed: readonly [number, number] }) {
     const { hashSeed } = options;
     super(hashSeed);
     this.random = new Prng(hashSeed[0] ^ hashSeed[1]);
-    this.#walks = new KeyWalks(this.store);
-    this.places = new Places(this.store, this.strings);
+    this.#keyScan = new KeyScan(this.store);
+    this.databaseMap = new DatabaseMap(this.store, this.strings);
   }
 
   // Lookups
 
   /**
-   * Starts prefetching keys in `bytes`, which must not change until {@link forgetExpected}. Next, call
-   * {@link expectKey} for each key in the order of their offsets, and then {@link readExpected}.
+   * Starts prefetching keys in `bytes`, which must not change until {@link endPrefetch}. Next, call
+   * {@link addPrefetchKey} for each key in the order of their offsets, and then {@link runPrefetch}.
    */
-  expectKeysIn(bytes: Uint8Array): void {
-    this.store.ahead.begin(bytes);
+  beginPrefetch(bytes: Uint8Array): void {
+    this.store.prefetcher.begin(bytes);
   }
 
-  expectKey(start: number, end: number): void {
-    this.store.ahead.add(this.store.index, start, end);
+  addPrefetchKey(start: number, end: number): void {
+    this.store.prefetcher.add(this.store.index, start, end);
   }
 
   /** Loads the memory that the lookups of the added keys will read into the CPU cache. */
-  readExpected(): void {
-    this.store.ahead.read();
+  runPrefetch(): void {
+    this.store.prefetcher.read();
   }
 
-  forgetExpected(): void {
-    this.store.ahead.forget();
+  endPrefetch(): void {
+    this.store.prefetcher.forget();
   }
 
   /** Returns the slot of a key, without recomputing it if the key was prefetched. */
   slotOf(bytes: Uint8Array, start: number, end: number): number {
-    return this.store.ahead.slotOf(bytes, start, end);
+    return this.store.prefetcher.slotOf(bytes, start, end);
   }
 
   /**
@@ -131,7 +131,7 @@ export class Keyspace extends KeyspaceCore {
    */
   beginLookUps(counted: boolean, touching: boolean): void {
     this.countsLookUps = counted;
-    this.store.accessTimes.kept = !touching;
+    this.store.accessTimes.noTouch = !touching;
   }
 
   /** Looks up the key and records an access. The fields above hold the result. */
@@ -141,7 +141,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** As {@link find}, for a key that is not an argument. The caller has checked that the user may read every key. */
   findByPattern(bytes: Uint8Array, start: number, end: number): KeyType {
-    const record = this.#judge(this.store.locateUnchecked(bytes, start, end));
+    const record = this.#checkHazardAndExpiry(this.store.locateUnchecked(bytes, start, end));
     return this.#access(record, bytes, start, end);
   }
 
@@ -151,7 +151,7 @@ export class Keyspace extends KeyspaceCore {
       return 'none';
     }
     if (this.countsLookUps) this.statistics.hits++;
-    const type = this.#show(record);
+    const type = this.#openRecord(record);
     this.store.accessTimes.touch(record);
     return type;
   }
@@ -163,13 +163,13 @@ export class Keyspace extends KeyspaceCore {
       if (record === 0) this.#missed(bytes, start, end);
       else this.statistics.hits++;
     }
-    return record === 0 ? 'none' : this.#show(record);
+    return record === 0 ? 'none' : this.#openRecord(record);
   }
 
   /** Like {@link inspect}, but never counts a hit or miss. */
   peek(bytes: Uint8Array, start: number, end: number): KeyType {
     const record = this.#lookUp(bytes, start, end);
-    return record === 0 ? 'none' : this.#show(record);
+    return record === 0 ? 'none' : this.#openRecord(record);
   }
 
   /** The time of the found key's previous access, in seconds since the epoch. */
@@ -178,20 +178,26 @@ export class Keyspace extends KeyspaceCore {
   }
 
   /** True if an LFU policy is active, so keys have access counts and not access times. */
-  get countsUses(): boolean {
+  get isLfu(): boolean {
     return this.store.accessTimes.counting;
   }
 
   /** The access count of the found key. */
-  get useCount(): number {
+  get accessCount(): number {
     return this.store.accessTimes.countOf(this.#head);
   }
 
   /**
-   * Sets the idle time of an existing key or, if {@link countsUses} is true, its access count. Pass -1 to leave either
+   * Sets the idle time of an existing key or, if {@link isLfu} is true, its access count. Pass -1 to leave either
    * unchanged. This is not logged, because each member tracks its own accesses.
    */
-  setUse(bytes: Uint8Array, start: number, end: number, seconds: number, count: number): void {
+  setAccessInfo(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    seconds: number,
+    count: number,
+  ): void {
     const { accessTimes } = this.store;
     const record = this.store.locate(bytes, start, end);
     if (seconds >= 0) accessTimes.setIdle(record, seconds);
@@ -211,9 +217,9 @@ export class Keyspace extends KeyspaceCore {
   }
 
   /** Passes all elements of the found value to the visitor. */
-  giveFound(taker: ElementTaker): void {
+  visitFound(visitor: ElementVisitor): void {
     const { records, values } = this.store;
-    DECLARATIONS[records.typeOf(this.found)].give({ value: this.value, values }, taker);
+    DECLARATIONS[records.typeOf(this.found)].visitElements({ value: this.value, values }, visitor);
   }
 
   /** Returns the bytes that the found key uses: its name, value and share of the index (MEMORY USAGE). */
@@ -225,57 +231,61 @@ export class Keyspace extends KeyspaceCore {
    * Runs one SCAN step over a database: calls `visit` for about `count` unexpired keys and returns the next cursor. A
    * scan starts and ends with cursor 0. `visit` must not change the keyspace.
    */
-  scan(place: number, cursor: number, count: number, visit: KeyVisitor): number {
-    const walks = this.#walks;
-    const next = walks.scan(place, cursor, count);
-    for (let i = 0; i < walks.count; i++) {
-      const record = walks.records[i];
-      if (this.#isPast(record)) this.#expireAt(record, walks.slots[i]);
+  scan(physicalDb: number, cursor: number, count: number, visit: KeyVisitor): number {
+    const keyScan = this.#keyScan;
+    const next = keyScan.scan(physicalDb, cursor, count);
+    for (let i = 0; i < keyScan.count; i++) {
+      const record = keyScan.records[i];
+      if (this.#isExpired(record)) this.#expireAt(record, keyScan.slots[i]);
       else this.#visit(record, visit);
     }
     return next;
   }
 
   /** Calls `visit` for every unexpired key of a database. `visit` must not change the keyspace. */
-  forEachKey(place: number, visit: KeyVisitor): void {
-    const walks = this.#walks;
-    for (let cursor = walks.scan(place, 0, 1024); ; cursor = walks.scan(place, cursor, 1024)) {
-      for (let i = 0; i < walks.count; i++) {
-        if (!this.#isPast(walks.records[i])) this.#visit(walks.records[i], visit);
+  forEachKey(physicalDb: number, visit: KeyVisitor): void {
+    const keyScan = this.#keyScan;
+    for (
+      let cursor = keyScan.scan(physicalDb, 0, 1024);
+      ;
+      cursor = keyScan.scan(physicalDb, cursor, 1024)
+    ) {
+      for (let i = 0; i < keyScan.count; i++) {
+        if (!this.#isExpired(keyScan.records[i])) this.#visit(keyScan.records[i], visit);
       }
       if (cursor === 0) return;
     }
   }
 
   /** Returns a copy of a random unexpired key of a database, or null if none is found. */
-  randomKey(place: number): Uint8Array | null {
+  randomKey(physicalDb: number): Uint8Array | null {
     // A replica never deletes expired keys, so give up after as many attempts as Redis does.
     for (let attempt = 0; attempt < 100 || this.role === 'primary'; attempt++) {
-      const record = this.#walks.random(place, this.random);
+      const record = this.#keyScan.random(physicalDb, this.random);
       if (record === 0) return null;
-      if (!this.#isPast(record)) return this.#walks.ownNameOf(record);
-      this.#expireAt(record, this.#walks.slots[0]);
+      if (!this.#isExpired(record)) return this.#keyScan.clientNameOf(record);
+      this.#expireAt(record, this.#keyScan.slots[0]);
     }
     return null;
   }
 
   /** Like {@link size}, for one physical database. */
-  sizeOf(place: number): number {
-    return this.#walks.size(place);
+  sizeOf(physicalDb: number): number {
+    return this.#keyScan.size(physicalDb);
   }
 
   /** Returns the statistics of the databases that have keys. */
-  databases(): DatabaseFacts[] {
-    const databases: DatabaseFacts[] = [];
+  databases(): DatabaseStats[] {
+    const databases: DatabaseStats[] = [];
     for (let number = 0; number < DATABASE_COUNT; number++) {
-      const place = this.places.of(number);
-      const keys = this.sizeOf(place);
+      const physicalDb = this.databaseMap.physicalDbOf(number);
+      const keys = this.sizeOf(physicalDb);
       if (keys === 0) continue;
-      const withExpiry = this.#walks.expiringCount(place);
+      const withExpiry = this.#keyScan.expiringCount(physicalDb);
       const averageTtlMs =
         withExpiry === this.expiringCount
           ? this.averageTtlMs
-          : Math.max(0, Math.round(this.#walks.meanExpiry(place) - this.nowMs));
+          : Math.max(0, Math.round(this.#keyScan.meanExpiry(physicalDb) - this.nowMs));
       databases.push({ number, keys, withExpiry, averageTtlMs });
     }
     return databases;
@@ -287,7 +297,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Copies of at most `limit` keys of the slot. */
   keysInSlot(slot: number, limit: number): Uint8Array[] {
-    return this.#walks.keysInSlot(slot, limit);
+    return this.#keyScan.keysInSlot(slot, limit);
   }
 
   // Changes
@@ -327,7 +337,7 @@ export class Keyspace extends KeyspaceCore {
   }
 
   /** Deletes a key that the command immediately replaces with its result. Returns false if the key does not exist. */
-  makeRoom(bytes: Uint8Array, start: number, end: number): boolean {
+  deleteForReplace(bytes: Uint8Array, start: number, end: number): boolean {
     const wasThere = this.delete(bytes, start, end);
     const { events } = this.store;
     events.replacing = wasThere && events.classes !== 0;
@@ -384,15 +394,15 @@ export class Keyspace extends KeyspaceCore {
 
   /** Deletes all keys. Every key, present or absent, becomes a hazard. */
   flushAll(): void {
-    const physicalDbs = this.places.known ? this.places.all() : null;
+    const physicalDbs = this.databaseMap.isStored ? this.databaseMap.all() : null;
     flushAll(this.store);
-    if (physicalDbs !== null) this.places.set(physicalDbs);
+    if (physicalDbs !== null) this.databaseMap.set(physicalDbs);
   }
 
   /** Deletes all keys of a database. */
-  flush(place: number): void {
-    if (place === 0 && this.sizeOf(0) === this.size) this.flushAll();
-    else dropDatabase(this.store, place);
+  flush(physicalDb: number): void {
+    if (physicalDb === 0 && this.sizeOf(0) === this.size) this.flushAll();
+    else dropDatabase(this.store, physicalDb);
   }
 
   /** Deletes all keys of the slot, which becomes a hazard as a whole; returns how many there were. */
@@ -407,11 +417,11 @@ export class Keyspace extends KeyspaceCore {
     let deleted = 0;
     while (deleted < maxKeys && store.goToDue(this.nowMs)) {
       if (store.record === 0) continue;
-      if (this.#isPast(store.record)) {
+      if (this.#isExpired(store.record)) {
         this.#expireLocated();
         deleted++;
       } else {
-        deleted += LOOK_COST + this.#expireFields();
+        deleted += FIELD_SCAN_COST + this.#expireFields();
       }
     }
     return deleted;
@@ -429,14 +439,14 @@ export class Keyspace extends KeyspaceCore {
     this.watches.remove(token);
   }
 
-  /** Makes {@link firstChanged} report changes of the Latin-1 key, until {@link awaitNoMore} is called. */
+  /** Makes {@link firstChanged} report changes of the Latin-1 key, until {@link stopAwaiting} is called. */
   awaitChanges(key: string): void {
     this.store.locateUnchecked(scratchLatin1(key), 0, key.length);
     this.watches.await(key, this.store.hash);
   }
 
-  awaitNoMore(key: string): void {
-    this.watches.awaitNoMore(key);
+  stopAwaiting(key: string): void {
+    this.watches.stopAwaiting(key);
   }
 
   /** Marks every awaited key as changed, so that {@link firstChanged} reports it. */
@@ -449,14 +459,16 @@ export class Keyspace extends KeyspaceCore {
     return this.watches.anyChanged;
   }
 
-  /** Returns the awaited key that changed first, if any. It remains first until {@link passChanged} is called. */
+  /**
+   * Returns the awaited key that changed first, if any. It remains first until {@link acknowledgeChanged} is called.
+   */
   firstChanged(): string | undefined {
     return this.watches.firstChanged();
   }
 
   /** Marks all changes so far to the {@link firstChanged} key as handled. */
-  passChanged(): void {
-    this.watches.passChanged();
+  acknowledgeChanged(): void {
+    this.watches.acknowledgeChanged();
   }
 
   /** True if the key has changed since it was watched. Does not note the key's hazard. */
@@ -471,32 +483,32 @@ export class Keyspace extends KeyspaceCore {
   modifiedSince(token: WatchToken): boolean {
     const key = fromLatin1(token.key);
     const record = this.store.locateUnchecked(key, 0, key.length);
-    const isThere = this.#judge(record) !== 0;
+    const isThere = this.#checkHazardAndExpiry(record) !== 0;
     return (token.wasThere && !isThere) || this.watches.changedSince(token);
   }
 
   #lookUp(bytes: Uint8Array, start: number, end: number): number {
-    return this.#judge(this.store.locate(bytes, start, end));
+    return this.#checkHazardAndExpiry(this.store.locate(bytes, start, end));
   }
 
   /** Notes the hazard of the key located last and checks its expiry. Returns the record, or 0 if it has expired. */
-  #judge(record: number): number {
+  #checkHazardAndExpiry(record: number): number {
     const store = this.store;
     const { hazards } = store;
-    const index = hazards.ofKey(store.hash);
-    if (index > store.awaitedBatch) store.awaitedBatch = index;
+    const batch = hazards.ofKey(store.hash);
+    if (batch > store.awaitedBatch) store.awaitedBatch = batch;
     if (hazards.anySlot) {
-      const slotIndex = hazards.ofSlot(store.slot);
-      if (slotIndex > store.awaitedBatch) store.awaitedBatch = slotIndex;
+      const slotBatch = hazards.ofSlot(store.slot);
+      if (slotBatch > store.awaitedBatch) store.awaitedBatch = slotBatch;
     }
     this.found = record;
-    if (record === 0 || !this.#isPast(record)) return record;
+    if (record === 0 || !this.#isExpired(record)) return record;
     this.found = 0;
     if (this.role !== 'replica') this.#expireLocated();
     return 0;
   }
 
-  #isPast(record: number): boolean {
+  #isExpired(record: number): boolean {
     const expiresAtMs = this.store.expiryOf(record);
     return expiresAtMs !== 0 && expiresAtMs < this.nowMs;
   }
@@ -517,7 +529,7 @@ export class Keyspace extends KeyspaceCore {
   #expireFields(): number {
     const { store } = this;
     const { events } = store;
-    const key = this.#walks.keyOf(store.record);
+    const key = this.#keyScan.keyOf(store.record);
     const deleted = this.hashes.expireFields(key);
     if (deleted === 0 || events.classes === 0) return deleted;
     events.raise('hexpired', key, 0, key.length);
@@ -539,10 +551,10 @@ export class Keyspace extends KeyspaceCore {
     const end = start + arena.words[chunk][at + 2];
     const bytes = arena.bytes[chunk];
     const type = TYPE_NAMES[this.store.records.typeOf(record)];
-    visit(bytes, ownNameStart(bytes, start, end), end, type);
+    visit(bytes, clientNameStart(bytes, start, end), end, type);
   }
 
-  #show(record: number): KeyType {
+  #openRecord(record: number): KeyType {
     const { arena, index } = this.store;
     const chunk = record >>> CHUNK_SHIFT;
     const at = (record & UNIT_MASK) << 1;

@@ -32,7 +32,7 @@ for (const seed of [1, 2, 3]) {
     const primary = new Driver('primary');
     const { keyspace } = primary;
     let replica = new Driver('replica', [7, 8]);
-    let index = 1;
+    let openBatch = 1;
     for (let round = 0; round < 40; round++) {
       const states = [held(keyspace)];
       const effects: Uint8Array[] = [];
@@ -57,14 +57,14 @@ for (const seed of [1, 2, 3]) {
         expect(held(keyspace)).toEqual(model);
         states.push(model);
         effects.push(primary.takeEffects());
-        keyspace.openBatch = index + batch + 1;
+        keyspace.openBatch = openBatch + batch + 1;
       }
       // Commit the first `kept` batches and undo the rest.
       const kept = random.below(batches + 1);
-      expect(keyspace.undo(index + kept - 1)).toBe(true);
-      index += kept;
-      keyspace.openBatch = index;
-      keyspace.committed(index - 1);
+      expect(keyspace.undo(openBatch + kept - 1)).toBe(true);
+      openBatch += kept;
+      keyspace.openBatch = openBatch;
+      keyspace.committed(openBatch - 1);
       expect(held(keyspace)).toEqual(states[kept]);
       for (const bytes of effects.slice(0, kept)) replica.keyspace.apply(bytes, 0, bytes.length);
       if (round % 10 === 0) replica = fromSnapshot(primary);
@@ -91,7 +91,7 @@ test('W2: a reader of libraries waits for their last change, unless it was undon
   keyspace.openBatch = 2;
   put(driver, 'two', 'b');
   keyspace.openBatch = 3;
-  expect([waits(), driver.waitOf('one')]).toEqual([2, 0]);
+  expect([waits(), driver.awaitedBatchOf('one')]).toEqual([2, 0]);
   expect(keyspace.undo(1)).toBe(true);
   expect(waits()).toBe(1);
   keyspace.committed(1);

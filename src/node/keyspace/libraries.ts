@@ -25,7 +25,7 @@ export type LibraryMap = ReadonlyMap<string, Library>;
  * Limit on all libraries together, as {@link bytesOf} counts them. They are stored in the snapshot header, which is
  * read all at once.
  */
-export const MOST_LIBRARY_BYTES = 16 * 1024 * 1024;
+export const MAX_LIBRARY_BYTES = 16 * 1024 * 1024;
 /** What a library takes besides its name and text. */
 const OVERHEAD_BYTES = 256;
 

@@ -17,7 +17,7 @@ for (const [seed, keys, elements] of [
     const primary = new Driver('primary', [1, 2]);
     const replica = new Driver('replica', [77, 88]);
     const changes = new RandomChanges(primary, random, { keys, elements, drops: keys > 3 });
-    let index = 1;
+    let batch = 1;
     for (let step = 0; step < 8000; step++) {
       changes.change();
       if (random.chance(0.05)) primary.keyspace.nowMs += 20;
@@ -25,8 +25,8 @@ for (const [seed, keys, elements] of [
       if (random.chance(0.05)) {
         const effects = primary.takeEffects();
         replica.keyspace.apply(effects, 0, effects.length);
-        primary.keyspace.openBatch = ++index;
-        primary.keyspace.committed(index - 1 - random.below(Math.min(3, index - 1)));
+        primary.keyspace.openBatch = ++batch;
+        primary.keyspace.committed(batch - 1 - random.below(Math.min(3, batch - 1)));
         primary.keyspace.freeSlice(20);
         replica.keyspace.freeSlice(20);
       }
@@ -43,8 +43,8 @@ for (const [seed, keys, elements] of [
       compareSlots(primary, [...expected.keys()]);
     }
     primary.keyspace.flushAll();
-    primary.keyspace.openBatch = index + 1;
-    primary.keyspace.committed(index);
+    primary.keyspace.openBatch = batch + 1;
+    primary.keyspace.committed(batch);
     while (primary.keyspace.freeSlice(100));
     expect([primary.keyspace.memoryBytes, primary.keyspace.size]).toEqual([0, 0]);
     expect(primary.keyspace.digest()).toBe('0'.repeat(32));

@@ -80,7 +80,7 @@ export class NewValue {
   /** Discards the value, if there is one. */
   discard(): void {
     const builder = this.#builder;
-    if (builder !== null) this.#store.discards.releaseCollection(this.#type, builder.root);
+    if (builder !== null) this.#store.lazyFree.releaseCollection(this.#type, builder.root);
     this.#forget();
   }
 
@@ -117,7 +117,7 @@ export class NewValue {
     this.#key.set(key, viewOf(key), start, end);
     const elements = DECLARATIONS[type].createRecorder(store.recorder);
     elements.begin(this.#key, encoding, expiresAtMs);
-    DECLARATIONS[type].give(reader, elements);
+    DECLARATIONS[type].visitElements(reader, elements);
     elements.end();
   }
 

@@ -5,7 +5,7 @@
  *
  * Prefetching affects no data and no result. Without it, commands are only slower and compute slot and hash themselves.
  *
- * Invariant: the bytes of prefetched keys do not change until {@link LookAhead.forget}.
+ * Invariant: the bytes of prefetched keys do not change until {@link Prefetcher.forget}.
  */
 import { tableOf } from './databases.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
@@ -14,7 +14,7 @@ import { HEADER_BYTES, TYPE_MASK, TYPE_STRING } from './record.ts';
 import type { SlotIndex } from './slot-index.ts';
 
 /** Maximum keys per prefetch: about the number of memory reads that a CPU can have in flight. */
-export const MOST_KEYS_AHEAD = 16;
+export const MAX_PREFETCH_KEYS = 16;
 /**
  * Hashing a longer argument costs more than prefetching saves, and it may not be a key at all (a script's text, for
  * example).
@@ -27,19 +27,19 @@ const COLLECTION_LINES = 3;
 const STRING_LINES = 4;
 const NONE: Uint8Array = new Uint8Array(0);
 
-export class LookAhead {
+export class Prefetcher {
   /** Accumulates the values that were read, so that the compiler cannot eliminate the reads. */
   seen = 0;
   readonly #arena: Arena;
   readonly #table: Table;
   /** The buffer that contains the keys. Keys are added in the order of their offsets. */
   #bytes = NONE;
-  readonly #starts = new Int32Array(MOST_KEYS_AHEAD);
-  readonly #ends = new Int32Array(MOST_KEYS_AHEAD);
-  readonly #slots = new Int32Array(MOST_KEYS_AHEAD);
-  readonly #hashes = new Int32Array(MOST_KEYS_AHEAD);
+  readonly #starts = new Int32Array(MAX_PREFETCH_KEYS);
+  readonly #ends = new Int32Array(MAX_PREFETCH_KEYS);
+  readonly #slots = new Int32Array(MAX_PREFETCH_KEYS);
+  readonly #hashes = new Int32Array(MAX_PREFETCH_KEYS);
   /** The next address to read for each key: first the root of its slot's table, finally its record; 0 for none. */
-  readonly #places = new Int32Array(MOST_KEYS_AHEAD);
+  readonly #addresses = new Int32Array(MAX_PREFETCH_KEYS);
   #count = 0;
   /** The first key that lookups have not moved past. */
   #next = 0;
@@ -59,22 +59,22 @@ export class LookAhead {
   /** Adds a key that will be looked up soon. */
   add(index: SlotIndex, start: number, end: number): void {
     const i = this.#count;
-    if (i === MOST_KEYS_AHEAD || end - start > LONGEST_KEY) return;
+    if (i === MAX_PREFETCH_KEYS || end - start > LONGEST_KEY) return;
     const bytes = this.#bytes;
     const slot = tableOf(bytes, start, end);
     this.#starts[i] = start;
     this.#ends[i] = end;
     this.#slots[i] = slot;
     this.#hashes[i] = this.#table.hashOf(bytes, start, end);
-    this.#places[i] = index.rootOf(slot);
+    this.#addresses[i] = index.rootOf(slot);
     this.#count = i + 1;
   }
 
   /** Reads the memory that the lookups of the added keys will need. */
   read(): void {
-    let seen = this.#table.findAhead(this.#places, this.#hashes, this.#count);
-    seen ^= this.#arena.touch(this.#places, this.#count);
-    for (let i = 0; i < this.#count; i++) seen ^= this.#readRecord(this.#places[i]);
+    let seen = this.#table.prefetch(this.#addresses, this.#hashes, this.#count);
+    seen ^= this.#arena.touch(this.#addresses, this.#count);
+    for (let i = 0; i < this.#count; i++) seen ^= this.#readRecord(this.#addresses[i]);
     this.seen = seen;
   }
 

@@ -43,7 +43,7 @@ export class Records {
   }
 
   /**
-   * Allocates an unlinked record without expiry. Its value is not written yet and has at least `room` bytes of
+   * Allocates an unlinked record without expiry. Its value is not written yet and has at least `minCapacity` bytes of
    * capacity.
    * @param head the record's first word.
    */
@@ -53,11 +53,11 @@ export class Records {
     start: number,
     end: number,
     valueLength: number,
-    room: number,
+    minCapacity: number,
   ): number {
     const keyLength = end - start;
-    const most = room > valueLength ? room : valueLength;
-    const record = this.#arena.alloc(HEADER_BYTES + keyLength + most);
+    const capacity = minCapacity > valueLength ? minCapacity : valueLength;
+    const record = this.#arena.alloc(HEADER_BYTES + keyLength + capacity);
     const chunk = record >>> CHUNK_SHIFT;
     const at = (record & UNIT_MASK) << 1;
     const words = this.#arena.words[chunk];
@@ -126,12 +126,12 @@ export class Records {
   }
 
   /** Returns the record's position in the expiry heap + 1, or 0 if it does not expire. */
-  heapPlaceOf(record: number): number {
+  heapPositionOf(record: number): number {
     return this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1];
   }
 
-  setHeapPlaceOf(record: number, place: number): void {
-    this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] = place;
+  setHeapPositionOf(record: number, position: number): void {
+    this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] = position;
   }
 
   keyOf(record: number, range: ByteRange): void {

@@ -15,7 +15,7 @@ type RenamingStore = Pick<
   | 'arena'
   | 'beforeChange'
   | 'changedKey'
-  | 'discards'
+  | 'lazyFree'
   | 'encoding'
   | 'expiryOf'
   | 'insert'
@@ -55,7 +55,7 @@ export function rename(
   store.locate(to, toStart, toEnd);
   insertLike(store, old, to, toStart, toEnd);
   store.accessTimes.replacedWhole(old, store.record);
-  store.discards.releaseBlock(old);
+  store.lazyFree.releaseBlock(old);
   store.setExpiry(expiresAtMs);
   if (keeping) {
     store.undo.encoding = encoding;

@@ -25,10 +25,10 @@ import { defaultLimits } from './encodings.ts';
 import { type KeyEvent, KeyEvents } from './key-events.ts';
 import { Libraries, NO_LIBRARIES } from './libraries.ts';
 import { AccessTimes } from './memory/access-times.ts';
-import { letGoFirst } from './memory/dropped-expiry.ts';
-import { Discards } from './memory/lazy-free.ts';
+import { removeDroppedFromHeap } from './memory/dropped-expiry.ts';
+import { LazyFree } from './memory/lazy-free.ts';
 import { MemoryUse } from './memory/memory-use.ts';
-import { LookAhead } from './prefetch.ts';
+import { Prefetcher } from './prefetch.ts';
 import {
   type CollectionType,
   ENCODING_SHIFT,
@@ -49,14 +49,14 @@ import { Records } from './records.ts';
 import { SlotIndex } from './slot-index.ts';
 import { LargeValues } from './transfer/large-values.ts';
 import { RecordReader } from './transfer/record-reader.ts';
-import { Walk } from './transfer/snapshot-scan.ts';
+import { SnapshotScan } from './transfer/snapshot-scan.ts';
 import { DECLARATIONS } from './types/declarations.ts';
 import type { TypeStore } from './types/type-store.ts';
 import { Values } from './values.ts';
 import type { Watches } from './watches.ts';
 
 /** The lookup of an absent key is cached within a command if the key is at most this long. */
-const MOST_REMEMBERED_BYTES = 64;
+const MAX_CACHED_KEY_BYTES = 64;
 const NONE = new Uint8Array(0);
 
 export class Store implements TypeStore {
@@ -75,13 +75,13 @@ export class Store implements TypeStore {
   readonly events = new KeyEvents();
   /** The large values that the running snapshot scan is emitting. */
   readonly large: LargeValues = new LargeValues(this);
-  readonly discards: Discards;
+  readonly lazyFree: LazyFree;
   readonly undo: UndoLog;
-  readonly ahead: LookAhead;
+  readonly prefetcher: Prefetcher;
   digest: Digest;
   readonly memory: MemoryUse;
   readonly libraries: Libraries;
-  readonly walk: Walk;
+  readonly snapshotScan: SnapshotScan;
   /** Encoded effects since the shard last took them. */
   readonly effects = new ByteWriter(4096);
   readonly recorder = new EffectWriter(this.effects);
@@ -90,7 +90,7 @@ export class Store implements TypeStore {
    * The index of the staged keys (transfer/staged-keys.ts), or null if there are none. While staged keys are being
    * changed, the two indexes are swapped and this is the main one.
    */
-  beside: SlotIndex | null = null;
+  stagedIndex: SlotIndex | null = null;
   /** Whether effects are recorded; true on a primary. */
   recording = true;
   /** Whether changed keys become hazards. False if replies do not wait for commits. */
@@ -115,7 +115,7 @@ export class Store implements TypeStore {
   #keyEnd = 0;
   /** A reusable range that points to a record's key in the arena. */
   readonly #ownKey = new ByteRange();
-  readonly #absentKey = new DataView(new ArrayBuffer(MOST_REMEMBERED_BYTES));
+  readonly #absentKey = new DataView(new ArrayBuffer(MAX_CACHED_KEY_BYTES));
 
   constructor(hashSeed: readonly [number, number], watches: Watches) {
     const { arena } = this;
@@ -126,11 +126,11 @@ export class Store implements TypeStore {
     this.index = new SlotIndex(arena, this.table);
     this.libraries = new Libraries(this);
     this.memory = new MemoryUse(this);
-    this.discards = new Discards(arena, this.table, this.values, this.reader.values, this.large);
-    this.undo = new UndoLog(this.discards);
-    this.ahead = new LookAhead(arena, this.table);
+    this.lazyFree = new LazyFree(arena, this.table, this.values, this.reader.values, this.large);
+    this.undo = new UndoLog(this.lazyFree);
+    this.prefetcher = new Prefetcher(arena, this.table);
     this.digest = new Digest(this);
-    this.walk = new Walk(this);
+    this.snapshotScan = new SnapshotScan(this);
   }
 
   get openBatch(): number {
@@ -163,8 +163,8 @@ export class Store implements TypeStore {
     if (bytes === this.#keyBytes && start === this.#keyStart && end === this.#keyEnd) {
       if (this.#isSame(bytes, start, end)) return this.record;
     }
-    const slot = this.ahead.slotOf(bytes, start, end);
-    const hash = this.ahead.hashOf(bytes, start, end);
+    const slot = this.prefetcher.slotOf(bytes, start, end);
+    const hash = this.prefetcher.hashOf(bytes, start, end);
     const record = this.table.find(this.index.rootOf(slot), bytes, start, end, hash);
     this.slot = slot;
     this.hash = hash;
@@ -205,7 +205,7 @@ export class Store implements TypeStore {
     this.#keyStart = start;
     this.#keyEnd = end;
     if (this.record !== 0) return;
-    if (end - start > MOST_REMEMBERED_BYTES) {
+    if (end - start > MAX_CACHED_KEY_BYTES) {
       this.#keyBytes = NONE;
       return;
     }
@@ -214,10 +214,10 @@ export class Store implements TypeStore {
 
   /** When a record expires, in milliseconds since the Unix epoch; 0 for never. */
   expiryOf(record: number): number {
-    const place = this.records.heapPlaceOf(record);
-    if (place === 0) return 0;
+    const heapPosition = this.records.heapPositionOf(record);
+    if (heapPosition === 0) return 0;
     if (this.records.isTimed(record)) return this.records.timeOf(record, KEY_TIME_AT);
-    return this.index.heap.timeAt(place - 1);
+    return this.index.heap.timeAt(heapPosition - 1);
   }
 
   // Changing collections
@@ -240,7 +240,7 @@ export class Store implements TypeStore {
     this.encoding = this.records.encodingOf(record);
     this.keeping = this.recording && this.undo.possible;
     this.undo.encoding = this.encoding;
-    if (this.walk.active) this.walk.beforeChange(record);
+    if (this.snapshotScan.active) this.snapshotScan.beforeChange(record);
   }
 
   /** Like {@link changedKey}, after a change to the collection of the key located last. `root` is its new root. */
@@ -252,7 +252,7 @@ export class Store implements TypeStore {
   }
 
   /** Like {@link changed}, but does not notify watchers or blocked clients. Used for a stream's consumer groups. */
-  changedAside(root: number): boolean {
+  changedSilently(root: number): boolean {
     this.records.setRootOf(this.record, root);
     this.accessTimes.touch(this.record);
     this.digest.markKey(this.slot, this.hash);
@@ -301,7 +301,7 @@ export class Store implements TypeStore {
   }
 
   /**
-   * Allocates an unlinked record without expiry. Its value is not written yet and has at least `room` bytes of
+   * Allocates an unlinked record without expiry. Its value is not written yet and has at least `minCapacity` bytes of
    * capacity.
    */
   makeRecord(
@@ -311,14 +311,14 @@ export class Store implements TypeStore {
     type: ValueType,
     encoding: number,
     valueLength: number,
-    room: number,
+    minCapacity: number,
   ): number {
     const head =
       tagOf(type) |
       (encoding << ENCODING_SHIFT) |
-      (this.walk.epoch << EPOCH_SHIFT) |
+      (this.snapshotScan.epoch << EPOCH_SHIFT) |
       this.accessTimes.fresh;
-    return this.records.make(head, key, start, end, valueLength, room);
+    return this.records.make(head, key, start, end, valueLength, minCapacity);
   }
 
   /** Inserts a record into the index under the absent key located last. */
@@ -328,25 +328,25 @@ export class Store implements TypeStore {
     index.counts[slot]++;
     index.size++;
     this.record = record;
-    if (this.events.classes !== 0 && this.recording) this.#tellNew();
+    if (this.events.classes !== 0 && this.recording) this.#raiseNew();
   }
 
   /** Replaces the record located last, keeping its expiry. */
   replace(record: number): void {
     const old = this.record;
     this.table.replace(this.index.rootOf(this.slot), this.hash, old, record);
-    const place = this.records.heapPlaceOf(old);
-    if (place !== 0 && (this.records.isTimed(old) || this.records.isTimed(record))) {
+    const heapPosition = this.records.heapPositionOf(old);
+    if (heapPosition !== 0 && (this.records.isTimed(old) || this.records.isTimed(record))) {
       const expiresAtMs = this.expiryOf(old);
       this.#leaveHeap();
       this.record = record;
       this.setExpiry(expiresAtMs);
       return;
     }
-    if (place !== 0) {
-      this.records.setHeapPlaceOf(old, 0);
-      this.records.setHeapPlaceOf(record, place);
-      this.index.heap.moved(place - 1, record);
+    if (heapPosition !== 0) {
+      this.records.setHeapPositionOf(old, 0);
+      this.records.setHeapPositionOf(record, heapPosition);
+      this.index.heap.moved(heapPosition - 1, record);
     }
     this.record = record;
   }
@@ -355,27 +355,27 @@ export class Store implements TypeStore {
   #leaveHeap(): void {
     this.setExpiry(0);
     // A hash with field expiry may still be in the heap.
-    const place = this.records.heapPlaceOf(this.record);
-    if (place !== 0) this.index.heap.remove(place - 1);
+    const heapPosition = this.records.heapPositionOf(this.record);
+    if (heapPosition !== 0) this.index.heap.remove(heapPosition - 1);
   }
 
   /** Sets the expiry of the record located last, in milliseconds since the Unix epoch; 0 for never. */
   setExpiry(expiresAtMs: number): void {
     const { index, record, slot } = this;
-    const place = this.records.heapPlaceOf(record);
+    const heapPosition = this.records.heapPositionOf(record);
     if (this.records.isTimed(record)) {
       this.#setTimedExpiry(expiresAtMs);
-    } else if (place === 0) {
+    } else if (heapPosition === 0) {
       if (expiresAtMs === 0) return;
       index.heap.insert(record, expiresAtMs);
       index.expiring[slot]++;
       index.expiringCount++;
     } else if (expiresAtMs === 0) {
-      index.heap.remove(place - 1);
+      index.heap.remove(heapPosition - 1);
       index.expiring[slot]--;
       index.expiringCount--;
     } else {
-      index.heap.change(place - 1, expiresAtMs);
+      index.heap.change(heapPosition - 1, expiresAtMs);
     }
   }
 
@@ -401,24 +401,24 @@ export class Store implements TypeStore {
     let time = records.timeOf(record, FIELD_TIME_AT);
     if (time !== 0 && time < notBeforeMs) time = notBeforeMs;
     if (time === 0 || (keyTime !== 0 && keyTime < time)) time = keyTime;
-    const place = records.heapPlaceOf(record);
-    if (place === 0) {
+    const heapPosition = records.heapPositionOf(record);
+    if (heapPosition === 0) {
       if (time !== 0) heap.insert(record, time);
     } else if (time === 0) {
-      heap.remove(place - 1);
+      heap.remove(heapPosition - 1);
     } else {
-      heap.change(place - 1, time);
+      heap.change(heapPosition - 1, time);
     }
   }
 
   /** Removes the existing key located last. Returns true if the caller must record the effect. */
   removeLocated(): boolean {
     this.beforeChange();
-    if (this.watches.hears(this.hash)) this.#tellWatches(false);
+    if (this.watches.mayBeWatched(this.hash)) this.#notifyWatches(false);
     const expiresAtMs = this.expiryOf(this.record);
     const record = this.takeOut();
     if (this.keeping) this.undo.keepRecord(record, expiresAtMs, this.memory.ofRecord(record));
-    else this.discards.releaseRecord(record);
+    else this.lazyFree.releaseRecord(record);
     return this.note();
   }
 
@@ -466,7 +466,7 @@ export class Store implements TypeStore {
    */
   changedKey(): boolean {
     this.digest.markKey(this.slot, this.hash);
-    if (this.watches.hears(this.hash)) this.#tellWatches(true);
+    if (this.watches.mayBeWatched(this.hash)) this.#notifyWatches(true);
     return this.note();
   }
 
@@ -497,8 +497,8 @@ export class Store implements TypeStore {
     const { bytes, start, end } = this.#ownKey;
     this.forget();
     if (this.locateUnchecked(bytes, start, end) === record) return true;
-    this.walk.beforeChangeOfDropped(record, this.#ownKey);
-    letGoFirst(this, this.#ownKey);
+    this.snapshotScan.beforeChangeOfDropped(record, this.#ownKey);
+    removeDroppedFromHeap(this, this.#ownKey);
     this.record = 0;
     this.forget();
     return true;
@@ -512,11 +512,11 @@ export class Store implements TypeStore {
 
   /** Discards all keys and libraries, with their undo data. */
   clear(): void {
-    this.walk.forget();
+    this.snapshotScan.forget();
     this.undo.forget();
     this.libraries.load(NO_LIBRARIES);
     this.watches.allWritten();
-    this.startAnew();
+    this.resetArena();
     this.digest.forget();
     this.hazards.clear();
     this.effects.clear();
@@ -525,16 +525,16 @@ export class Store implements TypeStore {
   }
 
   /** Releases all arena memory and creates an empty index. Nothing in the arena may be in use. */
-  startAnew(): void {
-    this.discards.clear();
+  resetArena(): void {
+    this.lazyFree.clear();
     this.large.forget();
     this.arena.clear();
     this.index = new SlotIndex(this.arena, this.table);
-    this.beside = null;
-    this.memory.besideChanged();
+    this.stagedIndex = null;
+    this.memory.stagedChanged();
   }
 
-  #tellNew(): void {
+  #raiseNew(): void {
     const { events } = this;
     if (!events.replacing) this.raise('new');
     events.replacing = false;
@@ -547,10 +547,10 @@ export class Store implements TypeStore {
     this.events.raise(event, key.bytes, key.start, key.end);
   }
 
-  #tellWatches(isThere: boolean): void {
+  #notifyWatches(exists: boolean): void {
     const key = this.#ownKey;
     this.records.keyOf(this.record, key);
-    if (isThere) this.watches.written(key.bytes, key.start, key.end);
+    if (exists) this.watches.written(key.bytes, key.start, key.end);
     else this.watches.removed(key.bytes, key.start, key.end);
   }
 }

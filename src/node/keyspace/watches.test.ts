@@ -152,8 +152,8 @@ test('a change listener that removes itself does not hide the change from the ne
   watches.addChangeListener(next);
   watches.written(fromLatin1('k'));
   expect(next.keys).toEqual(['k']);
-  expect(watches.hears(1)).toBe(true);
+  expect(watches.mayBeWatched(1)).toBe(true);
   watches.removeChangeListener(next);
   watches.removeChangeListener(next);
-  expect(watches.hears(1)).toBe(false);
+  expect(watches.mayBeWatched(1)).toBe(false);
 });

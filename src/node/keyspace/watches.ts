@@ -21,7 +21,7 @@ export interface WatchToken {
 }
 
 /** The state of a key while it is watched or awaited. */
-interface Heard {
+interface WatchedKey {
   readonly key: string;
   readonly hash: number;
   watchers: number;
@@ -47,19 +47,19 @@ export interface ChangeListener {
 const GROUPS = 65_536;
 
 export class Watches {
-  readonly #heard = new Map<string, Heard>();
+  readonly #watched = new Map<string, WatchedKey>();
   /** Listener counts by key hash. */
   readonly #groups = new Uint32Array(GROUPS);
   /** The total number of listeners. If it is 0, the groups need not be read. */
   #listeners = 0;
   /** A queue of awaited keys in the order in which they changed. Its head is at #firstChanged. */
-  #changed: Heard[] = [];
+  #changed: WatchedKey[] = [];
   #firstChanged = 0;
   /** Replaced, never modified, so that a listener may be added or removed during a notification. */
   #changeListeners: readonly ChangeListener[] = [];
   #isMarked = false;
   /** The counts at the mark, for the keys that have changed since. */
-  readonly #before = new Map<Heard, { readonly writes: number; readonly removals: number }>();
+  readonly #before = new Map<WatchedKey, { readonly writes: number; readonly removals: number }>();
 
   /** Listeners are notified in the order in which they were added. Adding one twice has no effect. */
   addChangeListener(listener: ChangeListener): void {
@@ -71,7 +71,7 @@ export class Watches {
     this.#setChangeListeners(this.#changeListeners.filter((other) => other !== listener));
   }
 
-  /** A change listener counts in every group, so {@link hears} needs no separate test for it. */
+  /** A change listener counts in every group, so {@link mayBeWatched} needs no separate test for it. */
   #setChangeListeners(listeners: readonly ChangeListener[]): void {
     const added = listeners.length - this.#changeListeners.length;
     for (let group = 0; group < GROUPS; group++) this.#groups[group] += added;
@@ -80,18 +80,18 @@ export class Watches {
   }
 
   /** True if a key with this hash may have a listener. */
-  hears(hash: number): boolean {
+  mayBeWatched(hash: number): boolean {
     return this.#listeners !== 0 && this.#groups[hash & (GROUPS - 1)] !== 0;
   }
 
   /** True if any key is watched or awaited. */
   get any(): boolean {
-    return this.#heard.size > 0;
+    return this.#watched.size > 0;
   }
 
   /** Returns the watched and awaited keys. */
   keys(): Uint8Array[] {
-    return [...this.#heard.keys()].map(fromLatin1);
+    return [...this.#watched.keys()].map(fromLatin1);
   }
 
   /**
@@ -99,17 +99,17 @@ export class Watches {
    * @param hash the key's hash, as the keyspace computes it.
    */
   add(key: string, hash: number, wasThere: boolean): WatchToken {
-    const heard = this.#listen(key, hash);
-    heard.watchers++;
-    const { writes, removals } = heard;
+    const watched = this.#listen(key, hash);
+    watched.watchers++;
+    const { writes, removals } = watched;
     return { key, writes, removals, wasThere };
   }
 
   remove(token: WatchToken): void {
-    const heard = this.#heard.get(token.key);
-    invariant(heard !== undefined && heard.watchers > 0, 'a watch token is released only once');
-    heard.watchers--;
-    this.#leave(heard);
+    const watched = this.#watched.get(token.key);
+    invariant(watched !== undefined && watched.watchers > 0, 'a watch token is released only once');
+    watched.watchers--;
+    this.#leave(watched);
   }
 
   /** Makes {@link firstChanged} report changes of the key. */
@@ -117,14 +117,14 @@ export class Watches {
     this.#listen(key, hash).waiters++;
   }
 
-  awaitNoMore(key: string): void {
-    const heard = this.#heard.get(key);
+  stopAwaiting(key: string): void {
+    const watched = this.#watched.get(key);
     invariant(
-      heard !== undefined && heard.waiters > 0,
+      watched !== undefined && watched.waiters > 0,
       'a key that is no longer awaited had a waiter',
     );
-    heard.waiters--;
-    this.#leave(heard);
+    watched.waiters--;
+    this.#leave(watched);
   }
 
   /** True if an awaited key has a change that is not acknowledged yet. */
@@ -132,12 +132,14 @@ export class Watches {
     return this.#firstChanged < this.#changed.length;
   }
 
-  /** Returns the awaited key that changed first, if any. It remains first until {@link passChanged} is called. */
+  /**
+   * Returns the awaited key that changed first, if any. It remains first until {@link acknowledgeChanged} is called.
+   */
   firstChanged(): string | undefined {
     for (; this.#firstChanged < this.#changed.length; this.#firstChanged++) {
-      const heard = this.#changed[this.#firstChanged];
-      if (heard.waiters > 0) return heard.key;
-      heard.hasChanged = false;
+      const watched = this.#changed[this.#firstChanged];
+      if (watched.waiters > 0) return watched.key;
+      watched.hasChanged = false;
     }
     this.#changed = [];
     this.#firstChanged = 0;
@@ -145,7 +147,7 @@ export class Watches {
   }
 
   /** Marks all changes so far to the first changed key as handled. */
-  passChanged(): void {
+  acknowledgeChanged(): void {
     this.#changed[this.#firstChanged++].hasChanged = false;
   }
 
@@ -153,22 +155,22 @@ export class Watches {
   written(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const key = latin1(bytes, start, end);
     this.#notifyChanged(key);
-    const heard = this.#heard.get(key);
-    if (heard === undefined) return;
-    if (this.#isMarked) this.#keep(heard);
-    heard.writes++;
-    this.#note(heard);
+    const watched = this.#watched.get(key);
+    if (watched === undefined) return;
+    if (this.#isMarked) this.#keep(watched);
+    watched.writes++;
+    this.#note(watched);
   }
 
   /** Reports that the key bytes[start, end) was removed. */
   removed(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const key = latin1(bytes, start, end);
     this.#notifyChanged(key);
-    const heard = this.#heard.get(key);
-    if (heard === undefined) return;
-    if (this.#isMarked) this.#keep(heard);
-    heard.removals++;
-    this.#note(heard);
+    const watched = this.#watched.get(key);
+    if (watched === undefined) return;
+    if (this.#isMarked) this.#keep(watched);
+    watched.removals++;
+    this.#note(watched);
   }
 
   /**
@@ -181,37 +183,37 @@ export class Watches {
 
   /** Marks the watched and awaited keys of these tables as changed, after the slots were imported or exported. */
   tablesWritten(first: number, last: number): void {
-    for (const heard of this.#heard.values()) {
-      const key = fromLatin1(heard.key);
+    for (const watched of this.#watched.values()) {
+      const key = fromLatin1(watched.key);
       const table = tableOf(key, 0, key.length);
       if (table < first || table > last) continue;
-      heard.writes++;
-      this.#note(heard);
+      watched.writes++;
+      this.#note(watched);
     }
   }
 
   /** Reports that any key may have changed. */
   allWritten(): void {
     this.manyChanged();
-    for (const heard of this.#heard.values()) {
-      heard.writes++;
-      this.#note(heard);
+    for (const watched of this.#watched.values()) {
+      watched.writes++;
+      this.#note(watched);
     }
   }
 
   /** Marks all awaited keys as changed. */
   noteAwaited(): void {
-    for (const heard of this.#heard.values()) this.#note(heard);
+    for (const watched of this.#watched.values()) this.#note(watched);
   }
 
   /** True if the key has changed since it was watched. Removing a key that had already expired then is not a change. */
   changedSince({ key, writes, removals, wasThere }: WatchToken): boolean {
-    const heard = this.#heard.get(key);
-    invariant(heard !== undefined, 'a watch token is not used after it was released');
-    return heard.writes !== writes || (wasThere && heard.removals !== removals);
+    const watched = this.#watched.get(key);
+    invariant(watched !== undefined, 'a watch token is not used after it was released');
+    return watched.writes !== writes || (wasThere && watched.removals !== removals);
   }
 
-  /** Sets a savepoint to which {@link goBack} can return, until {@link forgetMark} is called. */
+  /** Sets a savepoint to which {@link rollBack} can return, until {@link forgetMark} is called. */
   mark(): void {
     this.#isMarked = true;
   }
@@ -222,10 +224,10 @@ export class Watches {
   }
 
   /** Restores the change counts from the mark, so that rolled-back changes do not affect WATCH. */
-  goBack(): void {
-    for (const [heard, { writes, removals }] of this.#before) {
-      heard.writes = writes;
-      heard.removals = removals;
+  rollBack(): void {
+    for (const [watched, { writes, removals }] of this.#before) {
+      watched.writes = writes;
+      watched.removals = removals;
     }
   }
 
@@ -234,32 +236,32 @@ export class Watches {
     for (let i = 0; i < listeners.length; i++) listeners[i].changed(key);
   }
 
-  #keep(heard: Heard): void {
-    const { writes, removals } = heard;
-    if (!this.#before.has(heard)) this.#before.set(heard, { writes, removals });
+  #keep(watched: WatchedKey): void {
+    const { writes, removals } = watched;
+    if (!this.#before.has(watched)) this.#before.set(watched, { writes, removals });
   }
 
-  #listen(key: string, hash: number): Heard {
-    let heard = this.#heard.get(key);
-    if (heard === undefined) {
-      heard = { key, hash, watchers: 0, waiters: 0, writes: 0, removals: 0, hasChanged: false };
-      this.#heard.set(key, heard);
+  #listen(key: string, hash: number): WatchedKey {
+    let watched = this.#watched.get(key);
+    if (watched === undefined) {
+      watched = { key, hash, watchers: 0, waiters: 0, writes: 0, removals: 0, hasChanged: false };
+      this.#watched.set(key, watched);
       this.#groups[hash & (GROUPS - 1)]++;
       this.#listeners++;
     }
-    return heard;
+    return watched;
   }
 
-  #leave({ key, hash, watchers, waiters }: Heard): void {
+  #leave({ key, hash, watchers, waiters }: WatchedKey): void {
     if (watchers > 0 || waiters > 0) return;
-    this.#heard.delete(key);
+    this.#watched.delete(key);
     this.#groups[hash & (GROUPS - 1)]--;
     this.#listeners--;
   }
 
-  #note(heard: Heard): void {
-    if (heard.waiters === 0 || heard.hasChanged) return;
-    heard.hasChanged = true;
-    this.#changed.push(heard);
+  #note(watched: WatchedKey): void {
+    if (watched.waiters === 0 || watched.hasChanged) return;
+    watched.hasChanged = true;
+    this.#changed.push(watched);
   }
 }

@@ -8,7 +8,7 @@ export interface Copy {
   readonly keys: number;
   /** True if the copy cannot progress while clients write to its slots. */
   readonly needsWritePause: boolean;
-  pass(bytes: Uint8Array, start: number, end: number): void;
+  forward(bytes: Uint8Array, start: number, end: number): void;
   step(maxBytes: number): boolean;
 }
 
@@ -21,7 +21,7 @@ export interface PrimaryKeys extends MigratingKeys {
   readonly staged: MigratingKeys['staged'] & {
     count(first: number, last: number): number;
     digest(first: number, last: number): string;
-    digestAhead(first: number, last: number): Digesting;
+    startDigestPass(first: number, last: number): Digesting;
   };
   /** The effects produced since the last batch was closed. */
   readonly effects: ByteWriter;
@@ -29,7 +29,7 @@ export interface PrimaryKeys extends MigratingKeys {
   countKeysInSlot(slot: number): number;
   countOf(first: number, last: number): number;
   digestOf(first: number, last: number): string;
-  digestAhead(first: number, last: number): Digesting;
+  startDigestPass(first: number, last: number): Digesting;
 }
 
 export interface MigrationHost {

@@ -17,7 +17,7 @@ function setUp(...ranges: SlotRange[]) {
   const ledger = new Ledger(owned, {
     staged: {
       apply: (bytes, start, end) => done.push(`apply ${bytes.subarray(start, end).join()}`),
-      take: (first, last) => done.push(`take ${first}-${last}`),
+      adopt: (first, last) => done.push(`take ${first}-${last}`),
       drop: (first, last) => done.push(`drop ${first}-${last}`),
     },
     dropSlots: (first, last) => done.push(`give away ${first}-${last}`),

@@ -38,7 +38,7 @@ export interface OwnedSlots {
 export interface MigratingKeys {
   readonly staged: {
     apply(bytes: Uint8Array, start: number, end: number): void;
-    take(first: number, last: number): void;
+    adopt(first: number, last: number): void;
     drop(first: number, last: number): void;
   };
   dropSlots(first: number, last: number): void;
@@ -250,7 +250,7 @@ export class Ledger {
       for (const { first, last } of lost) this.#keys?.dropSlots(first, last);
     }
     for (const { first, last } of this.coming.values()) {
-      if (ownsAll(owned, first, last)) this.#keys?.staged.take(first, last);
+      if (ownsAll(owned, first, last)) this.#keys?.staged.adopt(first, last);
       else this.#keys?.staged.drop(first, last);
     }
     this.coming.clear();
@@ -271,7 +271,7 @@ export class Ledger {
       return 0;
     }
     invariant(preparedMs !== 0, 'an import is prepared before the shard owns its slots');
-    this.#keys?.staged.take(first, last);
+    this.#keys?.staged.adopt(first, last);
     this.#owned.apply(withSpan(this.#owned.ranges, { first, last, epoch: epoch + 1 }));
     return preparedMs;
   }

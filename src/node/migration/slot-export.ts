@@ -110,7 +110,7 @@ export class SlotExport {
     if (copy === null || this.phase === 'deciding') return;
     const { effects } = this.#host.keys;
     if (effects.length > this.#passed) {
-      copy.pass(effects.bytes, this.#passed, effects.length);
+      copy.forward(effects.bytes, this.#passed, effects.length);
       this.#cut();
     }
     this.#passed = effects.length;
@@ -270,7 +270,7 @@ export class SlotExport {
   /** Advances the digest round of the current phase. Returns true when it is complete. */
   #isDigested(nowMs: number): boolean {
     const { first, last, to } = this.slice;
-    this.#round ??= new DigestRound(this.#host, this.#host.keys.digestAhead(first, last), to, {
+    this.#round ??= new DigestRound(this.#host, this.#host.keys.startDigestPass(first, last), to, {
       type: 'digest',
       ...this.#name,
       pieces: this.#nextPiece - 1,

@@ -192,7 +192,7 @@ export class SlotImports {
     const progress = this.#progressOf(name, coming, nowMs);
     if (pieces > progress.digestAt) {
       progress.digestAt = pieces;
-      progress.digesting = this.#host.keys.staged.digestAhead(coming.first, coming.last);
+      progress.digesting = this.#host.keys.staged.startDigestPass(coming.first, coming.last);
     }
     if (progress.digesting === null)
       this.#host.send(from, { type: 'digested', from, number, pieces });

@@ -55,9 +55,9 @@ export class Crc64 {
       high = highs[a] ^ highs[b] ^ highs[c] ^ highs[d] ^ highs[e] ^ highs[f] ^ highs[g] ^ highs[h];
     }
     for (; at < end; at++) {
-      const place = (low ^ bytes[at]) & 0xff;
-      low = (low >>> 8) ^ (high << 24) ^ lows[place];
-      high = (high >>> 8) ^ highs[place];
+      const index = (low ^ bytes[at]) & 0xff;
+      low = (low >>> 8) ^ (high << 24) ^ lows[index];
+      high = (high >>> 8) ^ highs[index];
     }
     this.high = high;
     this.low = low;

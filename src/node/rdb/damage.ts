@@ -6,7 +6,7 @@ export class DamagedError extends Error {
 }
 
 /** The input ends in the middle of the value. */
-export class EndedError extends DamagedError {
+export class EndOfInputError extends DamagedError {
   /** The minimum number of additional bytes needed. */
   readonly missingBytes: number;
 

@@ -1,6 +1,6 @@
 /** Reads the primitives of the RDB format: encoded lengths, integers and strings. */
 import { viewOf } from '#base/copy.ts';
-import { EndedError, ensure, TooLargeError } from './damage.ts';
+import { EndOfInputError, ensure, TooLargeError } from './damage.ts';
 import { decompress, decompressStart } from './lzf.ts';
 import type { Piece } from './piece.ts';
 
@@ -39,12 +39,12 @@ export class RdbInput {
   }
 
   /**
-   * Advances by `count` bytes and returns the previous position. All read methods throw `EndedError` past the
+   * Advances by `count` bytes and returns the previous position. All read methods throw `EndOfInputError` past the
    * end.
    */
   skip(count: number): number {
     const { at } = this;
-    if (count > this.end - at) throw new EndedError(count - (this.end - at));
+    if (count > this.end - at) throw new EndOfInputError(count - (this.end - at));
     this.at = at + count;
     return at;
   }

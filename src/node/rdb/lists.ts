@@ -10,7 +10,7 @@ import { Ziplist } from './encodings/ziplist.ts';
 export const PLAIN_NODE = 1;
 export const PACKED_NODE = 2;
 
-abstract class Chain implements Row {
+abstract class Quicklist implements Row {
   readonly size = -1;
   protected readonly input: RdbInput;
   protected readonly node = new Piece();
@@ -36,7 +36,7 @@ abstract class Chain implements Row {
 }
 
 /** A quicklist of ziplists, written before Redis 7.0. */
-export class ZiplistChain extends Chain {
+export class ZiplistQuicklist extends Quicklist {
   protected override readNode(): Row {
     this.input.string(this.node);
     return new Ziplist(this.node);
@@ -44,7 +44,7 @@ export class ZiplistChain extends Chain {
 }
 
 /** A quicklist of listpacks, written since Redis 7.0. */
-export class ListpackChain extends Chain {
+export class ListpackQuicklist extends Quicklist {
   protected override readNode(): Row {
     const kind = this.input.length();
     ensure(kind === PLAIN_NODE || kind === PACKED_NODE, 'unknown quicklist node type');

@@ -5,7 +5,7 @@ import { RDB_TYPE } from './value-types.ts';
 /** The maximum length of a score in text form. The higher lengths encode NaN and the infinities. */
 const LONGEST_SCORE = 252;
 
-const LOOSE: ReadonlySet<number> = new Set([
+const UNPACKED_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE.list,
   RDB_TYPE.set,
   RDB_TYPE.hash,
@@ -14,8 +14,8 @@ const LOOSE: ReadonlySet<number> = new Set([
   RDB_TYPE.hashTimed,
 ]);
 
-export function isLoose(type: number): boolean {
-  return LOOSE.has(type);
+export function isUnpacked(type: number): boolean {
+  return UNPACKED_TYPES.has(type);
 }
 
 /** Skips the next element. Returns the length of its longest string; a string encoded as an integer counts as 0. */

@@ -2,11 +2,11 @@
 import { ensure } from './damage.ts';
 
 /** The maximum number of bytes to which three compressed bytes can expand. */
-const MOST_FROM_THREE = 264;
+const MAX_EXPANSION_OF_THREE_BYTES = 264;
 
 /** Provides the output array, which has at least `length` bytes and is filled from index 0. */
-export interface UnpackingRoom {
-  room(length: number): Uint8Array;
+export interface DecompressionBuffer {
+  allocate(length: number): Uint8Array;
 }
 
 /**
@@ -18,11 +18,11 @@ export function decompress(
   start: number,
   end: number,
   length: number,
-  into: UnpackingRoom,
+  into: DecompressionBuffer,
 ): void {
-  const most = Math.ceil((end - start) / 3) * MOST_FROM_THREE;
+  const most = Math.ceil((end - start) / 3) * MAX_EXPANSION_OF_THREE_BYTES;
   ensure(length <= most, 'an LZF string declares an impossible length');
-  const out = into.room(length);
+  const out = into.allocate(length);
   let at = start;
   let to = 0;
   while (at < end) {

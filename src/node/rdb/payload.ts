@@ -6,7 +6,7 @@ import type { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { Crc64 } from './crc64.ts';
 import { RdbInput } from './input.ts';
-import { readValue, type ValueTaker } from './value-reader.ts';
+import { readValue, type ValueVisitor } from './value-reader.ts';
 
 /** The RDB version in the payloads that Holdfast writes, which is that of Redis 4.0. */
 const WRITTEN_VERSION = 8;
@@ -46,7 +46,7 @@ export function readPayload(
   bytes: Uint8Array,
   start: number,
   end: number,
-  to: ValueTaker,
+  to: ValueVisitor,
   longestStringBytes?: number,
 ): void {
   const input = new RdbInput(bytes, start, end - FOOTER_BYTES, longestStringBytes);

@@ -24,7 +24,7 @@ export class Piece extends ByteRange {
   }
 
   /** Sets the string to the first `length` bytes of the returned array, which the caller fills. */
-  room(length: number): Uint8Array {
+  allocate(length: number): Uint8Array {
     if (length > KEPT_BYTES) {
       const bytes = new Uint8Array(length);
       this.set(bytes, new DataView(bytes.buffer), 0, length);

@@ -8,14 +8,14 @@ import { RdbInput } from './input.ts';
 import { isPayload, readPayload } from './payload.ts';
 import { drawSamples, payloadOf, type Sample, sealed, string } from './testing/forms.ts';
 import { RDB_TYPE } from './value-types.ts';
-import { readValue, type ValueTaker } from './value-reader.ts';
+import { readValue, type ValueVisitor } from './value-reader.ts';
 
 function text({ bytes, start, end }: ByteRange): string {
   return latin1(bytes, start, end);
 }
 
 /** Records the elements that it receives and rejects duplicates, as a keyspace does. */
-class Noted implements ValueTaker {
+class RecordingVisitor implements ValueVisitor {
   readonly seen = new Set<string>();
   readonly elements: string[] = [];
   type = 'string';
@@ -56,8 +56,8 @@ class Noted implements ValueTaker {
   }
 }
 
-function read(payload: Uint8Array): Noted {
-  const noted = new Noted();
+function read(payload: Uint8Array): RecordingVisitor {
+  const noted = new RecordingVisitor();
   readPayload(payload, 0, payload.length, noted);
   return noted;
 }
@@ -136,10 +136,10 @@ test('a corrupt payload is rejected or parsed, and is never read past its end', 
 
 test('no memory is allocated for a length that is only declared', () => {
   // Four compressed bytes that declare a string of 500 MB.
-  const lies = payloadOf(RDB_TYPE.string, 6, [
+  const oversized = payloadOf(RDB_TYPE.string, 6, [
     (out) => out.raw(Uint8Array.of(0xc3, 4, 0x80, 0x1d, 0xcd, 0x65, 0, 0, 0x61, 0xe0, 0xff)),
   ]);
-  expect(() => read(lies)).toThrow(DamagedError);
+  expect(() => read(oversized)).toThrow(DamagedError);
   // A set that declares 2^63 members.
   const many = payloadOf(RDB_TYPE.set, 6, [
     (out) => out.raw(Uint8Array.of(0x81, 0x7f, 255, 255, 255, 255, 255, 255, 255, 1, 0x61)),
@@ -153,7 +153,7 @@ test('a small payload that expands beyond the size limit is rejected', () => {
   expect(payload.length).toBeLessThan(10_000);
   const readWithin = (mostBytes: number): void => {
     const input = new RdbInput(payload, 1, payload.length);
-    readValue(input, RDB_TYPE.list, new Noted(), mostBytes);
+    readValue(input, RDB_TYPE.list, new RecordingVisitor(), mostBytes);
   };
   readWithin(501_000);
   expect(() => readWithin(499_000)).toThrow(TooLargeError);

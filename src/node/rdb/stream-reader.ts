@@ -24,12 +24,12 @@ interface Delivery {
 }
 
 /** Receives a stream part. Returns false if it is a duplicate or if its group or consumer does not exist. */
-export type PartTaker = (part: ByteRange) => boolean;
+export type StreamPartVisitor = (part: ByteRange) => boolean;
 
 export class StreamReader {
   readonly #input: RdbInput;
   readonly #type: number;
-  readonly #taker: PartTaker;
+  readonly #visitor: StreamPartVisitor;
   #bytesLeft: number;
   readonly #maker = new PartMaker();
   readonly #piece = new Piece();
@@ -40,12 +40,12 @@ export class StreamReader {
   #firstId: StreamId | null = null;
   #length = 0;
 
-  /** @param mostBytes the maximum total size of the stream's parts. */
-  constructor(input: RdbInput, type: number, taker: PartTaker, mostBytes: number) {
+  /** @param maxBytes the maximum total size of the stream's parts. */
+  constructor(input: RdbInput, type: number, visitor: StreamPartVisitor, maxBytes: number) {
     this.#input = input;
     this.#type = type;
-    this.#taker = taker;
-    this.#bytesLeft = mostBytes;
+    this.#visitor = visitor;
+    this.#bytesLeft = maxBytes;
   }
 
   read(): void {
@@ -64,7 +64,7 @@ export class StreamReader {
       this.#readNumbers(maxDeletedId);
       entriesAdded = Number(input.integer64());
     }
-    this.#give(this.#maker.ids(this.#lastId, maxDeletedId, entriesAdded));
+    this.#emit(this.#maker.ids(this.#lastId, maxDeletedId, entriesAdded));
     for (let groups = input.length(); groups > 0; groups--) this.#readGroup();
   }
 
@@ -120,7 +120,7 @@ export class StreamReader {
     // Skip the entry's element count, which serves backward iteration.
     this.#next(row);
     if (isDeleted) return false;
-    this.#give(maker.end());
+    this.#emit(maker.end());
     this.#length++;
     if (id.compare(this.#highest) > 0) this.#highest.copyFrom(id);
     if (this.#firstId === null) {
@@ -143,7 +143,7 @@ export class StreamReader {
       this.#type === RDB_TYPE.stream
         ? this.#entriesRead(id)
         : Number(BigInt.asIntN(64, input.integer64()));
-    this.#give(this.#maker.group(group, id, entriesRead));
+    this.#emit(this.#maker.group(group, id, entriesRead));
     const pending = new Map<string, Delivery>();
     for (let left = input.length(); left > 0; left--) {
       const key = this.#rawId();
@@ -160,7 +160,7 @@ export class StreamReader {
     input.string(name);
     // Skip the consumer's seen time and, since Redis 7.2, its active time.
     input.skip(this.#type === RDB_TYPE.stream3 ? 16 : 8);
-    this.#give(this.#maker.consumer(group, name));
+    this.#emit(this.#maker.consumer(group, name));
     for (let left = input.length(); left > 0; left--) {
       const key = this.#rawId();
       const delivery = pending.get(key);
@@ -170,7 +170,7 @@ export class StreamReader {
       );
       pending.delete(key);
       const { atMs, count } = delivery;
-      this.#give(this.#maker.pending(group, name, this.#id, atMs, count));
+      this.#emit(this.#maker.pending(group, name, this.#id, atMs, count));
     }
   }
 
@@ -205,10 +205,10 @@ export class StreamReader {
     return integerOf(this.#piece);
   }
 
-  #give(part: ByteRange): void {
+  #emit(part: ByteRange): void {
     this.#bytesLeft -= part.length;
     if (this.#bytesLeft < 0) throw new TooLargeError('a stream exceeds the size limit');
-    ensure(this.#taker(part), 'a stream has a duplicate or invalid entry, group or consumer');
+    ensure(this.#visitor(part), 'a stream has a duplicate or invalid entry, group or consumer');
   }
 }
 

@@ -9,7 +9,7 @@ import { ensure, TooLargeError } from './damage.ts';
 import type { RdbInput } from './input.ts';
 import { Intset } from './encodings/intset.ts';
 import { Listpack } from './encodings/listpack.ts';
-import { ListpackChain, ZiplistChain } from './lists.ts';
+import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
@@ -18,7 +18,7 @@ import { Ziplist } from './encodings/ziplist.ts';
 import { Zipmap } from './encodings/zipmap.ts';
 
 /** Receives the elements of a collection. The methods that return a boolean return false for a duplicate. */
-export interface CollectionTaker {
+export interface CollectionVisitor {
   addField(field: ByteRange, value: ByteRange): boolean;
   addMember(member: ByteRange): boolean;
   addScored(score: number, member: ByteRange): boolean;
@@ -31,13 +31,13 @@ export interface CollectionTaker {
  * Receives a value: either a complete string, or a collection's type and then each element. Ranges are valid only
  * during the call.
  */
-export interface ValueTaker extends CollectionTaker {
+export interface ValueVisitor extends CollectionVisitor {
   addString(value: ByteRange): void;
   begin(type: CollectionName): void;
 }
 
 /** The size limit for a value, and the overhead counted per element. A small input can expand to a very large value. */
-const MOST_BYTES = 1024 * 1024 * 1024;
+const MAX_BYTES = 1024 * 1024 * 1024;
 const ELEMENT_BYTES = 8;
 
 /** The maximum length of a score in text form. The higher lengths encode NaN and the infinities. */
@@ -71,8 +71,8 @@ const EMPTY_ROW: Row = { size: 0, next: () => false };
 const FORMS: ReadonlyMap<number, Form> = new Map<number, Form>([
   [RDB_TYPE.list, LIST],
   [RDB_TYPE.listZiplist, { collection: 'list', open: packed(Ziplist) }],
-  [RDB_TYPE.listQuicklist, { collection: 'list', open: (input) => new ZiplistChain(input) }],
-  [RDB_TYPE.listQuicklist2, { collection: 'list', open: (input) => new ListpackChain(input) }],
+  [RDB_TYPE.listQuicklist, { collection: 'list', open: (input) => new ZiplistQuicklist(input) }],
+  [RDB_TYPE.listQuicklist2, { collection: 'list', open: (input) => new ListpackQuicklist(input) }],
   [RDB_TYPE.set, { collection: 'set', open: strings(1) }],
   [RDB_TYPE.setIntset, { collection: 'set', open: packed(Intset) }],
   [RDB_TYPE.setListpack, { collection: 'set', open: packed(Listpack) }],
@@ -92,33 +92,33 @@ const STREAMS: ReadonlySet<number> = new Set([RDB_TYPE.stream, RDB_TYPE.stream2,
 export function readValue(
   input: RdbInput,
   type: number,
-  taker: ValueTaker,
-  mostBytes = MOST_BYTES,
+  visitor: ValueVisitor,
+  maxBytes = MAX_BYTES,
 ): void {
   if (type === RDB_TYPE.string) {
     const value = new Piece();
     input.string(value);
-    taker.addString(value);
+    visitor.addString(value);
     return;
   }
   if (STREAMS.has(type)) {
-    taker.begin('stream');
-    new StreamReader(input, type, (part) => taker.addPart(part), mostBytes).read();
+    visitor.begin('stream');
+    new StreamReader(input, type, (part) => visitor.addPart(part), maxBytes).read();
     return;
   }
-  const reader = new CollectionReader(input, taker);
-  taker.begin(reader.open(type));
+  const reader = new CollectionReader(input, visitor);
+  visitor.begin(reader.open(type));
   let bytes = 0;
   while (reader.next()) {
     bytes += reader.bytes + ELEMENT_BYTES;
-    if (bytes > mostBytes) throw new TooLargeError('a value exceeds the size limit');
+    if (bytes > maxBytes) throw new TooLargeError('a value exceeds the size limit');
   }
   ensure(bytes > 0, 'a collection is empty');
 }
 
 /** Reads collections other than streams, one at a time. */
 export class CollectionReader {
-  taker: CollectionTaker;
+  visitor: CollectionVisitor;
   /** The size of the last element read. */
   bytes = 0;
   readonly #input: RdbInput;
@@ -128,9 +128,9 @@ export class CollectionReader {
   #form = LIST;
   #row: Row = EMPTY_ROW;
 
-  constructor(input: RdbInput, taker: CollectionTaker) {
+  constructor(input: RdbInput, visitor: CollectionVisitor) {
     this.#input = input;
-    this.taker = taker;
+    this.visitor = visitor;
   }
 
   /** Opens the collection of this RDB type that starts at the input position. */
@@ -167,22 +167,22 @@ export class CollectionReader {
   /** Passes the next element to the visitor. Returns false at the end. */
   next(): boolean {
     const first = this.#first;
-    const { taker } = this;
+    const { visitor } = this;
     if (!this.#row.next(first)) return false;
     this.bytes = first.length;
     switch (this.#form.collection) {
       case 'list':
-        taker.addElement(first);
+        visitor.addElement(first);
         break;
       case 'set':
-        ensure(taker.addMember(first), 'duplicate set member');
+        ensure(visitor.addMember(first), 'duplicate set member');
         break;
       case 'hash':
         this.#readSecond();
-        ensure(taker.addField(first, this.#second), 'duplicate hash field');
+        ensure(visitor.addField(first, this.#second), 'duplicate hash field');
         break;
       case 'zset':
-        ensure(taker.addScored(this.#score(), first), 'duplicate sorted set member');
+        ensure(visitor.addScored(this.#score(), first), 'duplicate sorted set member');
     }
     return true;
   }

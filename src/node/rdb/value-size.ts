@@ -30,7 +30,7 @@ export class ValueSizes {
   }
 
   /** Skips the quicklist at the input position and returns its number of elements. */
-  ofChain(type: number): number {
+  countQuicklist(type: number): number {
     const input = this.#input;
     const hasKinds = type === RDB_TYPE.listQuicklist2;
     const nodes = input.length();
@@ -49,7 +49,7 @@ export class ValueSizes {
   }
 
   /** Skips the stream at the input position and returns its number of stream parts (node/data/stream/parts.ts). */
-  ofStream(type: number): number {
+  countStreamParts(type: number): number {
     const input = this.#input;
     const isOld = type === RDB_TYPE.stream;
     for (let nodes = input.length(); nodes > 0; nodes--) {

@@ -12,13 +12,13 @@ export class ValueWriter {
   /** True if the output would exceed the size limit. The caller must then discard it. */
   overflowed = false;
   readonly #out: ByteWriter;
-  readonly #mostBytes: number;
+  readonly #maxBytes: number;
   readonly #stream: StreamWriter | null;
 
-  constructor(out: ByteWriter, mostBytes: number, isStream: boolean) {
+  constructor(out: ByteWriter, maxBytes: number, isStream: boolean) {
     this.#stream = isStream ? new StreamWriter() : null;
     this.#out = out;
-    this.#mostBytes = mostBytes;
+    this.#maxBytes = maxBytes;
   }
 
   addString(value: ByteRange): void {
@@ -50,7 +50,7 @@ export class ValueWriter {
   addPart(part: ByteRange): void {
     const stream = this.#stream;
     invariant(stream !== null, 'only a stream has parts');
-    if (stream.length + part.length > this.#mostBytes) this.overflowed = true;
+    if (stream.length + part.length > this.#maxBytes) this.overflowed = true;
     if (!this.overflowed) stream.add(part);
   }
 
@@ -60,7 +60,7 @@ export class ValueWriter {
   }
 
   #string({ view, start, end }: ByteRange): void {
-    if (this.overflowed || this.#out.length + end - start > this.#mostBytes) {
+    if (this.overflowed || this.#out.length + end - start > this.#maxBytes) {
       this.overflowed = true;
       return;
     }

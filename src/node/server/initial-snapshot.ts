@@ -25,7 +25,12 @@ import {
   type SnapshotOptions,
 } from '#node/log/snapshot/files.ts';
 import type { FrameSink } from '#node/log/snapshot/sink.ts';
-import { SEED_INDEX, SEED_TERM, type SnapshotHead, TRAILER_BYTES } from '#node/snapshot/format.ts';
+import {
+  INITIAL_SNAPSHOT_INDEX,
+  INITIAL_SNAPSHOT_TERM,
+  type SnapshotHead,
+  TRAILER_BYTES,
+} from '#node/snapshot/format.ts';
 import { readSnapshotHead, readSnapshotTrailer, SnapshotReader } from '#node/snapshot/reader.ts';
 
 /** Bytes verified in one step. That takes a few milliseconds, on a member that serves no clients yet. */
@@ -153,10 +158,10 @@ export class InitialSnapshotFiles implements InitialSnapshotStore {
     this.#incoming?.sink.abandon();
     this.#failure = '';
     this.#held = null;
-    this.#files.remove(SEED_INDEX);
+    this.#files.remove(INITIAL_SNAPSHOT_INDEX);
     this.#incoming = {
       reader: new SnapshotReader(null),
-      sink: this.#files.create(SEED_INDEX, SEED_TERM),
+      sink: this.#files.create(INITIAL_SNAPSHOT_INDEX, INITIAL_SNAPSHOT_TERM),
       sizeBytes: 0,
       state: 'open',
     };
@@ -194,7 +199,10 @@ export class InitialSnapshotFiles implements InitialSnapshotStore {
       return `the initial snapshot is for shard ${head.shard}, not ${shard}`;
     if (!membership.voters.includes(memberId))
       return `the initial snapshot is not for member ${memberId}`;
-    const first = head.index === SEED_INDEX && head.term === SEED_TERM && head.configIndex === 0;
+    const first =
+      head.index === INITIAL_SNAPSHOT_INDEX &&
+      head.term === INITIAL_SNAPSHOT_TERM &&
+      head.configIndex === 0;
     const bare = membership.learners.length + settings.length + ownership.length === 0;
     return first && bare
       ? null

@@ -1,9 +1,9 @@
 /** Tests commands with more keys than are prefetched at a time, and the commands that follow them. */
 import { expect, test } from 'vitest';
-import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
+import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
 import { TestHost } from './testing/host.ts';
 
-const COUNTS = [1, 2, MOST_KEYS_AHEAD, MOST_KEYS_AHEAD + 1, 3 * MOST_KEYS_AHEAD + 5];
+const COUNTS = [1, 2, MAX_PREFETCH_KEYS, MAX_PREFETCH_KEYS + 1, 3 * MAX_PREFETCH_KEYS + 5];
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 

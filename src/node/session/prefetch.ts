@@ -1,11 +1,11 @@
 /** Prefetches the keys of pipelined commands that have arrived but have not run yet. */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
+import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import type { RequestDecoder } from '#node/resp/decoder.ts';
 
 /** The number of commands between two prefetches. A power of two. */
-export const PREFETCH_EVERY = MOST_KEYS_AHEAD;
+export const PREFETCH_EVERY = MAX_PREFETCH_KEYS;
 
 const keys = new Arguments();
 const NO_BYTES = new Uint8Array(0);
@@ -19,9 +19,9 @@ export function prefetchKeys(decoder: RequestDecoder, keyspace: Keyspace): void 
   const { bytes, count } = keys;
   // Prefetching for a single command gains nothing.
   if (count > 1) {
-    keyspace.expectKeysIn(bytes);
-    for (let i = 0; i < count; i++) keyspace.expectKey(keys.start(i), keys.end(i));
-    keyspace.readExpected();
+    keyspace.beginPrefetch(bytes);
+    for (let i = 0; i < count; i++) keyspace.addPrefetchKey(keys.start(i), keys.end(i));
+    keyspace.runPrefetch();
   }
   // Drop the reference so that the input can be garbage collected.
   keys.reset(NO_BYTES);

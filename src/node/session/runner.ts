@@ -15,7 +15,7 @@ import { checkPermissions, type DeniedAt } from '#node/commands/permissions.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { KeyNotAdmittedError } from '#node/keyspace/admitted-keys.ts';
-import { nameIn } from '#node/keyspace/databases.ts';
+import { storedNameIn } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -104,8 +104,8 @@ export class Runner implements CommandContext {
     return this.#given ?? this.args;
   }
 
-  get databaseIndex(): number {
-    return this.keyspace.places.of(this.session.database);
+  get physicalDb(): number {
+    return this.keyspace.databaseMap.physicalDbOf(this.session.database);
   }
 
   /** The connection whose write command is running; null if there is none. */
@@ -345,10 +345,10 @@ export class Runner implements CommandContext {
   ): void {
     const { keyspace, reply, args: given } = this;
     const from = reply.length;
-    const isRenamed = entry.looksUpKeys && (database !== 0 || keyspace.places.known);
+    const isRenamed = entry.looksUpKeys && (database !== 0 || keyspace.databaseMap.isStored);
     if (isRenamed) {
       this.#given = given;
-      this.args = withStoredNames(entry, given, keyspace.places.of(database));
+      this.args = withStoredNames(entry, given, keyspace.databaseMap.physicalDbOf(database));
     }
     if (!entry.mayTouchAnyKey) admitKeys(entry, given, this.args, keyspace.admitted);
     try {
@@ -368,18 +368,21 @@ export class Runner implements CommandContext {
   keyInDatabase(at: number, database: number): Uint8Array {
     const { args, keyspace } = this;
     keyspace.admitted.check(args.bytes, args.start(at), args.end(at));
-    const name = nameIn(keyspace.places.of(database), this.given.view(at));
+    const name = storedNameIn(keyspace.databaseMap.physicalDbOf(database), this.given.view(at));
     keyspace.admitted.addName(name);
     return name;
   }
 
   swapDatabases(one: number, other: number): void {
-    const { places } = this.keyspace;
-    const [onePhysicalDb, otherPhysicalDb] = [places.of(one), places.of(other)];
+    const { databaseMap } = this.keyspace;
+    const [onePhysicalDb, otherPhysicalDb] = [
+      databaseMap.physicalDbOf(one),
+      databaseMap.physicalDbOf(other),
+    ];
     for (const { transaction } of this.#host.sessions.values()) {
       transaction.databasesSwap(this.keyspace, onePhysicalDb, otherPhysicalDb);
     }
-    places.swap(one, other);
+    databaseMap.swap(one, other);
     this.waker.databasesSwapped();
   }
 

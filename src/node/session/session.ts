@@ -363,7 +363,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     }
     this.#consuming = false;
     if (this.#lastHeld && !this.input.stopped) this.closing = true;
-    host.keyspace.forgetExpected();
+    host.keyspace.endPrefetch();
     if (this.#ended) {
       decoder.close();
       return;

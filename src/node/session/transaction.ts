@@ -3,7 +3,7 @@ import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
-import { nameIn, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
+import { storedNameIn, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';
 import type { Keyspace, WatchToken } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 
@@ -144,10 +144,10 @@ export class Transaction {
     const twins: Uint8Array[] = [];
     for (const token of this.#watched.values()) {
       const key = fromLatin1(token.key);
-      const physicalDb = placeOf(key, 0, key.length);
+      const physicalDb = physicalDbOfKey(key, 0, key.length);
       if (one === other || (physicalDb !== one && physicalDb !== other)) continue;
-      const own = key.subarray(ownNameStart(key, 0, key.length));
-      const twin = nameIn(physicalDb === one ? other : one, own);
+      const own = key.subarray(clientNameStart(key, 0, key.length));
+      const twin = storedNameIn(physicalDb === one ? other : one, own);
       this.#swapped ||=
         keyspace.modifiedSince(token) ||
         keyspace.peek(key, 0, key.length) !== 'none' ||

@@ -15,8 +15,8 @@ import {
   FORMAT_VERSION,
   MAGIC,
   MAY_BE_SKIPPED,
-  MOST_HEAD_BYTES,
-  MOST_PAYLOAD_BYTES,
+  MAX_HEAD_BYTES,
+  MAX_PAYLOAD_BYTES,
   PREAMBLE_BYTES,
   readVersion,
   SnapshotCorruptError,
@@ -27,7 +27,7 @@ export class BlockReader {
   /** Whether a block is ready. Its `kind` and its payload, bytes[start, end), are valid until the next `take`. */
   complete = false;
   kind = 0;
-  bytes = new Uint8Array(BLOCK_HEADER_BYTES + MOST_PAYLOAD_BYTES);
+  bytes = new Uint8Array(BLOCK_HEADER_BYTES + MAX_PAYLOAD_BYTES);
   view = new DataView(this.bytes.buffer);
   readonly start = BLOCK_HEADER_BYTES;
   end = 0;
@@ -98,7 +98,7 @@ export class BlockReader {
     if (isHead ? kind !== BLOCK_HEAD : !this.#mayFollow(kind)) {
       this.#corrupt(`unexpected block of kind ${kind}`);
     }
-    if (length < 1 || length > (isHead ? MOST_HEAD_BYTES : MOST_PAYLOAD_BYTES)) {
+    if (length < 1 || length > (isHead ? MAX_HEAD_BYTES : MAX_PAYLOAD_BYTES)) {
       this.#corrupt('invalid block length');
     }
     if (kind === BLOCK_TRAILER && length !== TRAILER_BYTES) this.#corrupt('invalid trailer length');
@@ -126,7 +126,7 @@ export class BlockReader {
 
   #reserve(count: number): void {
     if (count <= this.bytes.length) return;
-    const grown = new Uint8Array(Math.min(count * 2, BLOCK_HEADER_BYTES + MOST_HEAD_BYTES));
+    const grown = new Uint8Array(Math.min(count * 2, BLOCK_HEADER_BYTES + MAX_HEAD_BYTES));
     grown.set(this.bytes.subarray(0, this.#have));
     this.bytes = grown;
     this.view = new DataView(grown.buffer);

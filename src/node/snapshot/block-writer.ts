@@ -2,19 +2,19 @@
  * Packs the ops (encoded records) of a snapshot file into checksummed blocks, and emits each block when it is full. All
  * blocks reuse one buffer, so memory use does not depend on the amount written.
  *
- * Invariant: an op that starts with a call to `room` has the bytes that it reserved, and never spans two blocks.
+ * Invariant: an op that starts with a call to `reserve` has the bytes that it reserved, and never spans two blocks.
  */
 import { copyBytes } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { writeLeb } from '#base/leb.ts';
 import { xxh32 } from './checksum.ts';
-import { BLOCK_HEADER_BYTES, checksumSeed, MOST_PAYLOAD_BYTES } from './format.ts';
+import { BLOCK_HEADER_BYTES, checksumSeed, MAX_PAYLOAD_BYTES } from './format.ts';
 
 export class BlockWriter {
   /** The total payload size of all emitted blocks except the head. */
   payloadBytes = 0;
   readonly #emit: (bytes: Uint8Array) => void;
-  readonly #bytes = new Uint8Array(BLOCK_HEADER_BYTES + MOST_PAYLOAD_BYTES);
+  readonly #bytes = new Uint8Array(BLOCK_HEADER_BYTES + MAX_PAYLOAD_BYTES);
   readonly #view = new DataView(this.#bytes.buffer);
   #at = BLOCK_HEADER_BYTES;
   #kind: number;
@@ -53,7 +53,7 @@ export class BlockWriter {
   }
 
   /** Ensures that the next `count` bytes fit into one block, flushing the current block if necessary. */
-  room(count: number): void {
+  reserve(count: number): void {
     if (count <= this.left) return;
     this.flush();
     invariant(count <= this.left, 'an op must fit into one block');

@@ -10,7 +10,7 @@ import {
   BLOCK_TRAILER,
   encodeHead,
   MAGIC,
-  MOST_PAYLOAD_BYTES,
+  MAX_PAYLOAD_BYTES,
   SnapshotCorruptError,
 } from './format.ts';
 import { readSnapshotHead, SnapshotReader } from './reader.ts';
@@ -134,7 +134,7 @@ function forged(payloads: readonly Uint8Array[]): Uint8Array {
   }, BLOCK_DATA);
   out.head(encodeHead(HEAD), BLOCK_HEAD);
   for (const payload of payloads) {
-    out.room(payload.length);
+    out.reserve(payload.length);
     out.view(new DataView(payload.buffer, payload.byteOffset), 0, payload.length);
     out.flush();
   }
@@ -156,7 +156,7 @@ test('garbage with valid checksums is rejected quickly, without allocating the l
     for (let i = 0; i < changes; i++) payload[random.below(payload.length)] = random.below(256);
     expect(faultOf(forged([payload]), keyspace)).not.toBe(null);
   }
-  const noise = new Uint8Array(MOST_PAYLOAD_BYTES).fill(0x80);
+  const noise = new Uint8Array(MAX_PAYLOAD_BYTES).fill(0x80);
   expect(faultOf(forged([noise]))).not.toBe(null);
 });
 

@@ -45,7 +45,7 @@ export class FileWriter {
     this.records.end();
     out.setKind(BLOCK_TRAILER);
     const bytes = out.payloadBytes;
-    out.room(TRAILER_BYTES);
+    out.reserve(TRAILER_BYTES);
     out.uint53(records);
     out.uint53(elements);
     out.uint53(bytes);

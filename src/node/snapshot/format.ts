@@ -21,9 +21,9 @@ export const PREAMBLE_BYTES = 12;
 /** Length, checksum and kind, then the payload. */
 export const BLOCK_HEADER_BYTES = 12;
 /** The maximum payload size of any block except the head. */
-export const MOST_PAYLOAD_BYTES = 64 * 1024;
+export const MAX_PAYLOAD_BYTES = 64 * 1024;
 /** The maximum size of the head, which must hold settings with very many users. */
-export const MOST_HEAD_BYTES = 64 * 1024 * 1024;
+export const MAX_HEAD_BYTES = 64 * 1024 * 1024;
 export const TRAILER_BYTES = 40;
 
 /** Block kinds, in file order: one head, any number of data blocks, one trailer. */
@@ -39,8 +39,8 @@ const SECTION_OWNERSHIP = 1;
 const SECTION_FORMAT_LEVEL = 2;
 /** The section with {@link SnapshotHead.libraries}. */
 const SECTION_LIBRARIES = 3;
-/** The section with {@link SnapshotHead.moves}. */
-const SECTION_MOVES = 4;
+/** The section with {@link SnapshotHead.migrations}. */
+const SECTION_MIGRATIONS = 4;
 
 // The first byte of an op holds the op code, an expiry flag, the encoding and the value type.
 /** A record with its entire value. */
@@ -56,13 +56,13 @@ export const EXPIRES = 1 << 5;
 export const ENCODING_SHIFT = 3;
 
 /** A longer byte string is not stored in its op, but in the piece ops before it. */
-export const LONGEST_INLINE = CHUNK_BYTES;
+export const MAX_INLINE_BYTES = CHUNK_BYTES;
 /** The maximum number of elements in a part, whose count has two bytes. */
-export const MOST_PART_ELEMENTS = 0xffff;
+export const MAX_PART_ELEMENTS = 0xffff;
 
 /** The log index and term of a new shard's initial snapshot. No member stores this entry; the log starts after it. */
-export const SEED_INDEX = 1;
-export const SEED_TERM = 1;
+export const INITIAL_SNAPSHOT_INDEX = 1;
+export const INITIAL_SNAPSHOT_TERM = 1;
 
 /** The metadata at the start of a snapshot file. */
 export interface SnapshotHead {
@@ -83,7 +83,7 @@ export interface SnapshotHead {
   /** The highest format level of the content if that is above 1, and otherwise 0. */
   readonly formatLevel: number;
   /** The shard's record of slot migrations. Requires format level 4. Empty if no slot was ever migrated. */
-  readonly moves: Uint8Array;
+  readonly migrations: Uint8Array;
   /** The function libraries. Requires format level 3. */
   readonly libraries: LibraryMap;
 }
@@ -148,13 +148,13 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     writer.uint16(SECTION_LIBRARIES);
     writer.block(encodeLibraries(head.libraries));
   }
-  if (head.moves.length > 0) {
+  if (head.migrations.length > 0) {
     invariant(head.formatLevel >= 4, 'slot migrations require format level 4');
-    writer.uint16(SECTION_MOVES);
-    writer.block(head.moves);
+    writer.uint16(SECTION_MIGRATIONS);
+    writer.block(head.migrations);
   }
   invariant(
-    writer.length <= MOST_HEAD_BYTES,
+    writer.length <= MAX_HEAD_BYTES,
     'settings and function libraries must fit into the snapshot head',
   );
   return writer.copy();
@@ -175,7 +175,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       settings: reader.block().slice(),
       ownership: new Uint8Array(0),
       formatLevel: 0,
-      moves: new Uint8Array(0),
+      migrations: new Uint8Array(0),
       libraries: NO_LIBRARIES,
     };
     // Version 1 has no sections, and nothing may follow the settings.
@@ -186,7 +186,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       if (type === SECTION_OWNERSHIP) head.ownership = section.slice();
       else if (type === SECTION_FORMAT_LEVEL) head.formatLevel = section[0] ?? 0;
       else if (type === SECTION_LIBRARIES) head.libraries = decodeLibraries(section);
-      else if (type === SECTION_MOVES) head.moves = section.slice();
+      else if (type === SECTION_MIGRATIONS) head.migrations = section.slice();
       else if ((type & MAY_BE_SKIPPED) === 0)
         return `header section ${type} requires a newer version of Holdfast`;
     }
@@ -195,14 +195,14 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
     // No checksum covers the version, so check it against the head.
     if (sound && version !== versionOf(head))
       return `format version ${version} does not match the file header`;
-    return sound && reader.left === 0 ? head : NO_HEAD;
+    return sound && reader.left === 0 ? head : MALFORMED_HEAD;
   } catch (error) {
-    if (error instanceof TruncatedError) return NO_HEAD;
+    if (error instanceof TruncatedError) return MALFORMED_HEAD;
     throw error;
   }
 }
 
-const NO_HEAD = 'malformed file header';
+const MALFORMED_HEAD = 'malformed file header';
 
 function readList(reader: ByteReader): string[] {
   const list: string[] = [];

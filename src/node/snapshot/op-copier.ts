@@ -6,7 +6,7 @@ import { viewOf } from '#base/copy.ts';
 import { lebBytes } from '#base/leb.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
 import type { FileWriter } from './file-writer.ts';
-import { MOST_PAYLOAD_BYTES, OP_OPEN, OP_PART, SnapshotCorruptError } from './format.ts';
+import { MAX_PAYLOAD_BYTES, OP_OPEN, OP_PART, SnapshotCorruptError } from './format.ts';
 import type { OpListener, OpReader } from './op-reader.ts';
 
 interface OpenValue {
@@ -25,7 +25,7 @@ export class OpCopier implements OpListener {
     this.#fileOf = fileOf;
   }
 
-  seen(ops: OpReader): void {
+  onOp(ops: OpReader): void {
     if (ops.kind === OP_PART) {
       const value = this.#open.get(ops.number);
       if (value !== undefined) copyPart(ops, value);
@@ -39,9 +39,9 @@ export class OpCopier implements OpListener {
     count(ops, file);
     records.records++;
     copyPieces(file, ops.pieces);
-    out.room(end - start);
+    out.reserve(end - start);
     out.view(view, start, end);
-    if (ops.kind === OP_OPEN) this.#open.set(ops.number, { file, number: records.takeNumber() });
+    if (ops.kind === OP_OPEN) this.#open.set(ops.number, { file, number: records.reserveNumber() });
   }
 }
 
@@ -61,9 +61,9 @@ function copyPart(ops: OpReader, { file, number }: OpenValue): void {
   copyPieces(file, pieces);
   const bytes = 1 + lebBytes(number) + end - afterNumber;
   // The new number may be longer than the old one. Writers leave space for that (S12).
-  if (bytes > MOST_PAYLOAD_BYTES)
+  if (bytes > MAX_PAYLOAD_BYTES)
     throw new SnapshotCorruptError(0, 'part of a large value is too long to be renumbered');
-  out.room(bytes);
+  out.reserve(bytes);
   out.uint8(view.getUint8(start));
   out.leb128(number);
   out.view(view, afterNumber, end);

@@ -9,9 +9,9 @@ import { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import {
   ContentDigest,
-  type DigestPlace,
+  type DigestKeyState,
   type DigestWords,
-  newPlace,
+  newKeyState,
 } from '#node/keyspace/digest/content-digest.ts';
 import {
   CHUNK_BYTES,
@@ -23,14 +23,14 @@ import {
   TYPE_STRING,
   type ValueType,
 } from '#node/keyspace/record.ts';
-import type { PartTaker, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordPartVisitor, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
 import type { ElementSource } from '#node/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
+import type { ElementVisitor } from '#node/keyspace/types/element-visitor.ts';
 import {
   ENCODING_SHIFT,
   EXPIRES,
-  LONGEST_INLINE,
+  MAX_INLINE_BYTES,
   OP_OPEN,
   OP_PART,
   OP_PIECE,
@@ -50,7 +50,7 @@ const NOTHING = new Uint8Array(0);
 /** Is notified after each record, and each part of a record, has been read. */
 export interface OpListener {
   /** The properties of `ops` that describe the last op are valid only during this call. */
-  seen(ops: OpReader): void;
+  onOp(ops: OpReader): void;
 }
 
 /** A large value whose parts are still being read. */
@@ -63,21 +63,21 @@ interface OpenValue {
   readonly size: number;
   received: number;
   /** The digest state after the key. */
-  readonly place: DigestPlace;
+  readonly digestState: DigestKeyState;
   readonly list: ListParts | null;
   /** For a string, 1 for each chunk that has been read. */
   readonly chunks: Uint8Array;
 }
 
-export class OpReader implements ElementSource, ElementTaker {
+export class OpReader implements ElementSource, ElementVisitor {
   records = 0;
   elements = 0;
   readonly content = new ContentDigest();
   /** Selects the records for the loader and the listener; null for all. The others are only checked. */
   wants: ((key: ByteRange) => boolean) | null = null;
-  readonly #taker: PartTaker | null;
-  /** The same as `#taker`, or null while an unwanted record is read. */
-  #loader: PartTaker | null;
+  readonly #visitor: RecordPartVisitor | null;
+  /** The same as `#visitor`, or null while an unwanted record is read. */
+  #loader: RecordPartVisitor | null;
   #isWanted = true;
   readonly #listener: OpListener | null;
   readonly #open = new Map<number, OpenValue>();
@@ -118,8 +118,8 @@ export class OpReader implements ElementSource, ElementTaker {
   readonly #change = new Int32Array(4);
   #elementsBefore = 0;
 
-  constructor(loader: PartTaker | null, listener: OpListener | null = null) {
-    this.#taker = loader;
+  constructor(loader: RecordPartVisitor | null, listener: OpListener | null = null) {
+    this.#visitor = loader;
     this.#loader = loader;
     this.#listener = listener;
   }
@@ -171,28 +171,28 @@ export class OpReader implements ElementSource, ElementTaker {
       this.#piece();
       return;
     }
-    if (this.#listener !== null) this.#note(op);
+    if (this.#listener !== null) this.#beginOp(op);
     if (op === OP_PART) this.#part(byte & ((1 << OP_SHIFT) - 1));
     else this.#record(op, byte);
     if (this.#piecesAt !== this.#pieces.length)
       this.#corrupt('string fragment belongs to no record');
-    if (this.#listener !== null && this.#isWanted) this.#tell(this.#listener);
+    if (this.#listener !== null && this.#isWanted) this.#notify(this.#listener);
     if (this.#piecesAt === 0) return;
     this.#pieces.clear();
     this.#piecesAt = 0;
   }
 
-  #note(op: number): void {
+  #beginOp(op: number): void {
     this.kind = op;
     this.start = this.#at - 1;
     this.#change.set(this.content.sum);
     this.#elementsBefore = this.elements;
   }
 
-  #tell(listener: OpListener): void {
+  #notify(listener: OpListener): void {
     const change = this.#change;
     for (let word = 0; word < change.length; word++) change[word] ^= this.content.sum[word];
-    listener.seen(this);
+    listener.onOp(this);
   }
 
   #piece(): void {
@@ -243,13 +243,13 @@ export class OpReader implements ElementSource, ElementTaker {
 
   #select(isWanted: boolean): void {
     this.#isWanted = isWanted;
-    this.#loader = isWanted ? this.#taker : null;
+    this.#loader = isWanted ? this.#visitor : null;
   }
 
   #collection(type: CollectionType): void {
     const size = this.#leb128();
     this.addSize(size);
-    if (this.#loader?.begin(this.#head, this.key, size) === 0) this.#twice();
+    if (this.#loader?.begin(this.#head, this.key, size) === 0) this.#duplicate();
     this.#elements(type, 0, size);
     this.#loader?.end();
   }
@@ -263,8 +263,8 @@ export class OpReader implements ElementSource, ElementTaker {
     const together = this.key.length + size + RECORD_OVERHEAD;
     if (isString && together > 2 ** 31) this.#corrupt('combined key and value size is too large');
     this.content.addSize(size);
-    const place = newPlace();
-    this.content.keepPlace(place);
+    const digestState = newKeyState();
+    this.content.saveKeyState(digestState);
     this.number = this.#opened++;
     this.#open.set(this.number, {
       type,
@@ -272,7 +272,7 @@ export class OpReader implements ElementSource, ElementTaker {
       record: this.#load(isString, size),
       size,
       received: 0,
-      place,
+      digestState,
       list: !isString && DECLARATIONS[type].isIndexed ? new ListParts(this.#loader) : null,
       chunks: new Uint8Array(isString ? Math.ceil(size / CHUNK_BYTES) : 0),
     });
@@ -284,11 +284,11 @@ export class OpReader implements ElementSource, ElementTaker {
     if (loader === null) return 0;
     if (isString) {
       const record = loader.beginString(this.#head, this.key, size);
-      if (record === 0) this.#twice();
+      if (record === 0) this.#duplicate();
       return record;
     }
     const record = loader.begin(this.#head, this.key, size);
-    if (record === 0) this.#twice();
+    if (record === 0) this.#duplicate();
     loader.end();
     return record;
   }
@@ -305,7 +305,7 @@ export class OpReader implements ElementSource, ElementTaker {
     const index = DECLARATIONS[type].isIndexed ? this.#leb128() : 0;
     const count = this.#view.getUint16(this.#skip(2), true);
     if (count < 1) this.#corrupt('part of a large value has no elements');
-    this.content.goTo(value.place);
+    this.content.resumeKey(value.digestState);
     if (type === TYPE_STRING) {
       this.#chunks(value, index, count);
     } else {
@@ -383,7 +383,7 @@ export class OpReader implements ElementSource, ElementTaker {
     if (value.length > CHUNK_BYTES) this.#corrupt('long string is not split into chunks');
     this.content.addString(value);
     this.elements++;
-    if (this.#loader?.addString(this.#head, this.key, value) === false) this.#twice();
+    if (this.#loader?.addString(this.#head, this.key, value) === false) this.#duplicate();
   }
 
   addSize(size: number): void {
@@ -393,18 +393,18 @@ export class OpReader implements ElementSource, ElementTaker {
 
   addField(field: ByteRange, value: ByteRange): void {
     this.content.addField(field, value);
-    if (this.#loader?.addField(field, value) === false) this.#twice();
+    if (this.#loader?.addField(field, value) === false) this.#duplicate();
   }
 
   addMember(member: ByteRange): void {
     this.content.addMember(member);
-    if (this.#loader?.addMember(member) === false) this.#twice();
+    if (this.#loader?.addMember(member) === false) this.#duplicate();
   }
 
   addScored(score: number, member: ByteRange): void {
     if (Number.isNaN(score)) this.#corrupt('sorted set score is NaN');
     this.content.addScored(score, member);
-    if (this.#loader?.addScored(score, member) === false) this.#twice();
+    if (this.#loader?.addScored(score, member) === false) this.#duplicate();
   }
 
   addElement(index: number, element: ByteRange): void {
@@ -420,7 +420,7 @@ export class OpReader implements ElementSource, ElementTaker {
   /** Reads a byte string into `range`, from the block or from the pieces. */
   #range(range: ByteRange): void {
     const length = this.#leb128();
-    if (length <= LONGEST_INLINE) {
+    if (length <= MAX_INLINE_BYTES) {
       const start = this.#skip(length);
       range.set(this.#bytes, this.#view, start, start + length);
       return;
@@ -452,7 +452,7 @@ export class OpReader implements ElementSource, ElementTaker {
     return start;
   }
 
-  #twice(): never {
+  #duplicate(): never {
     return this.#corrupt('duplicate key, field or member');
   }
 

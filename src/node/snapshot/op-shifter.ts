@@ -8,7 +8,7 @@ import { ENCODING_TIMED, TYPE_HASH, TYPE_MASK } from '#node/keyspace/record.ts';
 import {
   ENCODING_SHIFT,
   EXPIRES,
-  LONGEST_INLINE,
+  MAX_INLINE_BYTES,
   OP_PART,
   OP_PIECE,
   OP_SHIFT,
@@ -39,13 +39,13 @@ export class OpShifter implements OpListener {
     this.#reader = new OpReader(null, listener);
   }
 
-  seen(ops: OpReader): void {
+  onOp(ops: OpReader): void {
     const { kind, number, view, start, end, pieces } = ops;
     const first = view.getUint8(start);
     const isTimed =
       kind === OP_PART ? this.#timed.has(number) : (first & TIMED_HASH_MASK) === TIMED_HASH;
     if (kind === OP_WHOLE && !isTimed && (first & EXPIRES) === 0) {
-      this.#listener.seen(ops);
+      this.#listener.onOp(ops);
       return;
     }
     const changed = this.#changed;
@@ -91,7 +91,7 @@ export class OpShifter implements OpListener {
   /** Skips a byte string and returns the offset of its bytes. */
   #string(reader: ByteReader): number {
     const length = reader.leb128();
-    if (length <= LONGEST_INLINE) return reader.skip(length);
+    if (length <= MAX_INLINE_BYTES) return reader.skip(length);
     const at = this.#pieceAt;
     this.#pieceAt += length;
     return at;

@@ -9,7 +9,7 @@ import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
 import { digestOfLibraries } from '#node/keyspace/libraries.ts';
-import type { PartTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordPartVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { BlockReader } from './block-reader.ts';
 import {
   BLOCK_DATA,
@@ -30,20 +30,20 @@ export class SnapshotReader {
   #payloadBytes = 0;
   #offset = 0;
   #error: unknown = null;
-  #whole = false;
+  #isComplete = false;
 
   /**
    * @param keyspace an empty replica keyspace, or null to only verify the file.
-   * @param taker receives the records if there is no keyspace.
+   * @param visitor receives the records if there is no keyspace.
    * @param listener receives the encoded ops.
    */
   constructor(
     keyspace: KeyspaceCore | null,
-    taker: PartTaker | null = null,
+    visitor: RecordPartVisitor | null = null,
     listener: OpListener | null = null,
   ) {
     this.#keyspace = keyspace;
-    this.#ops = new OpReader(keyspace === null ? taker : keyspace.load(), listener);
+    this.#ops = new OpReader(keyspace === null ? visitor : keyspace.load(), listener);
   }
 
   /**
@@ -62,7 +62,7 @@ export class SnapshotReader {
     if (this.#error !== null) throw this.#error;
     try {
       for (let at = 0; at < bytes.length; ) {
-        if (this.#whole)
+        if (this.#isComplete)
           throw new SnapshotCorruptError(this.#offset, 'unexpected data after the trailer');
         const to = this.#blocks.take(bytes, at);
         this.#offset += to - at;
@@ -78,7 +78,7 @@ export class SnapshotReader {
   /** Ends the input, and returns the record count and content digest. Throws if the file is incomplete. */
   end(): { records: number; digest: string } {
     if (this.#error !== null) throw this.#error;
-    if (!this.#whole) throw new SnapshotCorruptError(this.#offset, 'unexpected end of file');
+    if (!this.#isComplete) throw new SnapshotCorruptError(this.#offset, 'unexpected end of file');
     return { records: this.#ops.records, digest: this.#ops.content.text };
   }
 
@@ -113,7 +113,7 @@ export class SnapshotReader {
         offset,
         'counts or digest in the trailer do not match the content',
       );
-    this.#whole = true;
+    this.#isComplete = true;
   }
 }
 

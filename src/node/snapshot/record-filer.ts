@@ -6,9 +6,9 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
-import { newPlace } from '#node/keyspace/digest/content-digest.ts';
+import { newKeyState } from '#node/keyspace/digest/content-digest.ts';
 import { CHUNK_BYTES, type CollectionType, TYPE_STRING } from '#node/keyspace/record.ts';
-import type { RecordHead, RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import type { LargeValue } from '#node/keyspace/transfer/scan-visitor.ts';
 import type { ElementSource } from '#node/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
@@ -17,12 +17,12 @@ import type { FileWriter } from './file-writer.ts';
 import type { KeyedHead, RecordWriter } from './record-writer.ts';
 
 /** A collection with more bytes or elements is written in parts. */
-const MOST_WHOLE_BYTES = 8 * 1024;
-const MOST_WHOLE_ELEMENTS = 1024;
+const MAX_WHOLE_BYTES = 8 * 1024;
+const MAX_WHOLE_ELEMENTS = 1024;
 /** Bytes reserved for the encoded size of a collection or the length of a string. */
 const SIZE_BYTES = 8;
 
-export class RecordFiler implements RecordTaker {
+export class RecordFiler implements RecordVisitor {
   readonly #fileOf: (table: number) => FileWriter | null;
   readonly #head: { -readonly [Field in keyof KeyedHead]: KeyedHead[Field] } = {
     type: TYPE_STRING,
@@ -40,7 +40,7 @@ export class RecordFiler implements RecordTaker {
   /** For a list, the index of the next element. */
   #index = 0;
   /** The buffered elements, encoded as in an op. */
-  readonly #elements = new ByteWriter(2 * MOST_WHOLE_BYTES);
+  readonly #elements = new ByteWriter(2 * MAX_WHOLE_BYTES);
   #count = 0;
   readonly #first = new ByteRange();
   readonly #second = new ByteRange();
@@ -82,7 +82,7 @@ export class RecordFiler implements RecordTaker {
     name.view(key.view, key.start, key.end);
     this.#setHead(head, key);
     this.#head.key.set(name.bytes, viewOf(name.bytes), 0, name.length);
-    if (this.#records !== null && size > MOST_WHOLE_ELEMENTS) {
+    if (this.#records !== null && size > MAX_WHOLE_ELEMENTS) {
       this.#value = this.#open(this.#records, size);
     }
     return 1;
@@ -93,7 +93,7 @@ export class RecordFiler implements RecordTaker {
     if (records === null || this.#value !== null) return;
     records.beginWhole(this.#head, SIZE_BYTES + this.#elements.length);
     records.addSize(this.#size);
-    this.#giveHeld(records, null);
+    this.#writeBuffered(records, null);
   }
 
   addField(field: ByteRange, value: ByteRange): boolean {
@@ -101,16 +101,16 @@ export class RecordFiler implements RecordTaker {
       this.#records?.field(this.#value, field, value);
       return true;
     }
-    this.#hold(field);
-    this.#hold(value);
-    this.#held();
+    this.#buffer(field);
+    this.#buffer(value);
+    this.#countBuffered();
     return true;
   }
 
   addMember(member: ByteRange): boolean {
     if (this.#value === null) {
-      this.#hold(member);
-      this.#held();
+      this.#buffer(member);
+      this.#countBuffered();
     } else {
       this.#records?.member(this.#value, member);
     }
@@ -120,8 +120,8 @@ export class RecordFiler implements RecordTaker {
   addScored(score: number, member: ByteRange): boolean {
     if (this.#value === null) {
       this.#elements.float64(score);
-      this.#hold(member);
-      this.#held();
+      this.#buffer(member);
+      this.#countBuffered();
     } else {
       this.#records?.scored(this.#value, score, member);
     }
@@ -130,8 +130,8 @@ export class RecordFiler implements RecordTaker {
 
   addPart(part: ByteRange): boolean {
     if (this.#value === null) {
-      this.#hold(part);
-      this.#held();
+      this.#buffer(part);
+      this.#countBuffered();
     } else {
       this.#records?.part(this.#value, part);
     }
@@ -140,8 +140,8 @@ export class RecordFiler implements RecordTaker {
 
   addElement(element: ByteRange): void {
     if (this.#value === null) {
-      this.#hold(element);
-      this.#held();
+      this.#buffer(element);
+      this.#countBuffered();
     } else {
       this.#records?.element(this.#value, this.#index++, element);
     }
@@ -159,27 +159,27 @@ export class RecordFiler implements RecordTaker {
   /** Starts a value that is written in parts. */
   #open(records: RecordWriter, size: number): LargeValue {
     const { type } = this.#head;
-    const value = { number: records.nextNumber, type, size, place: newPlace() };
+    const value = { number: records.nextNumber, type, size, digestState: newKeyState() };
     records.begin(this.#head, value);
     return value;
   }
 
-  #hold({ view, start, end }: ByteRange): void {
+  #buffer({ view, start, end }: ByteRange): void {
     if (this.#records !== null) this.#elements.shortBlock(view, start, end);
   }
 
   /** Counts a buffered element, and switches to parts if the buffer is too large. */
-  #held(): void {
+  #countBuffered(): void {
     this.#count++;
     const records = this.#records;
-    if (this.#elements.length <= MOST_WHOLE_BYTES || records === null) return;
+    if (this.#elements.length <= MAX_WHOLE_BYTES || records === null) return;
     this.#value = this.#open(records, this.#size);
-    this.#giveHeld(records, this.#value);
+    this.#writeBuffered(records, this.#value);
     this.#elements.clear();
   }
 
   /** Writes the buffered elements into the current op, or as parts of `value` if it is not null. */
-  #giveHeld(records: RecordWriter, value: LargeValue | null): void {
+  #writeBuffered(records: RecordWriter, value: LargeValue | null): void {
     const { bytes, length } = this.#elements;
     const reader = new ByteReader(bytes, 0, length);
     const source: ElementSource = {

@@ -10,15 +10,15 @@ import { ContentDigest } from '#node/keyspace/digest/content-digest.ts';
 import { EXTENDED_TAG, tagOf, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import type { RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
-import type { LargeValue, WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
+import type { LargeValue, ScanVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
+import type { ElementVisitor } from '#node/keyspace/types/element-visitor.ts';
 import type { BlockWriter } from './block-writer.ts';
 import {
   ENCODING_SHIFT,
   EXPIRES,
-  LONGEST_INLINE,
-  MOST_PART_ELEMENTS,
+  MAX_INLINE_BYTES,
+  MAX_PART_ELEMENTS,
   OP_OPEN,
   OP_PART,
   OP_PIECE,
@@ -27,15 +27,15 @@ import {
 } from './format.ts';
 
 /** The maximum size of a record's op byte, expiry, last access, key length and extended type number. */
-const MOST_RECORD_BYTES = 1 + 8 + 3 + 7 + 1;
+const MAX_RECORD_BYTES = 1 + 8 + 3 + 7 + 1;
 /** The maximum size of a part's op byte, value number, index and count. */
-const MOST_PART_BYTES = 1 + 8 + 8 + 2;
+const MAX_PART_BYTES = 1 + 8 + 8 + 2;
 /**
  * The maximum overhead of an element: two lengths, or a score and a length (11 bytes), plus the reserve for rule S12.
  */
-const MOST_ELEMENT_BYTES = 16;
+const MAX_ELEMENT_BYTES = 16;
 /** An upper bound for a small collection, which has at most 64 elements in 4 KiB. */
-const MOST_SMALL_BYTES = 8 * 1024;
+const MAX_SMALL_BYTES = 8 * 1024;
 const PIECE_BYTES = 32 * 1024;
 
 /** A record's metadata and key. */
@@ -43,7 +43,7 @@ export interface KeyedHead extends RecordHead {
   readonly key: ByteRange;
 }
 
-export class RecordWriter implements WalkVisitor, ElementTaker {
+export class RecordWriter implements ScanVisitor, ElementVisitor {
   records = 0;
   elements = 0;
   readonly content = new ContentDigest();
@@ -62,7 +62,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
   }
 
   /** Reserves a number for a large value that the caller writes itself. */
-  takeNumber(): number {
+  reserveNumber(): number {
     return this.#opened++;
   }
 
@@ -73,8 +73,8 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
 
   whole(reader: RecordReader): void {
     const { type, value } = reader;
-    this.beginWhole(reader, type === TYPE_STRING ? 8 + value.length : MOST_SMALL_BYTES);
-    DECLARATIONS[type].give(reader, this);
+    this.beginWhole(reader, type === TYPE_STRING ? 8 + value.length : MAX_SMALL_BYTES);
+    DECLARATIONS[type].visitElements(reader, this);
   }
 
   /** Starts a record whose entire value follows and needs at most `valueBytes` bytes. */
@@ -91,11 +91,11 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.#begin(OP_OPEN, record, 8);
     this.#opened++;
     this.addSize(value.size);
-    this.content.keepPlace(value.place);
+    this.content.saveKeyState(value.digestState);
   }
 
   chunk(value: LargeValue, index: number, view: DataView, start: number, end: number): void {
-    this.#room(value, end - start, index);
+    this.#reserveElement(value, end - start, index);
     this.elements++;
     this.content.addChunk(index, view, start, end);
     this.#out.leb128(end - start);
@@ -108,27 +108,27 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
       if (isLong(field)) this.#pieces(field);
       if (isLong(content)) this.#pieces(content);
     }
-    this.#room(value, inlineBytes(field) + inlineBytes(content), 0);
+    this.#reserveElement(value, inlineBytes(field) + inlineBytes(content), 0);
     this.addField(field, content);
   }
 
   member(value: LargeValue, member: ByteRange): void {
-    this.#roomFor(value, member, 0);
+    this.#reserveFor(value, member, 0);
     this.addMember(member);
   }
 
   scored(value: LargeValue, score: number, member: ByteRange): void {
-    this.#roomFor(value, member, 0);
+    this.#reserveFor(value, member, 0);
     this.addScored(score, member);
   }
 
   element(value: LargeValue, index: number, element: ByteRange): void {
-    this.#roomFor(value, element, index);
+    this.#reserveFor(value, element, index);
     this.addElement(index, element);
   }
 
   part(value: LargeValue, part: ByteRange): void {
-    this.#roomFor(value, part, 0);
+    this.#reserveFor(value, part, 0);
     this.addPart(part);
   }
 
@@ -177,15 +177,15 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     this.#range(part);
   }
 
-  /** Writes the start of a record's op, and leaves at least `room` free bytes in the block. */
-  #begin(op: number, record: KeyedHead, room: number): void {
+  /** Writes the start of a record's op, and leaves at least `reserve` free bytes in the block. */
+  #begin(op: number, record: KeyedHead, reservedBytes: number): void {
     const out = this.#out;
     const { key, type, expiresAtMs } = record;
     this.#endPart();
     this.records++;
     this.content.begin(type, expiresAtMs, key);
     if (isLong(key)) this.#pieces(key);
-    out.room(MOST_RECORD_BYTES + inlineBytes(key) + room);
+    out.reserve(MAX_RECORD_BYTES + inlineBytes(key) + reservedBytes);
     const expires = expiresAtMs === 0 ? 0 : EXPIRES;
     out.uint8((op << OP_SHIFT) | expires | (record.encoding << ENCODING_SHIFT) | tagOf(type));
     if (expires !== 0) out.float64(expiresAtMs);
@@ -194,34 +194,34 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     if (tagOf(type) === EXTENDED_TAG) out.uint8(type);
   }
 
-  #roomFor(value: LargeValue, range: ByteRange, index: number): void {
+  #reserveFor(value: LargeValue, range: ByteRange, index: number): void {
     if (isLong(range)) {
       this.#endPart();
       this.#pieces(range);
     }
-    this.#room(value, inlineBytes(range), index);
+    this.#reserveElement(value, inlineBytes(range), index);
   }
 
   /** Reserves space for one more element, in the open part or a new one. `bytes` excludes lengths and score. */
-  #room(value: LargeValue, bytes: number, index: number): void {
+  #reserveElement(value: LargeValue, bytes: number, index: number): void {
     const out = this.#out;
-    const need = MOST_ELEMENT_BYTES + bytes;
+    const need = MAX_ELEMENT_BYTES + bytes;
     const indexed = DECLARATIONS[value.type].isIndexed;
     const goesOn = value === this.#value && (!indexed || index === this.#nextIndex);
     this.#nextIndex = index + 1;
-    if (this.#countAt !== 0 && goesOn && need <= out.left && this.#count < MOST_PART_ELEMENTS) {
+    if (this.#countAt !== 0 && goesOn && need <= out.left && this.#count < MAX_PART_ELEMENTS) {
       this.#count++;
       return;
     }
     this.#endPart();
-    out.room(MOST_PART_BYTES + need);
+    out.reserve(MAX_PART_BYTES + need);
     out.uint8((OP_PART << OP_SHIFT) | tagOf(value.type));
     out.leb128(value.number);
     if (indexed) out.leb128(index);
     this.#countAt = out.at;
     this.#count = 1;
     this.#value = value;
-    this.content.goTo(value.place);
+    this.content.resumeKey(value.digestState);
     out.uint16(0);
   }
 
@@ -235,7 +235,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
   #range(range: ByteRange): void {
     const length = range.end - range.start;
     this.#out.leb128(length);
-    if (length <= LONGEST_INLINE) this.#out.view(range.view, range.start, range.end);
+    if (length <= MAX_INLINE_BYTES) this.#out.view(range.view, range.start, range.end);
   }
 
   #pieces({ view, start, end }: ByteRange): void {
@@ -247,7 +247,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     const out = this.#out;
     for (let at = start; at < end; ) {
       const to = Math.min(at + PIECE_BYTES, end);
-      out.room(1 + 8 + to - at);
+      out.reserve(1 + 8 + to - at);
       out.uint8(OP_PIECE << OP_SHIFT);
       out.leb128(to - at);
       out.view(view, at, to);
@@ -257,11 +257,11 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
 }
 
 function isLong(range: ByteRange): boolean {
-  return range.end - range.start > LONGEST_INLINE;
+  return range.end - range.start > MAX_INLINE_BYTES;
 }
 
 /** Returns how many of the string's bytes are stored in its op. */
 function inlineBytes(range: ByteRange): number {
   const length = range.end - range.start;
-  return length <= LONGEST_INLINE ? length : 0;
+  return length <= MAX_INLINE_BYTES ? length : 0;
 }

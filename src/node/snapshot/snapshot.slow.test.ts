@@ -40,7 +40,7 @@ for (const [seed, keys, elements] of [
         keyspace.compactSlice(5);
       }
       const file = maker.bytes;
-      expect({ round, whole: isWhole(file) }).toEqual({ round, whole: !writer.abandoned });
+      expect({ round, whole: isComplete(file) }).toEqual({ round, whole: !writer.abandoned });
       if (writer.abandoned) continue;
       const loaded = load(file);
       const replica = loaded.driver;
@@ -53,7 +53,7 @@ for (const [seed, keys, elements] of [
   });
 }
 
-function isWhole(file: Uint8Array): boolean {
+function isComplete(file: Uint8Array): boolean {
   const reader = new SnapshotReader(null);
   reader.push(file);
   try {
@@ -82,7 +82,7 @@ test('a file is never completed after the keyspace aborts the scan', () => {
     for (let i = 0; i < 100; i++) expect(maker.writer.step(100)).toBe(false);
     expect(maker.writer.abandoned).toBe(true);
     maker.writer.abandon();
-    expect(isWhole(maker.bytes)).toBe(false);
+    expect(isComplete(maker.bytes)).toBe(false);
     if (end !== 'undo, then another scan') other.writer.begin(keyspace);
     while (!other.writer.step(100));
     expect(load(other.bytes).digest).toBe(keyspace.digest());
@@ -132,13 +132,13 @@ test('expiry times, access times and encoding names survive a round trip', () =>
   keyspace.nowMs += 50_000;
   const { driver: loaded } = load(file);
   loaded.keyspace.nowMs = keyspace.nowMs;
-  const expected = facts(driver);
+  const expected = keyMetadata(driver);
   expect(expected.get('raw')).toEqual(['raw', 1_764_000_000, 0]);
-  expect(facts(loaded)).toEqual(expected);
+  expect(keyMetadata(loaded)).toEqual(expected);
 });
 
 /** Returns each key's encoding, last access time and expiry time, without counting as an access. */
-function facts(driver: Driver): Map<string, unknown> {
+function keyMetadata(driver: Driver): Map<string, unknown> {
   const { keyspace } = driver;
   const names: string[] = [];
   keyspace.forEachKey(0, (bytes, start, end) => {

@@ -4,13 +4,13 @@
  */
 import { invariant } from '#base/invariant.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
-import type { Walk } from '#node/keyspace/transfer/snapshot-scan.ts';
+import type { SnapshotScan } from '#node/keyspace/transfer/snapshot-scan.ts';
 import { FileWriter } from './file-writer.ts';
 import type { SnapshotHead } from './format.ts';
 
 export class SnapshotWriter {
   readonly #file: FileWriter;
-  #walk: Walk | null = null;
+  #scan: SnapshotScan | null = null;
   /** The sequence number of this writer's scan. */
   #number = 0;
   #state: 'made' | 'writing' | 'done' | 'abandoned' = 'made';
@@ -34,12 +34,12 @@ export class SnapshotWriter {
   }
 
   /** Starts a snapshot of the keyspace's current content. */
-  begin({ walk }: KeyspaceCore): void {
+  begin({ snapshotScan }: KeyspaceCore): void {
     invariant(this.#state === 'made', 'a SnapshotWriter can write only one file');
     this.#state = 'writing';
-    this.#walk = walk;
-    walk.begin(this.#file.records);
-    this.#number = walk.begun;
+    this.#scan = snapshotScan;
+    snapshotScan.begin(this.#file.records);
+    this.#number = snapshotScan.begun;
   }
 
   /**
@@ -47,7 +47,7 @@ export class SnapshotWriter {
    * {@link abandoned}.
    */
   step(maxRecords: number): boolean {
-    const walk = this.#walk;
+    const walk = this.#scan;
     invariant(walk !== null, 'begin() must be called before step()');
     if (this.#state !== 'writing') return this.#state === 'done';
     if (walk.begun === this.#number && !walk.step(maxRecords)) return false;
@@ -58,7 +58,7 @@ export class SnapshotWriter {
 
   /** Stops writing and leaves an unfinished file incomplete. */
   abandon(): void {
-    if (this.#state === 'writing' && this.#walk?.begun === this.#number) this.#walk.abandon();
+    if (this.#state === 'writing' && this.#scan?.begun === this.#number) this.#scan.abandon();
     if (this.#state !== 'done') this.#state = 'abandoned';
   }
 

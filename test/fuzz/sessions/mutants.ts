@@ -13,9 +13,9 @@ export const FUZZ_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/keyspace/store.ts',
-        find: 'const slot = this.ahead.slotOf(bytes, start, end);',
+        find: 'const slot = this.prefetcher.slotOf(bytes, start, end);',
         replace:
-          'const slot = this.admitted.restricted && this.admitted.slot >= 0 ? this.admitted.slot : this.ahead.slotOf(bytes, start, end);',
+          'const slot = this.admitted.restricted && this.admitted.slot >= 0 ? this.admitted.slot : this.prefetcher.slotOf(bytes, start, end);',
       },
       {
         // This affects only EXEC, so that the fuzzer has to find the combination with a script.

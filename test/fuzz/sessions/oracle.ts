@@ -15,7 +15,7 @@ import { KEY_READ, KEY_WRITE } from '#node/acl/selector.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { admittedCommands } from '#node/commands/table.ts';
-import { ownNameStart, placeOf, tableOf } from '#node/keyspace/databases.ts';
+import { clientNameStart, physicalDbOfKey, tableOf } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Store } from '#node/keyspace/store.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -67,7 +67,7 @@ function violation(rule: string, context: CommandContext): void {
 function watched<T>(context: CommandContext, spec: CommandSpec, run: () => T): T {
   const outer = running;
   const { awaitedBatch } = context.keyspace;
-  running = { context, spec, place: context.databaseIndex, key: null };
+  running = { context, spec, place: context.physicalDb, key: null };
   context.keyspace.awaitedBatch = awaitedBatch;
   try {
     return run();
@@ -124,7 +124,7 @@ export const WATCHED_COMMANDS = new CommandIndex(
 );
 
 function mayAccess({ context }: Running, key: Uint8Array, access: number): boolean {
-  const start = ownNameStart(key, 0, key.length);
+  const start = clientNameStart(key, 0, key.length);
   return context.session.user.selectors.some((one) =>
     one.allowsKey(key, start, key.length, access),
   );
@@ -136,7 +136,7 @@ function checkLookUp(now: Running, key: Uint8Array, usedTable: number): string |
   if (table < SLOT_COUNT && !watcher?.memberOf(now.context.keyspace).host.owns(table)) {
     return 'the shard owns the slot of a key';
   }
-  if (placeOf(key, 0, key.length) !== now.place && !ACROSS_DATABASES.has(now.spec.name)) {
+  if (physicalDbOfKey(key, 0, key.length) !== now.place && !ACROSS_DATABASES.has(now.spec.name)) {
     return 'a key is in the database of its connection';
   }
   return mayAccess(now, key, 0) ? null : 'the user may access the key';

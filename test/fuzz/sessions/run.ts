@@ -29,7 +29,7 @@ export const STATES: Readonly<Record<string, (member: Member) => boolean>> = {
   'blocked command': ({ host }) => host.blocked.count > 0,
   eviction: ({ keyspace }) => keyspace.statistics.evicted > 0,
   expiry: ({ keyspace }) => keyspace.statistics.expired > 0,
-  'swapped databases': ({ keyspace }) => keyspace.places.known,
+  'swapped databases': ({ keyspace }) => keyspace.databaseMap.isStored,
   rollback: ({ keyspace }) => keyspace.rewinds > 0,
   snapshot: ({ snapshots }) => snapshots.scanning,
   'writes held for a migration': ({ host }) => TAG_SLOTS.some((slot) => host.holdsWrites(slot)),

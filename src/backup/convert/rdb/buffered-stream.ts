@@ -10,7 +10,7 @@ import { StreamWriter } from '#node/rdb/stream-writer.ts';
 
 const ID_BYTES = 16;
 
-export class HeldStream {
+export class BufferedStream {
   readonly #writer = new StreamWriter();
   readonly #entries = new ByteWriter();
   /** The start offset of each entry, followed by the end offset of the last one. */

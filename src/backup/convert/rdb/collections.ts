@@ -2,7 +2,8 @@
  * Reads the collections of an RDB file and passes them to a record visitor. A collection that is stored as a sequence
  * of separate elements is passed on one element at a time. Any other collection must be completely buffered first.
  *
- * Invariant: a call that throws `EndedError` has passed nothing on, so it can be repeated when more bytes have arrived.
+ * Invariant: a call that throws `EndOfInputError` has passed nothing on, so it can be repeated when more bytes have
+ * arrived.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1 } from '#base/bytes.ts';
@@ -15,28 +16,28 @@ import {
   VALUE_TYPES,
   type ValueType,
 } from '#node/keyspace/record.ts';
-import type { RecordHead, RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#node/rdb/damage.ts';
 import type { RdbInput } from '#node/rdb/input.ts';
 import { Listpack } from '#node/rdb/encodings/listpack.ts';
-import { isLoose, skipElement } from '#node/rdb/loose.ts';
+import { isUnpacked, skipElement } from '#node/rdb/loose.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { StreamReader } from '#node/rdb/stream-reader.ts';
 import { CollectionReader } from '#node/rdb/value-reader.ts';
 import { ValueSizes } from '#node/rdb/value-size.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
-import { chainEncoding, looseEncoding, packedEncoding } from './encoding.ts';
+import { quicklistEncoding, unpackedEncoding, packedEncoding } from './encoding.ts';
 
 /** A mutable {@link RecordHead}. */
-export type HeadInMaking = { -readonly [Field in keyof RecordHead]: RecordHead[Field] };
+export type MutableRecordHead = { -readonly [Field in keyof RecordHead]: RecordHead[Field] };
 
 export class RdbCollections {
   /** The offset that is added to the expiry time of each hash field. */
-  laterMs = 0;
+  expiryShiftMs = 0;
   readonly #input: RdbInput;
   readonly #reader: CollectionReader;
   readonly #sizes: ValueSizes;
-  #taker: RecordTaker;
+  #visitor: RecordVisitor;
   /** The number of unread elements in the open collection, and its RDB type. */
   #left = 0;
   #type = 0;
@@ -47,17 +48,17 @@ export class RdbCollections {
   readonly #timed = new ByteWriter();
   readonly #range = new ByteRange();
 
-  constructor(input: RdbInput, taker: RecordTaker) {
+  constructor(input: RdbInput, visitor: RecordVisitor) {
     this.#input = input;
-    this.#reader = new CollectionReader(input, taker);
+    this.#reader = new CollectionReader(input, visitor);
     this.#sizes = new ValueSizes(input);
-    this.#taker = taker;
+    this.#visitor = visitor;
   }
 
   /** Sets the visitor for subsequent collections. */
-  set taker(taker: RecordTaker) {
-    this.#taker = taker;
-    this.#reader.taker = taker;
+  set visitor(visitor: RecordVisitor) {
+    this.#visitor = visitor;
+    this.#reader.visitor = visitor;
   }
 
   /** True while a collection has elements left for {@link next} to read. */
@@ -69,7 +70,7 @@ export class RdbCollections {
    * Reads a collection of this RDB type, or only its header if {@link next} reads the elements. Returns false if it is
    * empty.
    */
-  begin(type: number, head: HeadInMaking, key: ByteRange): boolean {
+  begin(type: number, head: MutableRecordHead, key: ByteRange): boolean {
     switch (type) {
       case RDB_TYPE.stream:
       case RDB_TYPE.stream2:
@@ -78,11 +79,11 @@ export class RdbCollections {
         return true;
       case RDB_TYPE.listQuicklist:
       case RDB_TYPE.listQuicklist2:
-        return this.#chain(type, head, key);
+        return this.#quicklist(type, head, key);
       case RDB_TYPE.hashListpackEx:
         return this.#timedListpack(head, key);
       default:
-        return isLoose(type) ? this.#loose(type, head, key) : this.#packed(type, head, key);
+        return isUnpacked(type) ? this.#unpacked(type, head, key) : this.#packed(type, head, key);
     }
   }
 
@@ -95,10 +96,10 @@ export class RdbCollections {
     if (this.#type === RDB_TYPE.hashTimed) this.#timedElement();
     else this.#reader.next();
     this.#left--;
-    if (this.#left === 0) this.#taker.end();
+    if (this.#left === 0) this.#visitor.end();
   }
 
-  #packed(type: number, head: HeadInMaking, key: ByteRange): boolean {
+  #packed(type: number, head: MutableRecordHead, key: ByteRange): boolean {
     const input = this.#input;
     const reader = this.#reader;
     const { at } = input;
@@ -111,26 +112,26 @@ export class RdbCollections {
     }
     if (size === 0) return false;
     const encoding = packedEncoding(type, size, reader.packedBytes);
-    this.#whole(head, key, VALUE_TYPES[name], encoding, size);
+    this.#readAll(head, key, VALUE_TYPES[name], encoding, size);
     return true;
   }
 
-  #chain(type: number, head: HeadInMaking, key: ByteRange): boolean {
+  #quicklist(type: number, head: MutableRecordHead, key: ByteRange): boolean {
     const input = this.#input;
     const sizes = this.#sizes;
     const { at } = input;
-    const size = sizes.ofChain(type);
+    const size = sizes.countQuicklist(type);
     if (size === 0) return false;
     input.at = at;
     this.#reader.open(type);
-    const encoding = chainEncoding(size, sizes.nodes, sizes.firstNodeBytes);
-    this.#whole(head, key, VALUE_TYPES.list, encoding, size);
+    const encoding = quicklistEncoding(size, sizes.nodes, sizes.firstNodeBytes);
+    this.#readAll(head, key, VALUE_TYPES.list, encoding, size);
     return true;
   }
 
   /** Passes all elements of the collection that the reader has opened to the visitor. */
-  #whole(
-    head: HeadInMaking,
+  #readAll(
+    head: MutableRecordHead,
     key: ByteRange,
     type: ValueType,
     encoding: number,
@@ -140,17 +141,17 @@ export class RdbCollections {
     let count = 0;
     while (this.#reader.next()) count++;
     ensure(count === size, 'a collection has the wrong element count');
-    this.#taker.end();
+    this.#visitor.end();
   }
 
-  #loose(type: number, head: HeadInMaking, key: ByteRange): boolean {
+  #unpacked(type: number, head: MutableRecordHead, key: ByteRange): boolean {
     const input = this.#input;
     const isTimed = type === RDB_TYPE.hashTimed;
     if (isTimed) this.#firstTime = input.view.getBigUint64(input.skip(8), true);
     const { at } = input;
     const size = input.length();
     if (size === 0) return false;
-    const encoding = looseEncoding(input, type, size);
+    const encoding = unpackedEncoding(input, type, size);
     if (isTimed) {
       this.#begin(head, key, TYPE_HASH, encoding | ENCODING_TIMED, size);
     } else {
@@ -162,25 +163,25 @@ export class RdbCollections {
     return true;
   }
 
-  #stream(type: number, head: HeadInMaking, key: ByteRange): void {
+  #stream(type: number, head: MutableRecordHead, key: ByteRange): void {
     const input = this.#input;
     const { at } = input;
-    const size = this.#sizes.ofStream(type);
+    const size = this.#sizes.countStreamParts(type);
     input.at = at;
     this.#begin(head, key, TYPE_STREAM, 0, size);
-    const taker = this.#taker;
+    const visitor = this.#visitor;
     let count = 0;
     const take = (part: ByteRange): boolean => {
       count++;
-      return taker.addPart(part);
+      return visitor.addPart(part);
     };
     new StreamReader(input, type, take, Infinity).read();
     ensure(count === size, 'a stream has inconsistent counts');
-    taker.end();
+    visitor.end();
   }
 
   #begin(
-    head: HeadInMaking,
+    head: MutableRecordHead,
     key: ByteRange,
     type: ValueType,
     encoding: number,
@@ -189,13 +190,13 @@ export class RdbCollections {
     ensure(size <= LONGEST_BYTES && Number.isInteger(size), 'a collection has an invalid size');
     head.type = type;
     head.encoding = encoding;
-    if (this.#taker.begin(head, key, size) === 0) throw new DamagedError('duplicate key');
+    if (this.#visitor.begin(head, key, size) === 0) throw new DamagedError('duplicate key');
   }
 
   // Hashes with expiring fields (Redis 7.4).
 
   /** Reads a listpack of (field, value, expiry time) triples. */
-  #timedListpack(head: HeadInMaking, key: ByteRange): boolean {
+  #timedListpack(head: MutableRecordHead, key: ByteRange): boolean {
     const input = this.#input;
     // Skip the earliest expiry time.
     input.skip(8);
@@ -216,7 +217,7 @@ export class RdbCollections {
       );
       this.#addTimed(Number(latin1(time.bytes, time.start, time.end)));
     }
-    this.#taker.end();
+    this.#visitor.end();
     return true;
   }
 
@@ -234,9 +235,9 @@ export class RdbCollections {
     const { view, start, end } = this.#value;
     const timed = this.#timed;
     timed.clear();
-    timed.float64(time === 0 ? 0 : time + this.laterMs);
+    timed.float64(time === 0 ? 0 : time + this.expiryShiftMs);
     timed.view(view, start, end);
     this.#range.set(timed.bytes, viewOf(timed.bytes), 0, timed.length);
-    ensure(this.#taker.addField(this.#field, this.#range), 'duplicate hash field');
+    ensure(this.#visitor.addField(this.#field, this.#range), 'duplicate hash field');
   }
 }

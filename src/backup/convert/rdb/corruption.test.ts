@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { drawSamples } from '#node/rdb/testing/forms.ts';
-import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { addEntry, makePending } from '#node/keyspace/testing/stream-model.ts';
-import { NO_TAKER } from '#backup/convert/null-visitor.ts';
+import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { RdbReader } from './reader.ts';
 import { exportRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
@@ -19,9 +19,9 @@ const NO_DAMAGE = /^nothing|outside/;
 /**
  * Returns the fault that the reader reports for a file, or 'nothing'. Rethrows any error other than RdbCorruptError.
  */
-function damageOf(file: Uint8Array, taker: RecordTaker | null = NO_TAKER): string {
+function damageOf(file: Uint8Array, visitor: RecordVisitor | null = NULL_VISITOR): string {
   try {
-    const open = () => (taker === null ? new Driver('replica').keyspace.load() : taker);
+    const open = () => (visitor === null ? new Driver('replica').keyspace.load() : visitor);
     const reader = new RdbReader({ open, databases: 16, nowMs: 0 });
     for (let at = 0; at < file.length; at += 4096) reader.push(file.subarray(at, at + 4096));
     reader.end();

@@ -7,16 +7,16 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
-import { DATABASE_COUNT, ownNameOf, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT, clientNameOf, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import { xxh32 } from '#node/snapshot/checksum.ts';
-import { NO_TAKER } from '#backup/convert/null-visitor.ts';
+import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import type { PartSource } from './export-plan.ts';
 import { readRdb } from './rdb.ts';
 
 /** 32 MiB of hashes. */
 const KEYS_PER_PASS = 4 << 20;
 /** Far more than the hashes that collide by chance in one pass. */
-const MOST_SUSPECTS = 1000;
+const MAX_SUSPECTS = 1000;
 
 export interface SharedKey {
   /** One character for each byte. */
@@ -70,7 +70,7 @@ async function confirm(
     const name = latin1(key.bytes, key.start, key.end);
     const earlier = seenIn.get(name);
     if (earlier === undefined) seenIn.set(name, file);
-    else found = { key: ownNameOf(name) ?? name, files: [earlier, file] };
+    else found = { key: clientNameOf(name) ?? name, files: [earlier, file] };
   });
   return found;
 }
@@ -80,18 +80,18 @@ async function forEachKey(
   visit: (key: ByteRange, file: number) => void,
 ): Promise<void> {
   for (const [file, open] of files.entries()) {
-    const taker: typeof NO_TAKER = {
-      ...NO_TAKER,
+    const visitor: typeof NULL_VISITOR = {
+      ...NULL_VISITOR,
       addString(_head, key) {
         visit(key, file);
         return true;
       },
       begin(head, key, size) {
         visit(key, file);
-        return NO_TAKER.begin(head, key, size);
+        return NULL_VISITOR.begin(head, key, size);
       },
     };
-    await readRdb(open(), { open: () => taker, databases: DATABASE_COUNT, nowMs: 0 });
+    await readRdb(open(), { open: () => visitor, databases: DATABASE_COUNT, nowMs: 0 });
   }
 }
 
@@ -108,7 +108,7 @@ function doubled(values: Float64Array): Float64Array<ArrayBuffer> {
 
 function repeated(sorted: Float64Array): ReadonlySet<number> {
   const found = new Set<number>();
-  for (let at = 1; at < sorted.length && found.size < MOST_SUSPECTS; at++) {
+  for (let at = 1; at < sorted.length && found.size < MAX_SUSPECTS; at++) {
     if (sorted[at] === sorted[at - 1]) found.add(sorted[at]);
   }
   return found;

@@ -16,7 +16,7 @@ import { RDB_TYPE } from '#node/rdb/value-types.ts';
 
 const LIMITS = defaultLimits();
 /** A list with more elements than this is never a listpack. */
-const MOST_IN_LISTPACK = 4096;
+const MAX_LISTPACK_ELEMENTS = 4096;
 
 /** Returns the encoding of a collection that is packed into one string of length `bytes`. */
 export function packedEncoding(type: number, size: number, bytes: number): number {
@@ -36,7 +36,7 @@ export function packedEncoding(type: number, size: number, bytes: number): numbe
 }
 
 /** Returns the encoding of a list that is stored as a quicklist. */
-export function chainEncoding(size: number, nodes: number, firstNodeBytes: number): number {
+export function quicklistEncoding(size: number, nodes: number, firstNodeBytes: number): number {
   if (nodes !== 1 || firstNodeBytes === 0) return ENCODING_LARGE;
   return listEncodingAfterGrowing(ENCODING_SMALL, LIMITS, firstNodeBytes, size);
 }
@@ -45,18 +45,18 @@ export function chainEncoding(size: number, nodes: number, firstNodeBytes: numbe
  * Returns the encoding of a collection whose elements follow individually at the input position. It reads only as many
  * elements as a compact encoding could hold, and then restores the position.
  */
-export function looseEncoding(input: RdbInput, type: number, size: number): number {
+export function unpackedEncoding(input: RdbInput, type: number, size: number): number {
   const { at } = input;
   let encoding: number;
-  if (type === RDB_TYPE.list) encoding = ofList(input, size);
-  else if (type === RDB_TYPE.set) encoding = ofSet(input, size);
-  else encoding = ofPairs(input, type, size);
+  if (type === RDB_TYPE.list) encoding = encodingOfList(input, size);
+  else if (type === RDB_TYPE.set) encoding = encodingOfSet(input, size);
+  else encoding = encodingOfPairs(input, type, size);
   input.at = at;
   return encoding;
 }
 
-function ofList(input: RdbInput, size: number): number {
-  if (size > MOST_IN_LISTPACK) return ENCODING_LARGE;
+function encodingOfList(input: RdbInput, size: number): number {
+  if (size > MAX_LISTPACK_ELEMENTS) return ENCODING_LARGE;
   const element = new Piece();
   let encoding = ENCODING_SMALL;
   let bytes = EMPTY_LISTPACK_BYTES;
@@ -68,7 +68,7 @@ function ofList(input: RdbInput, size: number): number {
   return encoding;
 }
 
-function ofSet(input: RdbInput, size: number): number {
+function encodingOfSet(input: RdbInput, size: number): number {
   if (size > LIMITS.setMaxIntsetEntries) return ENCODING_LARGE;
   const member = new Piece();
   let encoding = ENCODING_SMALL;
@@ -79,7 +79,7 @@ function ofSet(input: RdbInput, size: number): number {
   return encoding;
 }
 
-function ofPairs(input: RdbInput, type: number, size: number): number {
+function encodingOfPairs(input: RdbInput, type: number, size: number): number {
   const isHash = type === RDB_TYPE.hash || type === RDB_TYPE.hashTimed;
   const most = isHash ? LIMITS.hashMaxListpackEntries : LIMITS.zsetMaxListpackEntries;
   const longest = isHash ? LIMITS.hashMaxListpackValue : LIMITS.zsetMaxListpackValue;

@@ -7,7 +7,7 @@ import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
 import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';
 
-export class TimedFields {
+export class ExpiringFields {
   readonly #fields = new ByteWriter();
   #count = 0;
   #first = Infinity;

@@ -49,7 +49,7 @@ test('swapped databases are exported under the numbers that clients see', async 
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('k', 'was in 0');
-  keyspace.places.swap(0, 5);
+  keyspace.databaseMap.swap(0, 5);
   driver.set('l', 'is in 5', 9_000_000);
   const { content } = loadRdb(await rdbOf([fileOf(keyspace, NEW_HEAD)], 10));
   expect(content.databases).toEqual([{ number: 5, keys: 2, expiring: 1 }]);

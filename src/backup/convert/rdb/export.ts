@@ -8,7 +8,7 @@ import { writeLength } from '#node/rdb/lengths.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { OPCODE } from './opcodes.ts';
 import type { ExportedPart, RdbPlan, RdbVersion } from './export-plan.ts';
-import { RdbRecords } from './record-writer.ts';
+import { RdbRecordWriter } from './record-writer.ts';
 
 /** The size of the end opcode and the checksum. */
 const END_BYTES = 9;
@@ -21,14 +21,14 @@ export async function planRdb(
   parts: readonly ExportedPart[],
   version: RdbVersion,
 ): Promise<RdbPlan> {
-  const records = new RdbRecords(version, null);
+  const records = new RdbRecordWriter(version, null);
   const libraries = new Map<string, Library>();
   let sizeBytes = END_BYTES;
   for await (const piece of readParts(parts, records, libraries)) sizeBytes += piece.length;
-  const databases = records.keys.map((keys, place) => ({
-    number: records.databaseIn[place],
+  const databases = records.keys.map((keys, physicalDb) => ({
+    number: records.databaseIn[physicalDb],
     keys,
-    expiring: records.expiring[place],
+    expiring: records.expiring[physicalDb],
   }));
   const plan = {
     version,
@@ -37,7 +37,7 @@ export async function planRdb(
     hashesWithoutTimes: records.hashesWithoutTimes,
     databaseIn: records.databaseIn,
   };
-  return { ...plan, sizeBytes: sizeBytes + beginning(plan).length };
+  return { ...plan, sizeBytes: sizeBytes + encodeHeader(plan).length };
 }
 
 /** Yields the file in chunks. Each chunk is valid until the next one is requested. */
@@ -46,10 +46,10 @@ export async function* writeRdb(
   plan: RdbPlan,
 ): AsyncGenerator<Uint8Array> {
   const crc = new Crc64();
-  const first = beginning(plan);
+  const first = encodeHeader(plan);
   crc.add(first, 0, first.length);
   yield first;
-  const records = new RdbRecords(plan.version, plan.databaseIn);
+  const records = new RdbRecordWriter(plan.version, plan.databaseIn);
   for await (const piece of readParts(parts, records, new Map())) {
     crc.add(piece, 0, piece.length);
     yield piece;
@@ -65,7 +65,7 @@ export async function* writeRdb(
 /** Yields the records of all parts in RDB format and collects their function libraries. */
 async function* readParts(
   parts: readonly ExportedPart[],
-  records: RdbRecords,
+  records: RdbRecordWriter,
   libraries: Map<string, Library>,
 ): AsyncGenerator<Uint8Array> {
   for (const { open, slots } of parts) {
@@ -85,7 +85,7 @@ async function* readParts(
 /**
  * Returns the file header: the version, the function libraries, and key counts that let a server presize its tables.
  */
-function beginning({
+function encodeHeader({
   version,
   libraries,
   databases,

@@ -9,14 +9,14 @@ import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
-import { Reshape } from '#backup/convert/reshard.ts';
+import { Resharder } from '#backup/convert/reshard.ts';
 
 /**
  * The highest format level that RDB content can require: it may include streams, expiring hash fields and functions.
  */
 export const RDB_LEVEL = 3;
 
-export interface RdbTerms {
+export interface RdbImportOptions {
   /**
    * The number of databases in the new cluster: 1 in cluster mode, otherwise 16. Keys in other databases are skipped.
    */
@@ -27,7 +27,7 @@ export interface RdbTerms {
   readonly shifts: boolean;
 }
 
-export interface ImportPlan extends RdbTerms {
+export interface ImportPlan extends RdbImportOptions {
   /** The size of the snapshot file. */
   readonly sizeBytes: number;
   /** The content of each file, including the data that is skipped. */
@@ -38,7 +38,7 @@ export interface ImportPlan extends RdbTerms {
 /** Reads all files and returns the plan. Rejects with RdbCorruptError or with the error of a source. */
 export async function planImport(
   files: readonly PartSource[],
-  terms: RdbTerms,
+  terms: RdbImportOptions,
 ): Promise<ImportPlan> {
   const contents: RdbContent[] = [];
   let sizeBytes = 0;
@@ -62,7 +62,7 @@ export function importRdb(
 
 async function* convert(
   files: readonly PartSource[],
-  { databases, nowMs, shifts }: RdbTerms,
+  { databases, nowMs, shifts }: RdbImportOptions,
   libraries: LibraryMap,
   contents: RdbContent[],
 ): AsyncGenerator<Uint8Array> {
@@ -74,7 +74,7 @@ async function* convert(
   };
   const work = begin(nowMs, libraries, (bytes) => pieces.push(bytes.slice()));
   for (const open of files) {
-    const reader = new RdbReader({ open: () => work.taker(), databases, nowMs, shifts });
+    const reader = new RdbReader({ open: () => work.visitor(), databases, nowMs, shifts });
     for await (const bytes of open()) {
       reader.push(bytes);
       yield* take();
@@ -89,9 +89,9 @@ function begin(
   shardTimeMs: number,
   libraries: LibraryMap,
   emit: (bytes: Uint8Array) => void,
-): Reshape {
+): Resharder {
   const shard = { clusterId: '', name: 'rdb', slots: [[0, SLOT_COUNT - 1]] as const, voters: [] };
-  return new Reshape([{ ...shard, emit }], [{ shardTimeMs, formatLevel: RDB_LEVEL, libraries }]);
+  return new Resharder([{ ...shard, emit }], [{ shardTimeMs, formatLevel: RDB_LEVEL, libraries }]);
 }
 
 function headBytes(nowMs: number, libraries: LibraryMap): number {

@@ -7,15 +7,15 @@ import { discardLarge } from '#base/bytes.ts';
 import { Crc64 } from '#node/rdb/crc64.ts';
 import { RdbInput } from '#node/rdb/input.ts';
 
-const LEAST_BYTES = 256 * 1024;
+const MIN_BYTES = 256 * 1024;
 /** A buffer larger than this is released once the large value that needed it has been read. */
 const KEPT_BYTES = 16 * 1024 * 1024;
 
 export class RdbWindow {
-  #bytes = new Uint8Array(LEAST_BYTES);
+  #bytes = new Uint8Array(MIN_BYTES);
   /** Positioned at the first unparsed byte. */
   readonly input = new RdbInput(this.#bytes, 0, 0);
-  /** The checksum of all bytes parsed before the last call to {@link sum}. */
+  /** The checksum of all bytes parsed before the last call to {@link updateChecksum}. */
   readonly crc = new Crc64();
   /** The file offset of the first byte in the buffer. */
   #offset = 0;
@@ -29,22 +29,22 @@ export class RdbWindow {
   /** Copies the next chunk of the file into the buffer. */
   add(piece: Uint8Array): void {
     const { input } = this;
-    if (input.end + piece.length > this.#bytes.length) this.#makeRoom(piece.length);
+    if (input.end + piece.length > this.#bytes.length) this.#reserve(piece.length);
     const bytes = this.#bytes;
     bytes.set(piece, input.end);
     input.end += piece.length;
   }
 
   /** Adds the bytes parsed so far to the checksum. */
-  sum(): void {
+  updateChecksum(): void {
     const { at } = this.input;
     this.crc.add(this.#bytes, this.#summedTo, at);
     this.#summedTo = at;
   }
 
   /** Moves the unparsed bytes to the front of a buffer that has space for `count` more bytes. */
-  #makeRoom(count: number): void {
-    this.sum();
+  #reserve(count: number): void {
+    this.updateChecksum();
     const { input } = this;
     const { at, end } = input;
     const old = this.#bytes;
@@ -52,7 +52,7 @@ export class RdbWindow {
     const isTooLarge = old.length > KEPT_BYTES && need < KEPT_BYTES / 2;
     // If the buffer would remain more than half full, compacting it in place frees too little for the cost.
     if (need > old.length / 2 || isTooLarge) {
-      const grown = new Uint8Array(Math.max(LEAST_BYTES, need * 2));
+      const grown = new Uint8Array(Math.max(MIN_BYTES, need * 2));
       grown.set(old.subarray(at, end));
       discardLarge(old);
       this.#bytes = grown;

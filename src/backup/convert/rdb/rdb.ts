@@ -9,7 +9,13 @@ import type { RdbContent } from './content.ts';
 import { RdbReader, type RdbTarget } from './reader.ts';
 
 export type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
-export { type ImportPlan, importRdb, planImport, RDB_LEVEL, type RdbTerms } from './import.ts';
+export {
+  type ImportPlan,
+  importRdb,
+  planImport,
+  RDB_LEVEL,
+  type RdbImportOptions as RdbTerms,
+} from './import.ts';
 export { planRdb, writeRdb } from './export.ts';
 export type { PartSource, RdbPlan, RdbVersion } from './export-plan.ts';
 export { RdbCorruptError } from './corrupt-error.ts';

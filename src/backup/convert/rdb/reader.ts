@@ -13,13 +13,13 @@ import { readLibraryName } from '#node/commands/scripting/library-text.ts';
 import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
 import type { Library, LibraryMap } from '#node/keyspace/libraries.ts';
 import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#node/keyspace/record.ts';
-import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
-import { DamagedError, EndedError, ensure, TooLargeError } from '#node/rdb/damage.ts';
+import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
+import { DamagedError, EndOfInputError, ensure, TooLargeError } from '#node/rdb/damage.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';
-import { NO_TAKER } from '#backup/convert/null-visitor.ts';
-import { type HeadInMaking, RdbCollections } from './collections.ts';
+import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
+import { type MutableRecordHead, RdbCollections } from './collections.ts';
 import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { readModuleType, skipModuleItem } from './modules.ts';
@@ -37,14 +37,14 @@ const MODULE_BEFORE_GA = 6;
 const MODULE = 7;
 
 /** The maximum number of bytes that are used from the value of an auxiliary field. */
-const MOST_SAID = 40;
+const MAX_AUX_VALUE_BYTES = 40;
 
 /** After an attempt runs out of input, the buffered bytes must grow by this factor before the next attempt. */
 const GROWTH = 1.5;
 
 export interface RdbTarget {
   /** Returns the record visitor. It is called before the first record, when all function libraries are known. */
-  readonly open: (libraries: LibraryMap) => RecordTaker;
+  readonly open: (libraries: LibraryMap) => RecordVisitor;
   /** The number of databases in the target: 1 in cluster mode. Keys in other databases are skipped. */
   readonly databases: number;
   /** The target's current time, from which idle times are converted to access times. */
@@ -59,13 +59,13 @@ export class RdbReader {
   readonly #window = new RdbWindow();
   readonly #input = this.#window.input;
   readonly #target: RdbTarget;
-  readonly #collections = new RdbCollections(this.#input, NO_TAKER);
-  #taker: RecordTaker | null = null;
+  readonly #collections = new RdbCollections(this.#input, NULL_VISITOR);
+  #visitor: RecordVisitor | null = null;
   #stage: 'header' | 'records' | 'module' | 'checksum' | 'done' = 'header';
   /** The input position of the current item. Parsing restarts here if the item is incomplete. */
   #mark = 0;
   /** Parsing resumes only when the end of the input reaches this position. */
-  #enough = 0;
+  #resumeAt = 0;
   #error: unknown = null;
 
   // The summary of the file so far.
@@ -74,14 +74,14 @@ export class RdbReader {
   #memoryBytes = 0;
   #createdAtMs = 0;
   #records = 0;
-  #others = 0;
+  #skippedKeys = 0;
   readonly #libraries = new Map<string, Library>();
   readonly #databases = new Map<number, RdbDatabase>();
   readonly #modules = new Map<string, ModuleData>();
 
   // The current record.
   #database = 0;
-  readonly #head: HeadInMaking = {
+  readonly #head: MutableRecordHead = {
     type: TYPE_STRING,
     encoding: STRING_AUTO,
     expiresAtMs: 0,
@@ -105,8 +105,8 @@ export class RdbReader {
     const window = this.#window;
     const before = this.#input.at;
     window.add(bytes);
-    this.#enough += this.#input.at - before;
-    if (this.#input.end >= this.#enough) this.#read();
+    this.#resumeAt += this.#input.at - before;
+    if (this.#input.end >= this.#resumeAt) this.#read();
   }
 
   /** Signals the end of the file and returns its summary. Throws if the file is incomplete. */
@@ -114,7 +114,7 @@ export class RdbReader {
     if (this.#error !== null) throw this.#error;
     this.#read();
     if (this.#stage !== 'done') this.#fail(this.#input.end, 'the file is truncated');
-    this.#openTaker();
+    this.#openVisitor();
     return {
       version: this.#version,
       writer: this.#writer,
@@ -125,7 +125,7 @@ export class RdbReader {
       databases: [...this.#databases.values()],
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
-      keysOfOtherDatabases: this.#others,
+      keysOfOtherDatabases: this.#skippedKeys,
     };
   }
 
@@ -136,12 +136,15 @@ export class RdbReader {
         this.#mark = input.at;
         this.#step();
       }
-      this.#enough = 0;
+      this.#resumeAt = 0;
     } catch (error) {
       input.at = this.#mark;
-      if (error instanceof EndedError) {
+      if (error instanceof EndOfInputError) {
         const { end } = input;
-        this.#enough = Math.max(end + error.missingBytes, (end - this.#mark) * GROWTH + this.#mark);
+        this.#resumeAt = Math.max(
+          end + error.missingBytes,
+          (end - this.#mark) * GROWTH + this.#mark,
+        );
       } else if (error instanceof DamagedError || error instanceof TooLargeError) {
         this.#fail(this.#mark, `invalid data: ${error.message}`);
       } else {
@@ -252,14 +255,14 @@ export class RdbReader {
         return;
       default:
         // The end opcode. The checksum covers all bytes up to here.
-        this.#window.sum();
+        this.#window.updateChecksum();
         this.#stage = 'checksum';
     }
   }
 
   /** Sets the record's expiry time. Redis uses -1 for no expiry; Holdfast uses 0. */
   #expiry(atMs: number): void {
-    this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#collections.laterMs || 1;
+    this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#collections.expiryShiftMs || 1;
   }
 
   #aux(): void {
@@ -269,22 +272,27 @@ export class RdbReader {
     input.string(name);
     input.string(value);
     const field = text(name.bytes, name.start, name.end);
-    const said = text(value.bytes, value.start, Math.min(value.end, value.start + MOST_SAID));
+    const auxValue = text(
+      value.bytes,
+      value.start,
+      Math.min(value.end, value.start + MAX_AUX_VALUE_BYTES),
+    );
     const server = /^(\w{1,20})-ver$/.exec(field);
-    if (server !== null) this.#writer = `${server[1]} ${said}`;
-    if (!/^\d{1,15}$/.test(said)) return;
-    if ((field === 'aof-base' || field === 'aof-preamble') && said !== '0') throw new AofError();
-    if (field === 'used-mem') this.#memoryBytes = Number(said);
+    if (server !== null) this.#writer = `${server[1]} ${auxValue}`;
+    if (!/^\d{1,15}$/.test(auxValue)) return;
+    if ((field === 'aof-base' || field === 'aof-preamble') && auxValue !== '0')
+      throw new AofError();
+    if (field === 'used-mem') this.#memoryBytes = Number(auxValue);
     if (field !== 'ctime') return;
     const { shifts = false, nowMs } = this.#target;
-    this.#createdAtMs = Number(said) * 1000;
-    if (shifts) this.#collections.laterMs = Math.max(0, nowMs - this.#createdAtMs);
+    this.#createdAtMs = Number(auxValue) * 1000;
+    if (shifts) this.#collections.expiryShiftMs = Math.max(0, nowMs - this.#createdAtMs);
   }
 
   #library(): void {
     const source = this.#value;
     this.#input.string(source);
-    ensure(this.#taker === null, 'a function library follows a key');
+    ensure(this.#visitor === null, 'a function library follows a key');
     const copy = source.bytes.slice(source.start, source.end);
     const named = readLibraryName(copy);
     if ('error' in named) this.#fail(this.#mark, `invalid function library: ${named.error}`);
@@ -310,32 +318,32 @@ export class RdbReader {
     }
     if (type === MODULE_BEFORE_GA)
       this.#fail(this.#mark, 'module values from before Redis 4.0 are not supported');
-    const isTaken = this.#database < Math.min(this.#target.databases, DATABASE_COUNT);
-    const taker = isTaken ? this.#openTaker() : NO_TAKER;
-    const key = this.#name(isTaken ? this.#database : 0);
+    const isImported = this.#database < Math.min(this.#target.databases, DATABASE_COUNT);
+    const visitor = isImported ? this.#openVisitor() : NULL_VISITOR;
+    const key = this.#name(isImported ? this.#database : 0);
     if (type === RDB_TYPE.string) {
-      this.#string(taker, key);
+      this.#string(visitor, key);
     } else {
-      this.#collections.taker = taker;
+      this.#collections.visitor = visitor;
       // Old versions could write empty collections. Redis also skips them.
       if (!this.#collections.begin(type, this.#head, key)) {
         this.#endRecord();
         return;
       }
     }
-    this.#count(isTaken);
+    this.#count(isImported);
     this.#endRecord();
   }
 
-  #string(taker: RecordTaker, key: ByteRange): void {
+  #string(visitor: RecordVisitor, key: ByteRange): void {
     const head = this.#head;
     this.#input.string(this.#value);
     head.type = TYPE_STRING;
     head.encoding = STRING_AUTO;
-    ensure(taker.addString(head, key, this.#value), 'duplicate key');
+    ensure(visitor.addString(head, key, this.#value), 'duplicate key');
   }
 
-  #count(isTaken: boolean): void {
+  #count(isImported: boolean): void {
     const number = this.#database;
     let database = this.#databases.get(number);
     if (database === undefined) {
@@ -343,8 +351,8 @@ export class RdbReader {
     }
     database.keys++;
     if (this.#head.expiresAtMs !== 0) database.expiring++;
-    if (isTaken) this.#records++;
-    else this.#others++;
+    if (isImported) this.#records++;
+    else this.#skippedKeys++;
   }
 
   #endRecord(): void {
@@ -352,8 +360,8 @@ export class RdbReader {
     this.#head.accessedAt24 = this.#accessedNow;
   }
 
-  #openTaker(): RecordTaker {
-    return (this.#taker ??= this.#target.open(this.#libraries));
+  #openVisitor(): RecordVisitor {
+    return (this.#visitor ??= this.#target.open(this.#libraries));
   }
 
   /** Returns the stored name of the current key, which has a prefix in every database except 0. */

@@ -6,14 +6,14 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { DATABASE_COUNT, ownNameStart } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT, clientNameStart } from '#node/keyspace/databases.ts';
 import { ENCODING_TIMED, TYPE_NAMES } from '#node/keyspace/record.ts';
-import type { PartTaker, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordPartVisitor, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
 import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
-import { HeldStream } from './buffered-stream.ts';
-import { TimedFields } from './expiring-fields.ts';
+import { BufferedStream } from './buffered-stream.ts';
+import { ExpiringFields } from './expiring-fields.ts';
 import type { RdbVersion } from './export-plan.ts';
 import { OPCODE } from './opcodes.ts';
 import { RdbUnsupportedTypeError } from './unsupported-type-error.ts';
@@ -23,32 +23,32 @@ const EXPIRY_BYTES = 9;
 const PIECE_BYTES = 256 * 1024;
 /** A buffer larger than this is released after the large value that needed it. */
 const KEPT_BYTES = 4 * 1024 * 1024;
-const NO_PLACE = -1;
+const NO_STORAGE_INDEX = -1;
 
 /** A collection that has been received only in part. */
-interface Held {
-  readonly place: number;
+interface BufferedCollection {
+  readonly physicalDb: number;
   /** The record header, followed by the encoded elements received so far. */
   readonly pieces: Uint8Array[];
   left: number;
-  readonly stream: HeldStream | null;
-  readonly timed: TimedFields | null;
+  readonly stream: BufferedStream | null;
+  readonly timed: ExpiringFields | null;
 }
 
-interface HeldString {
-  readonly place: number;
+interface BufferedString {
+  readonly physicalDb: number;
   readonly before: Uint8Array;
   readonly content: Uint8Array;
   left: number;
 }
 
 /** List elements that arrived before the elements that precede them. */
-interface Aside {
+interface StagedList {
   readonly elements: ByteWriter;
   count: number;
 }
 
-export class RdbRecords implements PartTaker {
+export class RdbRecordWriter implements RecordPartVisitor {
   /** Maps each storage index to the database number that clients see. */
   readonly databaseIn: number[];
   /** The number of keys, and of keys with an expiry time, by storage index. */
@@ -62,27 +62,27 @@ export class RdbRecords implements PartTaker {
   #ready: Uint8Array[] = [];
   #out = new ByteWriter(2 * PIECE_BYTES);
   /** The storage index of the database that is currently selected in the output. */
-  #place = NO_PLACE;
+  #storageIndex = NO_STORAGE_INDEX;
 
-  readonly #held = new Map<number, Held>();
-  readonly #strings = new Map<number, HeldString>();
-  readonly #asides = new Map<number, Aside>();
+  readonly #held = new Map<number, BufferedCollection>();
+  readonly #strings = new Map<number, BufferedString>();
+  readonly #stagedLists = new Map<number, StagedList>();
   #lastNumber = 0;
 
   // The current collection: its record number, its buffered state if resumed, and its start in the output. The
-  // remaining fields are as in `Held`.
+  // remaining fields are as in `BufferedCollection`.
   #number = 0;
-  #resumed: Held | null = null;
+  #resumed: BufferedCollection | null = null;
   #start = 0;
   #left = 0;
-  #stream: HeldStream | null = null;
-  #timed: TimedFields | null = null;
+  #stream: BufferedStream | null = null;
+  #timed: ExpiringFields | null = null;
 
   /** @param databaseIn the mapping found in the first pass, or null during the first pass. */
   constructor(version: RdbVersion, databaseIn: readonly number[] | null) {
     this.#version = version;
-    this.databaseIn = Array.from({ length: DATABASE_COUNT }, (_, place) =>
-      databaseIn === null ? place : databaseIn[place],
+    this.databaseIn = Array.from({ length: DATABASE_COUNT }, (_, physicalDb) =>
+      databaseIn === null ? physicalDb : databaseIn[physicalDb],
     );
   }
 
@@ -103,26 +103,26 @@ export class RdbRecords implements PartTaker {
   }
 
   addString(head: RecordHead, key: ByteRange, value: ByteRange): boolean {
-    const place = this.#placeOf(key);
-    if (place === NO_PLACE) {
-      this.#readPlaces(value);
+    const physicalDb = this.#storageIndexOf(key);
+    if (physicalDb === NO_STORAGE_INDEX) {
+      this.#readDatabaseMap(value);
       return true;
     }
-    this.#select(place);
-    this.#before(head, key);
+    this.#select(physicalDb);
+    this.#writeHeader(head, key);
     this.#string(this.#out, value);
-    this.#count(place, head.expiresAtMs !== 0);
+    this.#count(physicalDb, head.expiresAtMs !== 0);
     return true;
   }
 
   beginString(head: RecordHead, key: ByteRange, length: number): number {
     const start = this.#out.length;
-    this.#before(head, key);
+    this.#writeHeader(head, key);
     writeLength(this.#out, length);
     const before = this.#cut(start);
-    const place = this.#placeOf(key);
+    const physicalDb = this.#storageIndexOf(key);
     const content = new Uint8Array(length);
-    this.#strings.set(++this.#lastNumber, { place, before, content, left: length });
+    this.#strings.set(++this.#lastNumber, { physicalDb, before, content, left: length });
     return this.#lastNumber;
   }
 
@@ -133,19 +133,19 @@ export class RdbRecords implements PartTaker {
     held.left -= end - start;
     if (held.left > 0) return;
     this.#strings.delete(record);
-    this.#give(held.place, [held.before, held.content]);
+    this.#emitRecord(held.physicalDb, [held.before, held.content]);
   }
 
   begin(head: RecordHead, key: ByteRange, size: number): number {
     const { type, encoding } = head;
     const { rdbForm } = DECLARATIONS[type];
-    const place = this.#placeOf(key);
-    this.#select(place);
+    const physicalDb = this.#storageIndexOf(key);
+    this.#select(physicalDb);
     this.#start = this.#out.length;
-    this.#before(head, key);
+    this.#writeHeader(head, key);
     this.#timed =
-      rdbForm === 'hash' && (encoding & ENCODING_TIMED) !== 0 ? new TimedFields() : null;
-    this.#stream = rdbForm === 'stream' ? new HeldStream() : null;
+      rdbForm === 'hash' && (encoding & ENCODING_TIMED) !== 0 ? new ExpiringFields() : null;
+    this.#stream = rdbForm === 'stream' ? new BufferedStream() : null;
     if (this.#timed === null && this.#stream === null) writeLength(this.#out, size);
     this.#left = size;
     this.#resumed = null;
@@ -169,18 +169,18 @@ export class RdbRecords implements PartTaker {
     if (this.#left > 0) {
       this.#hold();
     } else if (resumed === null) {
-      this.#finish(this.#place, this.#start);
+      this.#finish(this.#storageIndex, this.#start);
     } else {
       this.#held.delete(this.#number);
       if (this.#out.length > this.#start) resumed.pieces.push(this.#cut(this.#start));
       if (this.#timed === null && this.#stream === null) {
-        this.#give(resumed.place, resumed.pieces);
+        this.#emitRecord(resumed.physicalDb, resumed.pieces);
         return;
       }
-      this.#select(resumed.place);
+      this.#select(resumed.physicalDb);
       const start = this.#out.length;
       this.#out.raw(resumed.pieces[0]);
-      this.#finish(resumed.place, start);
+      this.#finish(resumed.physicalDb, start);
     }
   }
 
@@ -220,33 +220,33 @@ export class RdbRecords implements PartTaker {
     this.#string(this.#out, element);
   }
 
-  beginAside(): number {
-    this.#asides.set(++this.#lastNumber, { elements: new ByteWriter(), count: 0 });
+  beginStagedList(): number {
+    this.#stagedLists.set(++this.#lastNumber, { elements: new ByteWriter(), count: 0 });
     return this.#lastNumber;
   }
 
-  addAside(root: number, element: ByteRange): number {
-    const aside = this.#asideAt(root);
-    this.#string(aside.elements, element);
-    aside.count++;
+  addToStagedList(root: number, element: ByteRange): number {
+    const staged = this.#stagedListAt(root);
+    this.#string(staged.elements, element);
+    staged.count++;
     return root;
   }
 
-  takeAside(root: number): void {
-    const { elements, count } = this.#asideAt(root);
+  appendStagedList(root: number): void {
+    const { elements, count } = this.#stagedListAt(root);
     this.#out.raw(elements.bytes, 0, elements.length);
     this.#left -= count;
-    this.#asides.delete(root);
+    this.#stagedLists.delete(root);
   }
 
-  #asideAt(root: number): Aside {
-    const aside = this.#asides.get(root);
-    invariant(aside !== undefined, 'a staged list is begun before it is used');
-    return aside;
+  #stagedListAt(root: number): StagedList {
+    const staged = this.#stagedLists.get(root);
+    invariant(staged !== undefined, 'a staged list is begun before it is used');
+    return staged;
   }
 
   /** Finishes the current collection, which has all its elements and begins at `start` in the output. */
-  #finish(place: number, start: number): void {
+  #finish(physicalDb: number, start: number): void {
     const out = this.#out;
     const expires = out.bytes[start] === OPCODE.expiryMs;
     this.#stream?.finish(out);
@@ -264,14 +264,14 @@ export class RdbRecords implements PartTaker {
         return;
       }
     }
-    this.#count(place, expires);
+    this.#count(physicalDb, expires);
   }
 
   /** Buffers the current collection until its remaining elements arrive. */
   #hold(): void {
-    const place = this.#resumed?.place ?? this.#place;
+    const physicalDb = this.#resumed?.physicalDb ?? this.#storageIndex;
     const held = this.#resumed ?? {
-      place,
+      physicalDb,
       pieces: [],
       left: 0,
       stream: this.#stream,
@@ -283,10 +283,10 @@ export class RdbRecords implements PartTaker {
   }
 
   /** Outputs a complete record from its buffered chunks. */
-  #give(place: number, pieces: readonly Uint8Array[]): void {
-    this.#select(place);
+  #emitRecord(physicalDb: number, pieces: readonly Uint8Array[]): void {
+    this.#select(physicalDb);
     this.#ready.push(this.#cut(0), ...pieces);
-    this.#count(place, pieces[0][0] === OPCODE.expiryMs);
+    this.#count(physicalDb, pieces[0][0] === OPCODE.expiryMs);
   }
 
   /** Removes the output from `start` onward and returns it. */
@@ -297,38 +297,41 @@ export class RdbRecords implements PartTaker {
     return piece;
   }
 
-  #count(place: number, expires: boolean): void {
-    this.keys[place]++;
-    if (expires) this.expiring[place]++;
+  #count(physicalDb: number, expires: boolean): void {
+    this.keys[physicalDb]++;
+    if (expires) this.expiring[physicalDb]++;
   }
 
-  /** Returns the storage index of a key's database, or {@link NO_PLACE} for the record that stores the database map. */
-  #placeOf({ bytes, start, end }: ByteRange): number {
-    const own = ownNameStart(bytes, start, end);
+  /**
+   * Returns the storage index of a key's database, or {@link NO_STORAGE_INDEX} for the record that stores the database
+   * map.
+   */
+  #storageIndexOf({ bytes, start, end }: ByteRange): number {
+    const own = clientNameStart(bytes, start, end);
     if (own === start) return 0;
-    return bytes[own - 1] === 0 ? NO_PLACE : bytes[own - 1];
+    return bytes[own - 1] === 0 ? NO_STORAGE_INDEX : bytes[own - 1];
   }
 
-  #readPlaces({ bytes, start, end }: ByteRange): void {
+  #readDatabaseMap({ bytes, start, end }: ByteRange): void {
     for (let at = start; at < end; at++) this.databaseIn[bytes[at]] = at - start;
   }
 
-  #select(place: number): void {
-    if (place === this.#place) return;
-    this.#place = place;
+  #select(physicalDb: number): void {
+    if (physicalDb === this.#storageIndex) return;
+    this.#storageIndex = physicalDb;
     this.#out.uint8(OPCODE.selectDatabase);
-    writeLength(this.#out, this.databaseIn[place]);
+    writeLength(this.#out, this.databaseIn[physicalDb]);
   }
 
   /** Writes the record header: the expiry time, the value type and the key. */
-  #before({ type, expiresAtMs }: RecordHead, { bytes, view, start, end }: ByteRange): void {
+  #writeHeader({ type, expiresAtMs }: RecordHead, { bytes, view, start, end }: ByteRange): void {
     const out = this.#out;
     if (expiresAtMs !== 0) {
       out.uint8(OPCODE.expiryMs);
       if (expiresAtMs > 0) out.uint53(Math.floor(expiresAtMs));
       else out.bigInt64(BigInt(Math.floor(expiresAtMs)));
     }
-    const own = ownNameStart(bytes, start, end);
+    const own = clientNameStart(bytes, start, end);
     const { rdbForm } = DECLARATIONS[type];
     if (rdbForm === null)
       throw new RdbUnsupportedTypeError(bytes.subarray(own, end), TYPE_NAMES[type]);

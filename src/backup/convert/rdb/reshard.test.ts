@@ -7,11 +7,11 @@ import { drawSamples } from '#node/rdb/testing/forms.ts';
 import { load } from '#node/snapshot/testing/file.ts';
 import { importRdb, planImport } from './import.ts';
 import { RdbReader } from './reader.ts';
-import { type NewShard, Reshape } from '#backup/convert/reshard.ts';
+import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
 /** Splits an RDB file into the initial snapshots of two shards. */
-function seedsOf(rdb: Uint8Array): { files: Uint8Array[]; digests: string[] } {
+function initialSnapshotsOf(rdb: Uint8Array): { files: Uint8Array[]; digests: string[] } {
   const pieces: Uint8Array[][] = [[], []];
   const shards = pieces.map(
     (all, i): NewShard => ({
@@ -23,8 +23,8 @@ function seedsOf(rdb: Uint8Array): { files: Uint8Array[]; digests: string[] } {
     }),
   );
   const source = { shardTimeMs: 1_000_000, formatLevel: 3, libraries: NO_LIBRARIES };
-  const work = new Reshape(shards, [source]);
-  const reader = new RdbReader({ open: () => work.taker(), databases: 16, nowMs: 1_000_000 });
+  const work = new Resharder(shards, [source]);
+  const reader = new RdbReader({ open: () => work.visitor(), databases: 16, nowMs: 1_000_000 });
   reader.push(rdb);
   reader.end();
   const digests = work.finish().map(({ digest }) => digest);
@@ -33,7 +33,7 @@ function seedsOf(rdb: Uint8Array): { files: Uint8Array[]; digests: string[] } {
 
 function expectSame(rdb: Uint8Array): void {
   const expected = loadRdb(rdb).driver;
-  const { files, digests } = seedsOf(rdb);
+  const { files, digests } = initialSnapshotsOf(rdb);
   const loaded = files.map((file) => load(file));
   expect(loaded.map(({ digest }) => digest)).toEqual(digests);
   const all = new Map(loaded.flatMap(({ driver }) => [...driver.describeAll()]));

@@ -6,7 +6,7 @@
 import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 
-export class CopiesAwaited implements BlockedCommand {
+export class ReplicationWait implements BlockedCommand {
   readonly awaits: DurabilityTarget;
   readonly #answer: (context: CommandContext, locals: number, replicas: number) => void;
 

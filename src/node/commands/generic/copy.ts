@@ -5,7 +5,7 @@ import { raiseOn } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { sizeOfFound } from '#node/commands/value-size.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { isThere, sameKey } from './move-key.ts';
+import { keyExists, sameKey } from './move-key.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply, session } = context;
@@ -17,7 +17,7 @@ function run(context: CommandContext): void {
     return;
   }
   keyspace.countsLookUps = true;
-  const found = isThere(context, 1);
+  const found = keyExists(context, 1);
   keyspace.countsLookUps = false;
   const target = context.keyInDatabase(2, database);
   if (!found || (keyspace.find(target, 0, target.length) !== 'none' && !replace)) {

@@ -1,8 +1,8 @@
 /** Implements DBSIZE, which returns the number of keys in the selected database. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ keyspace, databaseIndex, reply }: CommandContext): void {
-  reply.integer(keyspace.sizeOf(databaseIndex));
+function run({ keyspace, physicalDb, reply }: CommandContext): void {
+  reply.integer(keyspace.sizeOf(physicalDb));
 }
 
 export const dbsize: CommandSpec = {

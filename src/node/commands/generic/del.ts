@@ -9,9 +9,9 @@ export function deleteKeys(context: CommandContext): void {
 
 function deleteOne(context: CommandContext, i: number): boolean {
   const { args, keyspace } = context;
-  const wasThere = keyspace.delete(args.bytes, args.start(i), args.end(i));
-  if (wasThere) raise(context, 'del', i);
-  return wasThere;
+  const existed = keyspace.delete(args.bytes, args.start(i), args.end(i));
+  if (existed) raise(context, 'del', i);
+  return existed;
 }
 
 export const del: CommandSpec = {

@@ -29,7 +29,7 @@ function run({ args, keyspace, reply, session }: CommandContext): void {
   // RESTORE could not accept a payload that exceeds the maximum argument length.
   const { bulkBytes, replyBytes } = session.limits;
   const writer = new ValueWriter(payload, Math.min(bulkBytes, replyBytes), form === 'stream');
-  keyspace.giveFound(writer);
+  keyspace.visitFound(writer);
   writer.end();
   if (writer.overflowed) {
     reply.error(ERRORS.resultTooLarge);

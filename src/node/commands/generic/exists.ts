@@ -3,10 +3,10 @@ import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run(context: CommandContext): void {
-  context.reply.integer(countKeys(context, 1, isThere));
+  context.reply.integer(countKeys(context, 1, keyExists));
 }
 
-function isThere({ args, keyspace }: CommandContext, i: number): boolean {
+function keyExists({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.inspect(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 

@@ -4,7 +4,7 @@ import { readFlushMode } from './flush.ts';
 
 function run(context: CommandContext): void {
   if (!readFlushMode(context)) return;
-  context.keyspace.flush(context.databaseIndex);
+  context.keyspace.flush(context.physicalDb);
   context.reply.ok();
 }
 

@@ -3,14 +3,14 @@ import { globMatches } from '#base/glob.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { matchesAll } from '#node/commands/scan-options.ts';
 
-function run({ args, keyspace, databaseIndex, reply }: CommandContext): void {
+function run({ args, keyspace, physicalDb, reply }: CommandContext): void {
   const pattern = args.bytes;
   const patternStart = args.start(1);
   const patternEnd = args.end(1);
   const all = matchesAll(args, 1);
   const at = reply.beginArray();
   let count = 0;
-  keyspace.forEachKey(databaseIndex, (bytes, start, end) => {
+  keyspace.forEachKey(physicalDb, (bytes, start, end) => {
     if (!all && !globMatches(pattern, patternStart, patternEnd, bytes, start, end)) return;
     reply.bulk(bytes, start, end);
     count++;

@@ -7,11 +7,11 @@ import { effectBytesOf, writeRefusal } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { NewValue } from '#node/keyspace/new-value.ts';
 import { TooLargeError } from '#node/rdb/damage.ts';
-import type { ValueTaker } from '#node/rdb/value-reader.ts';
+import type { ValueVisitor } from '#node/rdb/value-reader.ts';
 import type { CollectionName } from '#node/rdb/value-types.ts';
 
 /** When the budget is exceeded, a method sets {@link refusal} and throws {@link TooLargeError}. */
-export class LimitedValue implements ValueTaker {
+export class LimitedValue implements ValueVisitor {
   refusal: string | null = null;
   readonly #context: CommandContext;
   readonly #value: NewValue;

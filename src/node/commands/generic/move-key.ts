@@ -12,7 +12,7 @@ export function sameKey({ args }: CommandContext): boolean {
 }
 
 /** Returns whether the key in argument `i` exists. The lookup counts as an access. */
-export function isThere({ args, keyspace }: CommandContext, i: number): boolean {
+export function keyExists({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
@@ -22,12 +22,12 @@ export function isThere({ args, keyspace }: CommandContext, i: number): boolean 
  */
 export function renameKey(context: CommandContext, nx: boolean): 'renamed' | 'kept' | 'refused' {
   const { args, keyspace, reply } = context;
-  if (!isThere(context, 1)) {
+  if (!keyExists(context, 1)) {
     reply.error(ERRORS.noSuchKey);
     return 'refused';
   }
   if (sameKey(context)) return 'kept';
-  const taken = isThere(context, 2);
+  const taken = keyExists(context, 2);
   if (nx && taken) return 'kept';
   if (args.length(2) > args.length(1) && !mayGrow(context)) return 'refused';
   const { bytes } = args;

@@ -38,7 +38,7 @@ function runReferenceCount(context: CommandContext): void {
 function runIdleTime(context: CommandContext): void {
   const { keyspace, reply } = context;
   if (!findObject(context)) return;
-  if (keyspace.countsUses) {
+  if (keyspace.isLfu) {
     reply.error(ERRORS.lfuPolicy);
     return;
   }
@@ -49,7 +49,7 @@ function runIdleTime(context: CommandContext): void {
 function runFrequency(context: CommandContext): void {
   const { keyspace, reply } = context;
   if (!findObject(context)) return;
-  if (keyspace.countsUses) reply.integer(keyspace.useCount);
+  if (keyspace.isLfu) reply.integer(keyspace.accessCount);
   else reply.error(ERRORS.noLfuPolicy);
 }
 

@@ -1,8 +1,8 @@
 /** Implements RANDOMKEY, which returns a random key from the selected database. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ keyspace, databaseIndex, reply }: CommandContext): void {
-  const key = keyspace.randomKey(databaseIndex);
+function run({ keyspace, physicalDb, reply }: CommandContext): void {
+  const key = keyspace.randomKey(physicalDb);
   if (key === null) reply.null();
   else reply.bulk(key);
 }

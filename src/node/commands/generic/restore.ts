@@ -24,8 +24,8 @@ function run(context: CommandContext): void {
   const end = args.end(1);
   const options = readOptions(context);
   if (options === null) return;
-  const isThere = keyspace.peek(bytes, start, end) !== 'none';
-  if (isThere && !options.replace) {
+  const keyExists = keyspace.peek(bytes, start, end) !== 'none';
+  if (keyExists && !options.replace) {
     reply.error(ERRORS.busyKey);
     return;
   }
@@ -40,15 +40,15 @@ function run(context: CommandContext): void {
     reply.error(error);
     return;
   }
-  if (isThere) keyspace.delete(bytes, start, end);
+  if (keyExists) keyspace.delete(bytes, start, end);
   const expiresAtMs = ttlMs === 0 || options.absolute ? ttlMs : ttlMs + keyspace.nowMs;
   if (expiresAtMs !== 0 && expiresAtMs <= keyspace.nowMs) {
     keyspace.newValue.discard();
-    if (isThere) raise(context, 'del');
+    if (keyExists) raise(context, 'del');
   } else {
     keyspace.newValue.putAt(bytes, start, end, expiresAtMs);
     raise(context, 'restore');
-    keyspace.setUse(bytes, start, end, options.idleSeconds, options.frequency);
+    keyspace.setAccessInfo(bytes, start, end, options.idleSeconds, options.frequency);
   }
   reply.ok();
 }

@@ -4,7 +4,7 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readCursor, readScanOptions } from '#node/commands/scan-options.ts';
 
 function run(context: CommandContext): void {
-  const { args, keyspace, databaseIndex, reply } = context;
+  const { args, keyspace, physicalDb, reply } = context;
   const cursor = readCursor(context, 1);
   if (cursor === undefined) return;
   const options = readScanOptions(context, 2, true);
@@ -15,7 +15,7 @@ function run(context: CommandContext): void {
   reply.array(2);
   const at = reply.beginArray();
   let count = 0;
-  const next = keyspace.scan(databaseIndex, cursor, options.count, (bytes, start, end, type) => {
+  const next = keyspace.scan(physicalDb, cursor, options.count, (bytes, start, end, type) => {
     if (wanted !== '' && type !== wanted) return;
     if (patternAt !== 0 && !globMatches(args.bytes, patternStart, patternEnd, bytes, start, end)) {
       return;

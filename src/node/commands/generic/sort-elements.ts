@@ -105,8 +105,8 @@ export function sortKey(context: CommandContext, readOnly: boolean): void {
     return;
   }
   // Stored results and script input must be deterministic, but the order of a set can differ between members.
-  const isForGood = options.storeAt !== 0 || node.functions.running !== null;
-  if (options.unsorted && type === 'set' && isForGood) {
+  const mustBeDeterministic = options.storeAt !== 0 || node.functions.running !== null;
+  if (options.unsorted && type === 'set' && mustBeDeterministic) {
     options.unsorted = false;
     options.byBytes = true;
     options.by = null;
@@ -156,11 +156,11 @@ function readOptions(context: CommandContext, readOnly: boolean): SortOptions | 
       options.storeAt = ++i;
     } else if (left >= 1 && args.equalsIgnoreCase(i, 'BY')) {
       options.by = patternAt(args, ++i);
-      if (options.by.hasStar) error = refusalOfLookUps(context, 'BY');
+      if (options.by.hasStar) error = patternLookupError(context, 'BY');
       else options.unsorted = true;
     } else if (left >= 1 && args.equalsIgnoreCase(i, 'GET')) {
       options.gets.push(patternAt(args, ++i));
-      error = refusalOfLookUps(context, 'GET');
+      error = patternLookupError(context, 'GET');
     } else {
       error = ERRORS.syntax;
     }
@@ -175,7 +175,10 @@ function patternAt(args: Arguments, i: number): SortPattern {
 }
 
 /** Returns an error message if BY or GET may not read arbitrary keys, otherwise ''. */
-function refusalOfLookUps({ given, node, session }: CommandContext, option: 'BY' | 'GET'): string {
+function patternLookupError(
+  { given, node, session }: CommandContext,
+  option: 'BY' | 'GET',
+): string {
   if (node.clusterMode) return ERRORS.sortInCluster(option);
   const entry = session.user.unrestricted ? undefined : node.commands.find(given);
   if (entry === undefined || mayReadAnyKey(session.user, entry, given)) return '';
@@ -202,32 +205,33 @@ function append({ bytes, start, end }: ByteRange): void {
 function orderOf(context: CommandContext, options: SortOptions): Int32Array | null {
   const { by, byBytes, descending, unsorted } = options;
   const order = new Int32Array(elements.positionCount);
-  for (let place = 0; place < order.length; place++) order[place] = place;
+  for (let position = 0; position < order.length; position++) order[position] = position;
   if (unsorted) return descending ? order.reverse() : order;
   const sign = descending ? -1 : 1;
-  const found = by === null ? null : weigh(context, by);
+  const found = by === null ? null : lookUpWeights(context, by);
   if (byBytes) {
-    if (found === null) return order.sort((a, b) => sign * comparePlaces(elements, a, b));
+    if (found === null) return order.sort((a, b) => sign * comparePositions(elements, a, b));
     return order.sort((a, b) => sign * compareFound(found[a], found[b]));
   }
   const numbers = new Float64Array(order.length);
-  for (let place = 0; place < order.length; place++) {
-    if (found === null) numbers[place] = numberAt(elements, place);
-    else if (found[place] >= 0) numbers[place] = numberAt(weights, found[place]);
-    if (Number.isNaN(numbers[place])) return null;
+  for (let position = 0; position < order.length; position++) {
+    if (found === null) numbers[position] = numberAt(elements, position);
+    else if (found[position] >= 0) numbers[position] = numberAt(weights, found[position]);
+    if (Number.isNaN(numbers[position])) return null;
   }
   return order.sort((a, b) => {
     if (numbers[a] !== numbers[b]) return numbers[a] < numbers[b] ? -sign : sign;
-    return sign * comparePlaces(elements, a, b);
+    return sign * comparePositions(elements, a, b);
   });
 }
 
 /** Looks up the BY weight of each element. Returns each weight's position in `weights`, or -1 if it is missing. */
-function weigh(context: CommandContext, by: SortPattern): Int32Array {
+function lookUpWeights(context: CommandContext, by: SortPattern): Int32Array {
   const found = new Int32Array(elements.positionCount).fill(-1);
-  for (let place = 0; place < found.length; place++) {
-    if (!by.find(context, elements.bytes, elements.start(place), elements.end(place))) continue;
-    found[place] = weights.positionCount;
+  for (let position = 0; position < found.length; position++) {
+    if (!by.find(context, elements.bytes, elements.start(position), elements.end(position)))
+      continue;
+    found[position] = weights.positionCount;
     weights.append(by.value.bytes, by.value.start, by.value.end);
   }
   return found;
@@ -235,10 +239,10 @@ function weigh(context: CommandContext, by: SortPattern): Int32Array {
 
 /** Compares the weights at two positions in `weights`. A missing weight sorts first. */
 function compareFound(a: number, b: number): number {
-  return a === -1 || b === -1 ? Math.sign(a - b) : comparePlaces(weights, a, b);
+  return a === -1 || b === -1 ? Math.sign(a - b) : comparePositions(weights, a, b);
 }
 
-function comparePlaces(members: MemberBuffer, a: number, b: number): number {
+function comparePositions(members: MemberBuffer, a: number, b: number): number {
   const { bytes } = members;
   return compareBytes(
     bytes,
@@ -253,11 +257,11 @@ function comparePlaces(members: MemberBuffer, a: number, b: number): number {
 /**
  * Parses a member as strtod does: leading whitespace and the empty string are allowed. An out-of-range value gives NaN.
  */
-function numberAt(members: MemberBuffer, place: number): number {
+function numberAt(members: MemberBuffer, position: number): number {
   const { bytes } = members;
-  const start = members.start(place);
+  const start = members.start(position);
   let end = start;
-  while (end < members.end(place) && bytes[end] !== 0) end++;
+  while (end < members.end(position) && bytes[end] !== 0) end++;
   const text = latin1(bytes, start, end);
   if (text === '') return 0;
   const digits = text.replace(/^[ \t\n\v\f\r]+/, '');
@@ -277,8 +281,8 @@ function deliver(
   else {
     const { reply } = context;
     reply.array(chosen.length);
-    for (const place of chosen) {
-      reply.bulk(elements.bytes, elements.start(place), elements.end(place));
+    for (const position of chosen) {
+      reply.bulk(elements.bytes, elements.start(position), elements.end(position));
     }
   }
 }
@@ -286,10 +290,15 @@ function deliver(
 function replyFound(context: CommandContext, gets: SortPattern[], chosen: Int32Array): void {
   const { reply } = context;
   reply.array(chosen.length * gets.length);
-  for (const place of chosen) {
+  for (const position of chosen) {
     if (reply.overflowed) return;
     for (const get of gets) {
-      const isFound = get.find(context, elements.bytes, elements.start(place), elements.end(place));
+      const isFound = get.find(
+        context,
+        elements.bytes,
+        elements.start(position),
+        elements.end(position),
+      );
       if (isFound) reply.bulkRange(get.value);
       else reply.null();
     }
@@ -305,10 +314,10 @@ function store(
   const { args, keyspace, reply } = context;
   results.clear(context);
   // Copy all results first, because GET may read the key that STORE replaces.
-  for (const place of chosen) {
+  for (const position of chosen) {
     if (results.overflowed) break;
-    const start = elements.start(place);
-    const end = elements.end(place);
+    const start = elements.start(position);
+    const end = elements.end(position);
     if (gets.length === 0) results.append(elements.bytes, start, end);
     for (const get of gets) {
       if (get.find(context, elements.bytes, start, end)) {
@@ -327,11 +336,11 @@ function store(
   const key = args.bytes;
   const keyStart = args.start(storeAt);
   const keyEnd = args.end(storeAt);
-  const wasThere = keyspace.makeRoom(key, keyStart, keyEnd);
+  const existed = keyspace.deleteForReplace(key, keyStart, keyEnd);
   const { bytes, positionCount } = results;
   for (let i = 0; i < positionCount; i++) {
     keyspace.lists.push(key, keyStart, keyEnd, false, bytes, results.start(i), results.end(i));
   }
-  raiseStored(context, 'sortstore', positionCount, wasThere, storeAt);
+  raiseStored(context, 'sortstore', positionCount, existed, storeAt);
   reply.integer(positionCount);
 }

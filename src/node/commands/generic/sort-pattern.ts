@@ -44,7 +44,7 @@ export class SortPattern {
 
   /** Resolves the pattern for the element source[start, end). Returns false if it finds no value. */
   find(
-    { keyspace, databaseIndex }: CommandContext,
+    { keyspace, physicalDb }: CommandContext,
     source: Uint8Array,
     start: number,
     end: number,
@@ -56,12 +56,12 @@ export class SortPattern {
     }
     if (!this.hasStar) return false;
     key.clear();
-    key.raw(PREFIXES[databaseIndex]);
+    key.raw(PREFIXES[physicalDb]);
     key.raw(this.#bytes, this.#start, this.#starAt);
     key.raw(source, start, end);
     key.raw(this.#bytes, this.#starAt + 1, this.#keyEnd);
     // A name with the reserved prefix would address a key in another database.
-    if (databaseIndex === 0 && hasPrefix(key.bytes, 0, key.length)) return false;
+    if (physicalDb === 0 && hasPrefix(key.bytes, 0, key.length)) return false;
     const type = keyspace.findByPattern(key.bytes, 0, key.length);
     if (this.#keyEnd === this.#end) {
       if (type !== 'string') return false;

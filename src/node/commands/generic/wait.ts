@@ -6,7 +6,7 @@
 import { answerOrBlock, timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { CopiesAwaited } from './await-replication.ts';
+import { ReplicationWait } from './await-replication.ts';
 
 function run(context: CommandContext): void {
   const { args, reply, node, session } = context;
@@ -22,7 +22,7 @@ function run(context: CommandContext): void {
   const timeoutMs = timeoutArgument(context, args, 2);
   if (timeoutMs === undefined) return;
   const copies = { write: session.lastWrite, locals: 0, replicas };
-  answerOrBlock(context, new CopiesAwaited(copies, answer), timeoutMs);
+  answerOrBlock(context, new ReplicationWait(copies, answer), timeoutMs);
 }
 
 function answer({ reply }: CommandContext, _locals: number, replicas: number): void {

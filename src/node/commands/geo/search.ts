@@ -139,7 +139,7 @@ function store(context: CommandContext, order: Int32Array, event: KeyEvent): voi
   const end = args.end(options.storeAt);
   const memberBytes = order.reduce((sum, at) => sum + members.end(at) - members.start(at), 0);
   if (!mayStore(context, options.storeAt, order.length, memberBytes)) return;
-  const wasThere = keyspace.makeRoom(bytes, start, end);
+  const wasThere = keyspace.deleteForReplace(bytes, start, end);
   for (const result of order) {
     const score = options.storesDistance
       ? distances[result] / options.shape.meters

@@ -7,7 +7,7 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { writeHelp } from '#node/commands/help.ts';
-import { nameIn } from '#node/keyspace/databases.ts';
+import { storedNameIn } from '#node/keyspace/databases.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
@@ -15,111 +15,111 @@ import { replyOfType } from './debug-protocol.ts';
 import { NO_DIGEST, valueDigest } from './value-digest.ts';
 
 /** The maximum number of keys that one POPULATE creates, and the maximum size of each value. */
-const MOST_KEYS = 10_000_000;
-const MOST_VALUE_BYTES = 2 ** 29;
+const MAX_KEYS = 10_000_000;
+const MAX_VALUE_BYTES = 2 ** 29;
 
 interface Subcommand {
   /** The argument syntax that HELP shows after the name. */
   readonly usage: string;
-  readonly does: string;
+  readonly description: string;
   /** The minimum and maximum number of arguments, including DEBUG and the subcommand name. */
   readonly arguments: readonly [number, number];
   readonly run: (context: CommandContext) => void;
 }
 
 /** Returns a subcommand that only replies OK, for a Redis internal that Holdfast does not have. */
-function without(usage: string, least: number, most = least): Subcommand {
+function noOpSubcommand(usage: string, least: number, most = least): Subcommand {
   const run = ({ reply }: CommandContext): void => reply.ok();
-  return { usage, does: 'Has no effect in Holdfast.', arguments: [least, most], run };
+  return { usage, description: 'Has no effect in Holdfast.', arguments: [least, most], run };
 }
 
 const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
-  'aof-flush-sleep': without('<microsec>', 3),
-  'change-repl-id': without('', 2),
-  'config-rewrite-force-all': without('', 2),
-  'delay-rdb-client-free-seconds': without('<seconds>', 3),
-  'dict-resizing': without('<0|1>', 3),
+  'aof-flush-sleep': noOpSubcommand('<microsec>', 3),
+  'change-repl-id': noOpSubcommand('', 2),
+  'config-rewrite-force-all': noOpSubcommand('', 2),
+  'delay-rdb-client-free-seconds': noOpSubcommand('<seconds>', 3),
+  'dict-resizing': noOpSubcommand('<0|1>', 3),
   digest: {
     usage: '',
-    does: 'Return a digest of all keys and values.',
+    description: 'Return a digest of all keys and values.',
     arguments: [2, 2],
     run: replyDigest,
   },
   'digest-value': {
     usage: '<key> [<key> ...]',
-    does: 'Return a digest of each value.',
+    description: 'Return a digest of each value.',
     arguments: [2, Infinity],
     run: replyValueDigests,
   },
   error: {
     usage: '<string>',
-    does: 'Reply with the given error.',
+    description: 'Reply with the given error.',
     arguments: [3, 3],
     run: ({ args, reply }) => reply.error(args.text(2)),
   },
-  htstats: { ...without('<dbid> [full]', 3, 4), run: noTableStatistics },
-  'htstats-key': { ...without('<key> [full]', 3, 4), run: noTableStatistics },
-  jmap: without('[<file>]', 2, 3),
-  leak: without('<string>', 3),
-  listpack: { ...without('<key>', 3), run: printNothing },
+  htstats: { ...noOpSubcommand('<dbid> [full]', 3, 4), run: noTableStatistics },
+  'htstats-key': { ...noOpSubcommand('<key> [full]', 3, 4), run: noTableStatistics },
+  jmap: noOpSubcommand('[<file>]', 2, 3),
+  leak: noOpSubcommand('<string>', 3),
+  listpack: { ...noOpSubcommand('<key>', 3), run: printNothing },
   loadaof: {
     usage: '',
-    does: 'Rebuild the keyspace from the log.',
+    description: 'Rebuild the keyspace from the log.',
     arguments: [2, 2],
     run: reload,
   },
-  log: without('<message>', 3),
+  log: noOpSubcommand('<message>', 3),
   object: {
     usage: '<key>',
-    does: 'Describe how a value is stored.',
+    description: 'Describe how a value is stored.',
     arguments: [3, Infinity],
     run: describeObject,
   },
-  'pause-cron': without('<0|1>', 3),
+  'pause-cron': noOpSubcommand('<0|1>', 3),
   populate: {
     usage: '<count> [<prefix>] [<size>]',
-    does: 'Create <count> string keys.',
+    description: 'Create <count> string keys.',
     arguments: [3, 5],
     run: populate,
   },
   protocol: {
     usage: '<type>',
-    does: 'Return a sample reply of the given type.',
+    description: 'Return a sample reply of the given type.',
     arguments: [3, 3],
     run: replyOfType,
   },
-  quicklist: { ...without('<key> [<0|1>]', 3, 4), run: printNothing },
-  'quicklist-packed-threshold': without('<size>', 3),
+  quicklist: { ...noOpSubcommand('<key> [<0|1>]', 3, 4), run: printNothing },
+  'quicklist-packed-threshold': noOpSubcommand('<size>', 3),
   reload: {
     usage: '[NOSAVE] [NOFLUSH] [MERGE]',
-    does: 'Rebuild the keyspace from the log. The options are ignored.',
+    description: 'Rebuild the keyspace from the log. The options are ignored.',
     arguments: [2, 5],
     run: reload,
   },
-  replicate: without('<string>', 3, 5),
-  replybuffer: without('<option> <value>', 4),
+  replicate: noOpSubcommand('<string>', 3, 5),
+  replybuffer: noOpSubcommand('<option> <value>', 4),
   'set-active-expire': {
     usage: '<0|1>',
-    does: 'Enable or disable the background deletion of expired keys.',
+    description: 'Enable or disable the background deletion of expired keys.',
     arguments: [3, 3],
     run: setActiveExpire,
   },
   'set-disable-deny-scripts': {
     usage: '<0|1>',
-    does: 'Allow or forbid calling DEBUG from scripts.',
+    description: 'Allow or forbid calling DEBUG from scripts.',
     arguments: [3, 3],
     run: setScriptsMayDebug,
   },
-  'set-skip-checksum-validation': without('<0|1>', 3),
+  'set-skip-checksum-validation': noOpSubcommand('<0|1>', 3),
   sleep: {
     usage: '<seconds>',
-    does: 'Block the server for <seconds>, which may be fractional.',
+    description: 'Block the server for <seconds>, which may be fractional.',
     arguments: [3, 3],
     run: sleep,
   },
   'stringmatch-len': {
     usage: '<pattern> <string>',
-    does: 'Check whether the string matches the pattern.',
+    description: 'Check whether the string matches the pattern.',
     arguments: [4, 4],
     run: matchPattern,
   },
@@ -139,9 +139,9 @@ function run(context: CommandContext): void {
 }
 
 function replyHelp(reply: ReplyWriter): void {
-  const lines = Object.entries(SUBCOMMANDS).flatMap(([name, { usage, does }]) => [
+  const lines = Object.entries(SUBCOMMANDS).flatMap(([name, { usage, description }]) => [
     `${name.toUpperCase()} ${usage}`.trimEnd(),
-    `    ${does}`,
+    `    ${description}`,
   ]);
   writeHelp(reply, 'DEBUG', lines);
 }
@@ -151,8 +151,8 @@ function noTableStatistics({ reply }: CommandContext): void {
 }
 
 /** Looks up the key in argument `i`. No key spec covers it, so the database prefix is added here. */
-function peek({ args, keyspace, databaseIndex }: CommandContext, i: number): KeyType {
-  const key = nameIn(databaseIndex, args.view(i));
+function peek({ args, keyspace, physicalDb }: CommandContext, i: number): KeyType {
+  const key = storedNameIn(physicalDb, args.view(i));
   return keyspace.peek(key, 0, key.length);
 }
 
@@ -216,20 +216,20 @@ function replyValueDigests(context: CommandContext): void {
 }
 
 /** Creates `count` string keys with an optional name prefix and value length. Existing keys are not changed. */
-function populate({ args, keyspace, databaseIndex, reply }: CommandContext): void {
+function populate({ args, keyspace, physicalDb, reply }: CommandContext): void {
   const count = args.clampedInteger(2);
   const length = args.count === 5 ? args.clampedInteger(4) : 0;
   if (count === undefined || length === undefined) {
     reply.error(ERRORS.notInteger);
     return;
   }
-  if (count < 0 || count > MOST_KEYS || length < 0 || length > MOST_VALUE_BYTES) {
+  if (count < 0 || count > MAX_KEYS || length < 0 || length > MAX_VALUE_BYTES) {
     reply.error(ERRORS.outOfRange);
     return;
   }
   const prefix = args.count > 3 ? args.latin1(3) : 'key';
   for (let i = 0; i < count; i++) {
-    const key = nameIn(databaseIndex, fromLatin1(`${prefix}:${i}`));
+    const key = storedNameIn(physicalDb, fromLatin1(`${prefix}:${i}`));
     if (keyspace.peek(key, 0, key.length) !== 'none') continue;
     const text = fromLatin1(`value:${i}`);
     let value = text;

@@ -1,5 +1,5 @@
 /** Types for the data behind INFO. The member collects it, and `info-sections.ts` converts it to Redis fields. */
-import type { DatabaseFacts } from '#node/keyspace/keyspace.ts';
+import type { DatabaseStats } from '#node/keyspace/keyspace.ts';
 import type { EngineIdentity } from './version.ts';
 
 export interface InfoReplica {
@@ -160,7 +160,7 @@ export interface InfoData {
   readonly denied: Readonly<Record<'auth' | 'command' | 'key' | 'channel', number>>;
   readonly keyspace: {
     /** The non-empty databases. */
-    readonly databases: readonly DatabaseFacts[];
+    readonly databases: readonly DatabaseStats[];
     readonly expired: number;
     readonly evicted: number;
     readonly hits: number;

@@ -22,7 +22,7 @@ const lanes = new Int32Array(LANES);
 export function valueDigest(keyspace: Keyspace, type: KeyType): string {
   if (type === 'none') return NO_DIGEST;
   lanes.fill(0);
-  keyspace.giveFound(MIXER);
+  keyspace.visitFound(MIXER);
   if (keyspace.expiresAtMs !== 0) for (let lane = 0; lane < LANES; lane++) lanes[lane] ^= EXPIRES;
   let out = '';
   for (const lane of lanes) out += (lane >>> 0).toString(16).padStart(8, '0');

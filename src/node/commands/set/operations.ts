@@ -63,7 +63,7 @@ function storeGathered(context: CommandContext, operation: SetOperation): void {
   const { args, keyspace, reply } = context;
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
-  const wasThere = keyspace.makeRoom(args.bytes, keyStart, keyEnd);
+  const wasThere = keyspace.deleteForReplace(args.bytes, keyStart, keyEnd);
   const { bytes, positionCount } = members;
   for (let position = 0; position < positionCount; position++) {
     const end = members.end(position);

@@ -167,7 +167,7 @@ export function replyRange(context: CommandContext, by: RangeBy, direction: Rang
   sortedSets.seek(query.rank);
   for (let left = count; ; ) {
     if ((count - left) % MEMBERS_AHEAD === 0) {
-      sortedSets.expect(Math.min(left, MEMBERS_AHEAD), reverse);
+      sortedSets.prefetch(Math.min(left, MEMBERS_AHEAD), reverse);
     }
     replyMember(context, withScores);
     if (--left === 0) return;

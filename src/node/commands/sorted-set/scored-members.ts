@@ -94,7 +94,7 @@ export class ScoredMembers {
     const key = args.bytes;
     const keyStart = args.start(1);
     const keyEnd = args.end(1);
-    const wasThere = keyspace.makeRoom(key, keyStart, keyEnd);
+    const wasThere = keyspace.deleteForReplace(key, keyStart, keyEnd);
     const { bytes, positionCount } = members;
     for (let position = 0; position < positionCount; position++) {
       const end = members.end(position);

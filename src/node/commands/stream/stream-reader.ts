@@ -165,7 +165,7 @@ export class StreamReader implements BlockedCommand {
         replyEntry(context);
         // Keep the active time, because the consumer received no new entry.
         const { activeAtMs } = groups;
-        groups.give(args.bytes, start, end, pendingId, nowMs, groups.deliveryCount + 1);
+        groups.assignPending(args.bytes, start, end, pendingId, nowMs, groups.deliveryCount + 1);
         groups.servedConsumer(activeAtMs);
       } else {
         // The entry was deleted after it was delivered.

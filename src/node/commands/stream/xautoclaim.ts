@@ -71,7 +71,7 @@ function claim(context: CommandContext, most: number, minIdleMs: number, onlyIds
       const deliveryCount = groups.deliveryCount + (onlyIds ? 0 : 1);
       if (onlyIds) replyId(reply, id);
       else replyEntry(context);
-      groups.give(bytes, start, end, id, nowMs, deliveryCount);
+      groups.assignPending(bytes, start, end, id, nowMs, deliveryCount);
       claimed++;
     }
     next.copyFrom(id);

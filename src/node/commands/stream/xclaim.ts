@@ -111,7 +111,7 @@ function claim(context: CommandContext, minIdleMs: number): boolean {
   else if (!options.onlyIds) deliveryCount++;
   if (options.onlyIds) replyId(reply, id);
   else replyEntry(context);
-  groups.give(bytes, start, end, id, options.deliveredAtMs, deliveryCount);
+  groups.assignPending(bytes, start, end, id, options.deliveredAtMs, deliveryCount);
   groups.servedConsumer(nowMs);
   return true;
 }

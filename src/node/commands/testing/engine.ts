@@ -128,7 +128,7 @@ export class Engine {
       given: args,
       reply: this.reply,
       keyspace: this.keyspace,
-      databaseIndex: 0,
+      physicalDb: 0,
       session: strictStub(`${spec.name}: session`, {
         database: 0,
         inTransaction: false,

@@ -34,7 +34,7 @@ export class Hash {
   #soughtHash = 0;
   #visit: () => void = () => undefined;
   readonly #visitEntry = (entry: number): void => {
-    this.#showEntry(entry);
+    this.#selectEntry(entry);
     this.#visit();
   };
   readonly #passEntry = (entry: number): void => {
@@ -73,10 +73,10 @@ export class Hash {
     if (this.#openIsPacked) {
       const pair = this.#packed.find(this.#open, bytes, start, end);
       if (pair === -1) return false;
-      this.#showPair(pair);
+      this.#selectPair(pair);
       return true;
     }
-    return this.#show(this.#entry(this.#open, bytes, start, end));
+    return this.#selectEntryIfAny(this.#entry(this.#open, bytes, start, end));
   }
 
   /** Whether the hash has the field bytes[start, end). Does not open the hash or move the position. */
@@ -89,27 +89,27 @@ export class Hash {
   first(): boolean {
     if (!this.#openIsPacked) {
       this.#table.begin(this.#open);
-      return this.#show(this.#table.next());
+      return this.#selectEntryIfAny(this.#table.next());
     }
-    return this.#showAt(this.#packed.first(this.#open));
+    return this.#selectAt(this.#packed.first(this.#open));
   }
 
   /** Moves to the field after the one that `first` or `next` selected. */
   next(): boolean {
-    if (!this.#openIsPacked) return this.#show(this.#table.next());
+    if (!this.#openIsPacked) return this.#selectEntryIfAny(this.#table.next());
     const at = ((this.#open & UNIT_MASK) << 3) + this.#at;
-    return this.#showAt(this.#packed.after(this.#open, at));
+    return this.#selectAt(this.#packed.after(this.#open, at));
   }
 
   /** Moves to a uniformly random field. Returns false if the hash is empty. */
   random(prng: Prng): boolean {
-    if (!this.#openIsPacked) return this.#show(this.#table.random(this.#open, prng));
+    if (!this.#openIsPacked) return this.#selectEntryIfAny(this.#table.random(this.#open, prng));
     if (this.size === 0) return false;
     let pair = this.#packed.first(this.#open);
     for (let left = prng.below(this.size); left > 0; left--) {
       pair = this.#packed.after(this.#open, pair);
     }
-    this.#showPair(pair);
+    this.#selectPair(pair);
     return true;
   }
 
@@ -125,7 +125,7 @@ export class Hash {
     }
     const end = this.#packed.end(this.#open);
     for (let pair = this.#packed.first(this.#open); pair < end; ) {
-      this.#showPair(pair);
+      this.#selectPair(pair);
       visit();
       pair = this.#packed.after(this.#open, pair);
     }
@@ -153,7 +153,7 @@ export class Hash {
   passField(bytes: Uint8Array, start: number, end: number): boolean {
     const entry = this.#entry(this.#open, bytes, start, end);
     if (entry === 0 || !this.#table.pass(this.#open, entry)) return false;
-    return this.#show(entry);
+    return this.#selectEntryIfAny(entry);
   }
 
   // Changes: `seek` looks up a field once, and the following call modifies it.
@@ -173,8 +173,8 @@ export class Hash {
 
   /** Moves to the field of the last `seek`, which must exist. */
   goToSought(): void {
-    if (this.#openIsPacked) this.#showPair(this.#sought);
-    else this.#showEntry(this.#sought);
+    if (this.#openIsPacked) this.#selectPair(this.#sought);
+    else this.#selectEntry(this.#sought);
   }
 
   /**
@@ -196,7 +196,7 @@ export class Hash {
     const packed = this.#packed;
     const root = this.#open;
     const pair = this.#sought;
-    if (!packed.takes(root, pair, fieldEnd - fieldStart, valueEnd - valueStart)) {
+    if (!packed.canHold(root, pair, fieldEnd - fieldStart, valueEnd - valueStart)) {
       this.#putConverted(field, fieldStart, fieldEnd, value, valueStart, valueEnd);
       return;
     }
@@ -264,13 +264,13 @@ export class Hash {
     return this.#table.find(root, bytes, start, end, this.#table.hashOf(bytes, start, end));
   }
 
-  #show(entry: number): boolean {
+  #selectEntryIfAny(entry: number): boolean {
     if (entry === 0) return false;
-    this.#showEntry(entry);
+    this.#selectEntry(entry);
     return true;
   }
 
-  #showEntry(entry: number): void {
+  #selectEntry(entry: number): void {
     const chunk = entry >>> CHUNK_SHIFT;
     const bytes = this.#arena.bytes[chunk];
     const view = this.#arena.views[chunk];
@@ -280,7 +280,7 @@ export class Hash {
     this.value.set(bytes, view, middle, middle + this.#table.valueLength(entry));
   }
 
-  #showPair(pair: number): void {
+  #selectPair(pair: number): void {
     const chunk = this.#open >>> CHUNK_SHIFT;
     const bytes = this.#arena.bytes[chunk];
     const view = this.#arena.views[chunk];
@@ -291,10 +291,10 @@ export class Hash {
   }
 
   /** Moves to the pair at `pair`. Returns false at the end of the block. */
-  #showAt(pair: number): boolean {
+  #selectAt(pair: number): boolean {
     if (pair >= this.#packed.end(this.#open)) return false;
     this.#at = pair - ((this.#open & UNIT_MASK) << 3);
-    this.#showPair(pair);
+    this.#selectPair(pair);
     return true;
   }
 

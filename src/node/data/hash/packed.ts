@@ -5,17 +5,17 @@
  *     [count u32][bytes used u32], then for each pair [field length u8][value length u8][field][value]
  *
  * A pair is identified by its byte offset in the block's chunk; -1 means none. Methods that change a block return its
- * new address. If a pair does not fit (`takes`), the caller must convert the block to a table.
+ * new address. If a pair does not fit (`canHold`), the caller must convert the block to a table.
  */
 import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
 const HEADER = 8;
 const PAIR_HEADER = 2;
-const MOST_PAIRS = 64;
+const MAX_PAIRS = 64;
 /** The longest field or value. */
-const LONGEST = 255;
-const MOST_BYTES = 4096;
+const MAX_LENGTH = 255;
+const MAX_BYTES = 4096;
 
 export class Packed {
   readonly #arena: Arena;
@@ -34,15 +34,15 @@ export class Packed {
   }
 
   /** Whether a pair with these lengths fits as a replacement for `old`, or as a new pair if `old` is -1. */
-  takes(root: number, old: number, fieldLength: number, valueLength: number): boolean {
-    if (fieldLength > LONGEST || valueLength > LONGEST) return false;
+  canHold(root: number, old: number, fieldLength: number, valueLength: number): boolean {
+    if (fieldLength > MAX_LENGTH || valueLength > MAX_LENGTH) return false;
     const words = this.#words[root >>> CHUNK_SHIFT];
     const at = (root & UNIT_MASK) << 1;
     const used = words[at + 1];
     if (old === -1) {
-      return words[at] < MOST_PAIRS && used + PAIR_HEADER + fieldLength + valueLength <= MOST_BYTES;
+      return words[at] < MAX_PAIRS && used + PAIR_HEADER + fieldLength + valueLength <= MAX_BYTES;
     }
-    return used + valueLength - this.valueLength(root, old) <= MOST_BYTES;
+    return used + valueLength - this.valueLength(root, old) <= MAX_BYTES;
   }
 
   /** The pair whose field is bytes[start, end). */

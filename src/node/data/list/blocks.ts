@@ -23,7 +23,7 @@ export const HEADER = 16;
 /** The maximum size of a block. */
 export const NODE_BYTES = 4096;
 /** Elements up to this length are stored inline. Each longer ("long") element has its own arena block. */
-export const MOST_INLINE = 1024;
+export const MAX_INLINE = 1024;
 
 const MIDDLE = 254;
 const LONG = 255;
@@ -39,15 +39,15 @@ const CAPACITY_SHIFT = 22;
 /** Returns the entry size in bytes for an element of `length` bytes. */
 export function entryBytesOf(length: number): number {
   if (length < MIDDLE) return length + 2;
-  return length <= MOST_INLINE ? length + MIDDLE_OVERHEAD : LONG_ENTRY;
+  return length <= MAX_INLINE ? length + MIDDLE_OVERHEAD : LONG_ENTRY;
 }
 
 export class ListBlocks {
   readonly #arena: Arena;
-  // Results of `#passOver`.
+  // Results of `#findBoundary`.
   #boundary = 0;
-  #passed = 0;
-  #passedLong = 0;
+  #countBefore = 0;
+  #longCountBefore = 0;
 
   constructor(arena: Arena) {
     this.#arena = arena;
@@ -189,7 +189,7 @@ export class ListBlocks {
 
   /** Inserts an entry before `offset`. The block must have enough free space, at either end. */
   insert(block: number, offset: number, bytes: Uint8Array, start: number, end: number): void {
-    const long = end - start > MOST_INLINE ? this.makeLong(bytes, start, end) : 0;
+    const long = end - start > MAX_INLINE ? this.makeLong(bytes, start, end) : 0;
     const at = this.#gap(block, offset, entryBytesOf(end - start));
     this.setWord(block, 3, this.word(block, 3) + 1);
     if (long === 0) this.overwrite(block, at, bytes, start, end);
@@ -202,14 +202,14 @@ export class ListBlocks {
     const to = this.end(block);
     const left = offset - from;
     const right = to - offset;
-    const roomLeft = from - HEADER;
-    const roomRight = this.capacity(block) - to;
-    if (roomRight >= size && (right <= left || roomLeft < size)) {
+    const freeLeft = from - HEADER;
+    const freeRight = this.capacity(block) - to;
+    if (freeRight >= size && (right <= left || freeLeft < size)) {
       this.move(block, offset, to, offset + size);
       this.#setSpan(block, from, to + size);
       return offset;
     }
-    if (roomLeft >= size) {
+    if (freeLeft >= size) {
       this.move(block, from, offset, from - size);
       this.#setSpan(block, from - size, to);
       return offset - size;
@@ -312,9 +312,9 @@ export class ListBlocks {
   split(block: number): number {
     const start = this.start(block);
     const end = this.end(block);
-    this.#passOver(block, start, start + ((end - start) >> 1));
+    this.#findBoundary(block, start, start + ((end - start) >> 1));
     const boundary = this.#boundary;
-    const counts = this.#passed | (this.#passedLong << 12);
+    const counts = this.#countBefore | (this.#longCountBefore << 12);
     const next = this.make(NODE_BYTES);
     this.#copyEntries(next, HEADER, block, boundary, end - boundary);
     this.#setSpan(next, HEADER, HEADER + end - boundary);
@@ -326,16 +326,16 @@ export class ListBlocks {
   }
 
   /** Finds the entry boundary nearest to `target` and counts the elements before it. */
-  #passOver(block: number, start: number, target: number): void {
+  #findBoundary(block: number, start: number, target: number): void {
     let offset = start;
-    this.#passed = 0;
-    this.#passedLong = 0;
+    this.#countBefore = 0;
+    this.#longCountBefore = 0;
     while (offset < target) {
       const size = this.entryBytesAt(block, offset);
       if (offset + size - target > target - offset) break;
-      if (size === LONG_ENTRY && this.longAt(block, offset) !== 0) this.#passedLong++;
+      if (size === LONG_ENTRY && this.longAt(block, offset) !== 0) this.#longCountBefore++;
       offset += size;
-      this.#passed++;
+      this.#countBefore++;
     }
     this.#boundary = offset;
   }

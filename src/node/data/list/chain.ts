@@ -4,7 +4,7 @@
  * being changed, and a method that moves the root updates it.
  */
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { entryBytesOf, HEADER, type ListBlocks, MOST_INLINE, NODE_BYTES } from './blocks.ts';
+import { entryBytesOf, HEADER, type ListBlocks, MAX_INLINE, NODE_BYTES } from './blocks.ts';
 
 /** Forms of a list: word 1 of its root. */
 export const PACKED = 0;
@@ -13,7 +13,7 @@ export const ROOT_BYTES = 16;
 /** A new list holds elements of up to 14 bytes without moving. */
 export const FIRST_BYTES = 32;
 /** Adjacent nodes are merged if their entries total at most this many bytes. */
-const LEAST_PAIR = NODE_BYTES / 2;
+const MERGE_THRESHOLD_BYTES = NODE_BYTES / 2;
 
 export class ListChain {
   root = 0;
@@ -51,11 +51,15 @@ export class ListChain {
   }
 
   /** Returns a head or tail block with `size` free bytes at that end. `block` is the current head or tail. */
-  roomAtEnd(block: number, atHead: boolean, size: number): number {
+  reserveAtEnd(block: number, atHead: boolean, size: number): number {
     const blocks = this.#blocks;
     const used = blocks.used(block);
     if (HEADER + used + size <= NODE_BYTES) {
-      if (block === this.root || blocks.capacity(block) < NODE_BYTES || used <= LEAST_PAIR) {
+      if (
+        block === this.root ||
+        blocks.capacity(block) < NODE_BYTES ||
+        used <= MERGE_THRESHOLD_BYTES
+      ) {
         return this.widen(block, atHead, size);
       }
     } else if (block === this.root) {
@@ -95,7 +99,7 @@ export class ListChain {
   /** Inserts an entry before `offset`, splitting the block if necessary. */
   insertAt(target: number, offset: number, bytes: Uint8Array, start: number, end: number): void {
     const blocks = this.#blocks;
-    if (end - start > MOST_INLINE) this.unpack();
+    if (end - start > MAX_INLINE) this.unpack();
     const size = entryBytesOf(end - start);
     const need = HEADER + blocks.used(target) + size;
     if (need <= blocks.capacity(target)) {
@@ -171,7 +175,7 @@ export class ListChain {
   }
 
   /** Merges a node with its neighbors while they are small. Returns the node that now holds its elements. */
-  settle(node: number): number {
+  mergeWithNeighbors(node: number): number {
     for (let at = node; ; ) {
       const joined = this.joinNext(this.joinPrevious(at));
       if (joined === at) return at;
@@ -193,7 +197,7 @@ export class ListChain {
   #join(left: number, right: number, otherwise: number): number {
     const blocks = this.#blocks;
     const size = blocks.used(right);
-    if (blocks.used(left) + size > LEAST_PAIR) return otherwise;
+    if (blocks.used(left) + size > MERGE_THRESHOLD_BYTES) return otherwise;
     let into = left;
     if (blocks.capacity(left) - blocks.end(left) < size) {
       try {

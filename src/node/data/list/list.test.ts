@@ -5,7 +5,7 @@ import { Arena, ArenaFullError } from '#node/data/arena.ts';
 import { List } from './list.ts';
 import { HEADER, ListBlocks, NODE_BYTES } from './blocks.ts';
 
-const LEAST_PAIR = NODE_BYTES / 2;
+const MERGE_THRESHOLD_BYTES = NODE_BYTES / 2;
 
 /** A list and a model array. Every change is applied to both. */
 class Pair {
@@ -138,7 +138,10 @@ function checkStructure(arena: Arena, blocks: ListBlocks, root: number): void {
     checkBlock(arena, blocks, node);
     must(blocks.word(root, 0) === 0 || blocks.count(node) > 0, 'an empty node');
     count += blocks.count(node);
-    must(node === tail || before + blocks.used(node) > LEAST_PAIR, 'two small adjacent nodes');
+    must(
+      node === tail || before + blocks.used(node) > MERGE_THRESHOLD_BYTES,
+      'two small adjacent nodes',
+    );
     before = previous === 0 ? Infinity : blocks.used(node);
     previous = node;
   }

@@ -17,14 +17,14 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { entryBytesOf, HEADER, ListBlocks, MOST_INLINE } from './blocks.ts';
+import { entryBytesOf, HEADER, ListBlocks, MAX_INLINE } from './blocks.ts';
 import { FIRST_BYTES, LARGE, ListChain, PACKED, ROOT_BYTES } from './chain.ts';
 import { ListRemoval } from './removal.ts';
 
 /** The cost of visiting a node, in elements, for slice budgets. */
 const NODE_COST = 8;
 /** MEMORY USAGE samples this many nodes and extrapolates. */
-const MOST_SAMPLED = 256;
+const MAX_SAMPLED = 256;
 
 export class List {
   /** The current element, set by `seek`, `next` and `previous`. It is valid until the next change. */
@@ -87,7 +87,7 @@ export class List {
     if (index < 0 || index >= this.size) return false;
     this.#find(this.#open, index);
     this.#end = this.#blocks.end(this.#block);
-    this.#show();
+    this.#loadElement();
     return true;
   }
 
@@ -102,7 +102,7 @@ export class List {
       this.#end = this.#blocks.end(next);
     }
     this.#at = this.#after;
-    this.#show();
+    this.#loadElement();
     return true;
   }
 
@@ -118,7 +118,7 @@ export class List {
       before = this.#end = this.#blocks.end(previous);
     }
     this.#at = before - this.#blocks.entryBytesBefore(this.#block, before);
-    this.#show();
+    this.#loadElement();
     return true;
   }
 
@@ -127,7 +127,7 @@ export class List {
     this.#chain.root = root;
     const blocks = this.#blocks;
     let long = 0;
-    if (end - start > MOST_INLINE) {
+    if (end - start > MAX_INLINE) {
       this.#chain.unpack();
       long = blocks.makeLong(bytes, start, end);
     }
@@ -174,7 +174,7 @@ export class List {
     const blocks = this.#blocks;
     const block = this.#block;
     const offset = this.#at;
-    const isLong = end - start > MOST_INLINE;
+    const isLong = end - start > MAX_INLINE;
     const sameSize = blocks.entryBytesAt(block, offset) === entryBytesOf(end - start);
     if (sameSize && !isLong && blocks.longAt(block, offset) === 0) {
       blocks.overwrite(block, offset, bytes, start, end);
@@ -216,8 +216,8 @@ export class List {
       if (next !== 0) offset = blocks.start(next);
     }
     if (before === 0) before = blocks.word(this.#chain.root, 2);
-    const settled = blocks.word(this.#chain.settle(before), 1);
-    if (settled !== 0) this.#chain.settle(settled);
+    const settled = blocks.word(this.#chain.mergeWithNeighbors(before), 1);
+    if (settled !== 0) this.#chain.mergeWithNeighbors(settled);
   }
 
   /**
@@ -256,7 +256,8 @@ export class List {
       if (last !== 0) last = fromTail ? this.#chain.joinNext(last) : this.#chain.joinPrevious(last);
       block = next;
     }
-    if (removed > 0) this.#chain.settle(last === 0 ? blocks.word(root, fromTail ? 3 : 2) : last);
+    if (removed > 0)
+      this.#chain.mergeWithNeighbors(last === 0 ? blocks.word(root, fromTail ? 3 : 2) : last);
     return removed;
   }
 
@@ -324,7 +325,7 @@ export class List {
     for (let node = blocks.word(root, 2); node !== 0; node = blocks.word(node, 1)) {
       sum += blocks.capacity(node) + blocks.longBytes(node);
       elements += blocks.count(node);
-      if (++nodes === MOST_SAMPLED) break;
+      if (++nodes === MAX_SAMPLED) break;
     }
     return own + (elements === 0 ? sum : Math.round((sum / elements) * blocks.word(root, 0)));
   }
@@ -376,10 +377,12 @@ export class List {
     const blocks = this.#blocks;
     const { root } = this.#chain;
     const block = this.isPacked(root) ? root : blocks.word(root, atHead ? 2 : 3);
-    const room = atHead ? blocks.start(block) - HEADER : blocks.capacity(block) - blocks.end(block);
-    if (room >= size) return block;
+    const freeBytes = atHead
+      ? blocks.start(block) - HEADER
+      : blocks.capacity(block) - blocks.end(block);
+    if (freeBytes >= size) return block;
     try {
-      return this.#chain.roomAtEnd(block, atHead, size);
+      return this.#chain.reserveAtEnd(block, atHead, size);
     } catch (error) {
       if (long !== 0) this.#arena.free(long);
       throw error;
@@ -387,7 +390,7 @@ export class List {
   }
 
   /** Sets `element` to the entry at #at. */
-  #show(): void {
+  #loadElement(): void {
     const chunk = this.#block >>> CHUNK_SHIFT;
     const bytes = this.#arena.bytes[chunk];
     const { element } = this;
@@ -400,11 +403,11 @@ export class List {
       element.end = at + 1 + tag;
       this.#after = this.#at + tag + 2;
     } else {
-      this.#showLonger(at, tag);
+      this.#loadLongerElement(at, tag);
     }
   }
 
-  #showLonger(at: number, tag: number): void {
+  #loadLongerElement(at: number, tag: number): void {
     const { element } = this;
     let chunk = this.#block >>> CHUNK_SHIFT;
     const view = this.#arena.views[chunk];

@@ -10,16 +10,16 @@ import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
 /** A sorted set converts to the large form if it exceeds this member count, member length or total size. */
-export const MOST_PACKED = 64;
-const MOST_MEMBER_BYTES = 255;
-const MOST_BYTES = 4096;
+export const MAX_PACKED = 64;
+const MAX_MEMBER_BYTES = 255;
+const MAX_BYTES = 4096;
 
 const HEADER = 8;
 /** The offset of the member in an entry, after the score and the length. */
 const MEMBER = 9;
 const FIRST_BYTES = 32;
 /** Blocks of this size or smaller are not shrunk. */
-const LEAST_SHRUNK = 128;
+const MIN_SHRINK_BYTES = 128;
 const USED_MASK = 0xffff;
 
 export class PackedScores {
@@ -28,8 +28,8 @@ export class PackedScores {
   rank = 0;
 
   readonly #arena: Arena;
-  /** Cached entry offsets of the block that `seek` used last; see `forget`. */
-  readonly #offsets = new Int32Array(MOST_PACKED);
+  /** Cached entry offsets of the block that `seek` used last; see `invalidateOffsets`. */
+  readonly #offsets = new Int32Array(MAX_PACKED);
   #isIndexed = false;
 
   constructor(arena: Arena) {
@@ -45,9 +45,9 @@ export class PackedScores {
   }
 
   /** Whether another member of `length` bytes fits in the packed form. */
-  hasRoom(root: number, length: number): boolean {
-    if (length > MOST_MEMBER_BYTES || this.size(root) >= MOST_PACKED) return false;
-    return HEADER + this.#used(root) + MEMBER + length <= MOST_BYTES;
+  canHold(root: number, length: number): boolean {
+    if (length > MAX_MEMBER_BYTES || this.size(root) >= MAX_PACKED) return false;
+    return HEADER + this.#used(root) + MEMBER + length <= MAX_BYTES;
   }
 
   /** Moves to the entry of the member bytes[start, end). Returns false if it does not exist. */
@@ -146,7 +146,7 @@ export class PackedScores {
   }
 
   /** Invalidates the cached offsets, because the next `seek` may use another block. */
-  forget(): void {
+  invalidateOffsets(): void {
     this.#isIndexed = false;
   }
 
@@ -164,7 +164,7 @@ export class PackedScores {
     return ((root & UNIT_MASK) << 3) + offset + MEMBER;
   }
 
-  /** Adds a new member and returns the root. `hasRoom` must be true. */
+  /** Adds a new member and returns the root. `canHold` must be true. */
   insert(oldRoot: number, score: number, bytes: Uint8Array, start: number, end: number): number {
     let root = oldRoot;
     const length = end - start;
@@ -201,7 +201,7 @@ export class PackedScores {
   shrink(root: number): number {
     const need = HEADER + this.#used(root);
     const capacity = this.#capacity(root);
-    if (capacity <= LEAST_SHRUNK || need > capacity >> 2) return root;
+    if (capacity <= MIN_SHRINK_BYTES || need > capacity >> 2) return root;
     return this.#moveTo(root, need + (need >> 3));
   }
 

@@ -12,10 +12,10 @@
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 
 export const NODE_BYTES = 1024;
-export const MOST_IN_LEAF = 84;
-export const MOST_IN_INNER = 50;
+export const MAX_IN_LEAF = 84;
+export const MAX_IN_INNER = 50;
 
-const MOST_RESERVED = 16;
+const MAX_RESERVED = 16;
 
 const INNER = 0x10000;
 const COUNT_MASK = 0xffff;
@@ -32,7 +32,7 @@ const PREVIOUS = 2;
 export class ScoreNodes {
   readonly #arena: Arena;
   /** Preallocated blocks for future nodes. */
-  readonly #reserve = new Int32Array(MOST_RESERVED);
+  readonly #reserve = new Int32Array(MAX_RESERVED);
   #reserved = 0;
 
   constructor(arena: Arena) {

@@ -4,14 +4,14 @@
  * borrows from it. See score-tree.ts for the layout and invariants.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { MOST_IN_INNER, MOST_IN_LEAF, type ScoreNodes } from './score-nodes.ts';
+import { MAX_IN_INNER, MAX_IN_LEAF, type ScoreNodes } from './score-nodes.ts';
 
-export const LEAST_IN_LEAF = 28;
-export const LEAST_IN_INNER = 16;
+export const MIN_IN_LEAF = 28;
+export const MIN_IN_INNER = 16;
 /** Two siblings with at most this many items in total are merged. Otherwise each gets half. */
 const MERGED_IN_LEAF = 63;
 const MERGED_IN_INNER = 38;
-const MOST_HEIGHT = 16;
+const MAX_HEIGHT = 16;
 const TOP = 4;
 const HEIGHT = 5;
 
@@ -21,8 +21,8 @@ const NO_EDGE = 0;
 const RIGHT_EDGE = 1;
 
 export class ScoreTreePath {
-  readonly nodes = new Int32Array(MOST_HEIGHT);
-  readonly places = new Int32Array(MOST_HEIGHT);
+  readonly nodes = new Int32Array(MAX_HEIGHT);
+  readonly indexes = new Int32Array(MAX_HEIGHT);
 
   readonly #arena: Arena;
   readonly #nodes: ScoreNodes;
@@ -52,9 +52,9 @@ export class ScoreTreePath {
   /** Returns the number of entries before the path's position. */
   rank(root: number): number {
     const height = this.height(root);
-    let rank = this.places[height];
+    let rank = this.indexes[height];
     for (let level = 0; level < height; level++) {
-      rank += this.#nodes.totalBefore(this.nodes[level], this.places[level]);
+      rank += this.#nodes.totalBefore(this.nodes[level], this.indexes[level]);
     }
     return rank;
   }
@@ -64,9 +64,9 @@ export class ScoreTreePath {
     const nodes = this.#nodes;
     const height = this.height(root);
     const leaf = this.nodes[height];
-    const at = this.places[height];
+    const at = this.indexes[height];
     const count = nodes.count(leaf);
-    if (count < MOST_IN_LEAF) {
+    if (count < MAX_IN_LEAF) {
       nodes.putEntry(leaf, at, score, entry);
       this.#addBelow(height, 1);
       return;
@@ -94,21 +94,21 @@ export class ScoreTreePath {
     const nodes = this.#nodes;
     const height = this.height(root);
     const leaf = this.nodes[height];
-    const at = this.places[height];
+    const at = this.indexes[height];
     nodes.cutEntry(leaf, at);
     this.#addBelow(height, -1);
     const count = nodes.count(leaf);
     if (at === 0 && count > 0) {
       this.repairSeparator(height, nodes.score(leaf, 0), nodes.leafEntry(leaf, 0));
     }
-    if (count < LEAST_IN_LEAF && height > 0) this.#fill(root, height);
+    if (count < MIN_IN_LEAF && height > 0) this.#rebalance(root, height);
   }
 
   /** Updates the separator after the first entry of the path's node at `level` has changed. */
   repairSeparator(level: number, score: number, entry: number): void {
     for (let above = level - 1; above >= 0; above--) {
-      if (this.places[above] === 0) continue;
-      this.#nodes.setSeparator(this.nodes[above], this.places[above], score, entry);
+      if (this.indexes[above] === 0) continue;
+      this.#nodes.setSeparator(this.nodes[above], this.indexes[above], score, entry);
       return;
     }
   }
@@ -116,14 +116,14 @@ export class ScoreTreePath {
   /** Adds `change` to the subtree counts in the ancestors of the path's node at `level`. */
   #addBelow(level: number, change: number): void {
     for (let above = level - 1; above >= 0; above--) {
-      this.#nodes.addBelow(this.nodes[above], this.places[above], change);
+      this.#nodes.addBelow(this.nodes[above], this.indexes[above], change);
     }
   }
 
   /** Preallocates all nodes that splitting the leaf needs, so that the split cannot fail halfway. */
   #reserve(height: number): void {
     let level = height - 1;
-    while (level >= 0 && this.#nodes.count(this.nodes[level]) === MOST_IN_INNER) level--;
+    while (level >= 0 && this.#nodes.count(this.nodes[level]) === MAX_IN_INNER) level--;
     this.#nodes.reserve(height - level + (level < 0 ? 1 : 0));
   }
 
@@ -134,10 +134,10 @@ export class ScoreTreePath {
     for (let level = bottom - 1; level >= 0; level--) {
       const left = this.nodes[level + 1];
       const node = this.nodes[level];
-      const at = this.places[level] + 1;
+      const at = this.indexes[level] + 1;
       const count = nodes.count(node);
       nodes.setBelow(node, at - 1, nodes.total(left));
-      if (count < MOST_IN_INNER) {
+      if (count < MAX_IN_INNER) {
         this.#putChild(node, at, right);
         this.#addBelow(level, 1);
         return;
@@ -165,13 +165,13 @@ export class ScoreTreePath {
   }
 
   /** Rebalances the underfull node at level `bottom` by borrowing from a sibling or merging with it. */
-  #fill(root: number, bottom: number): void {
+  #rebalance(root: number, bottom: number): void {
     const nodes = this.#nodes;
     for (let level = bottom; level > 0; level--) {
       const parent = this.nodes[level - 1];
-      const place = this.places[level - 1];
-      const hasLeft = place > 0;
-      const rightAt = hasLeft ? place : 1;
+      const childIndex = this.indexes[level - 1];
+      const hasLeft = childIndex > 0;
+      const rightAt = hasLeft ? childIndex : 1;
       const left = nodes.child(parent, rightAt - 1);
       const right = nodes.child(parent, rightAt);
       const leftCount = nodes.count(left);
@@ -196,7 +196,7 @@ export class ScoreTreePath {
       if (isLeaf) nodes.unlink(right);
       nodes.free(right);
       nodes.cutChild(parent, rightAt);
-      if (nodes.count(parent) >= LEAST_IN_INNER) return;
+      if (nodes.count(parent) >= MIN_IN_INNER) return;
     }
     const top = this.top(root);
     if (nodes.count(top) > 1) return;

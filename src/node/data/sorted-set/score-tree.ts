@@ -26,7 +26,7 @@ import { ScoreTreePath } from './score-tree-path.ts';
 const MEMBER = 16;
 const SHORT_ENTRY_WORDS = 9;
 /** Memory estimates sample this many leaves and assume this many children per inner node. */
-const MOST_SAMPLED = 128;
+const MAX_SAMPLED = 128;
 const USUAL_CHILDREN = 34;
 
 export class ScoreTree {
@@ -37,21 +37,21 @@ export class ScoreTree {
   readonly #arena: Arena;
   readonly #nodes: ScoreNodes;
   /** The path from the top to a leaf, with the index in each node. */
-  readonly #way: ScoreTreePath;
+  readonly #treePath: ScoreTreePath;
   readonly #path: Int32Array;
-  readonly #place: Int32Array;
+  readonly #indexes: Int32Array;
 
   constructor(arena: Arena) {
     this.#arena = arena;
     this.#nodes = new ScoreNodes(arena);
-    this.#way = new ScoreTreePath(arena, this.#nodes);
-    this.#path = this.#way.nodes;
-    this.#place = this.#way.places;
+    this.#treePath = new ScoreTreePath(arena, this.#nodes);
+    this.#path = this.#treePath.nodes;
+    this.#indexes = this.#treePath.indexes;
   }
 
   /** Creates an empty tree in this root block. */
   initialize(root: number): void {
-    this.#way.setTop(root, this.#nodes.makeLeaf(), 0);
+    this.#treePath.setTop(root, this.#nodes.makeLeaf(), 0);
   }
 
   /** Adds an entry. The caller also passes the entry's score and member. */
@@ -64,29 +64,29 @@ export class ScoreTree {
     end: number,
   ): void {
     this.#descend(root, score, bytes, start, end);
-    this.#way.put(root, score, entry);
+    this.#treePath.put(root, score, entry);
   }
 
   /** Adds an entry that comes after all others. */
   append(root: number, score: number, entry: number): void {
     const nodes = this.#nodes;
-    const height = this.#way.height(root);
-    let node = this.#way.top(root);
+    const height = this.#treePath.height(root);
+    let node = this.#treePath.top(root);
     for (let level = 0; level < height; level++) {
       const last = nodes.count(node) - 1;
       this.#path[level] = node;
-      this.#place[level] = last;
+      this.#indexes[level] = last;
       node = nodes.child(node, last);
     }
     this.#path[height] = node;
-    this.#place[height] = nodes.count(node);
-    this.#way.put(root, score, entry);
+    this.#indexes[height] = nodes.count(node);
+    this.#treePath.put(root, score, entry);
   }
 
   /** Removes the entry with this score and member, which must exist. */
   remove(root: number, score: number, bytes: Uint8Array, start: number, end: number): void {
     this.#descend(root, score, bytes, start, end);
-    this.#way.cut(root);
+    this.#treePath.cut(root);
   }
 
   /** Changes the score of a member's entry. */
@@ -99,9 +99,9 @@ export class ScoreTree {
     end: number,
   ): void {
     this.#descend(root, oldScore, bytes, start, end);
-    const height = this.#way.height(root);
+    const height = this.#treePath.height(root);
     const leaf = this.#path[height];
-    const at = this.#place[height];
+    const at = this.#indexes[height];
     const nodes = this.#nodes;
     const entry = nodes.leafEntry(leaf, at);
     if (
@@ -113,7 +113,7 @@ export class ScoreTree {
       nodes.setScore(leaf, at, score);
       return;
     }
-    this.#way.cut(root);
+    this.#treePath.cut(root);
     try {
       this.insert(root, score, entry, bytes, start, end);
     } catch (error) {
@@ -126,13 +126,13 @@ export class ScoreTree {
   /** Returns the number of entries before the one with this score and member. */
   rankOf(root: number, score: number, bytes: Uint8Array, start: number, end: number): number {
     this.#descend(root, score, bytes, start, end);
-    return this.#way.rank(root);
+    return this.#treePath.rank(root);
   }
 
   /** Counts the entries with a lower score, or also an equal score if `inclusive`. */
   countBelow(root: number, score: number, inclusive: boolean): number {
-    const height = this.#way.height(root);
-    let node = this.#way.top(root);
+    const height = this.#treePath.height(root);
+    let node = this.#treePath.top(root);
     for (let level = 0; level <= height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
       const floats = this.#arena.floats[node >>> CHUNK_SHIFT];
@@ -146,10 +146,10 @@ export class ScoreTree {
         else high = middle;
       }
       this.#path[level] = node;
-      this.#place[level] = level < height ? low - 1 : low;
+      this.#indexes[level] = level < height ? low - 1 : low;
       if (level < height) node = words[(base << 1) + CHILDREN + low - 1];
     }
-    return this.#way.rank(root);
+    return this.#treePath.rank(root);
   }
 
   /**
@@ -162,9 +162,9 @@ export class ScoreTree {
     end: number,
     inclusive: boolean,
   ): number {
-    const height = this.#way.height(root);
+    const height = this.#treePath.height(root);
     const most = inclusive ? 0 : -1;
-    let node = this.#way.top(root);
+    let node = this.#treePath.top(root);
     for (let level = 0; level <= height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
       const base = (node & UNIT_MASK) << 1;
@@ -180,10 +180,10 @@ export class ScoreTree {
         }
       }
       this.#path[level] = node;
-      this.#place[level] = level < height ? low - 1 : low;
+      this.#indexes[level] = level < height ? low - 1 : low;
       if (level < height) node = words[base + CHILDREN + low - 1];
     }
-    return this.#way.rank(root);
+    return this.#treePath.rank(root);
   }
 
   /**
@@ -192,9 +192,9 @@ export class ScoreTree {
    */
   findNotAfter(root: number, score: number, bytes: Uint8Array, start: number, end: number): number {
     this.#descend(root, score, bytes, start, end);
-    const height = this.#way.height(root);
+    const height = this.#treePath.height(root);
     const leaf = this.#path[height];
-    const at = this.#place[height];
+    const at = this.#indexes[height];
     const nodes = this.#nodes;
     if (at < nodes.count(leaf) && nodes.score(leaf, at) === score) {
       const entry = nodes.leafEntry(leaf, at);
@@ -206,8 +206,8 @@ export class ScoreTree {
 
   /** Moves to the entry with this rank, which must exist. */
   seek(root: number, rank: number): void {
-    const height = this.#way.height(root);
-    let node = this.#way.top(root);
+    const height = this.#treePath.height(root);
+    let node = this.#treePath.top(root);
     let left = rank;
     for (let level = 0; level < height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
@@ -218,11 +218,11 @@ export class ScoreTree {
         at++;
       }
       this.#path[level] = node;
-      this.#place[level] = at;
+      this.#indexes[level] = at;
       node = words[base + CHILDREN + at];
     }
     this.#path[height] = node;
-    this.#place[height] = left;
+    this.#indexes[height] = left;
     this.leaf = node;
     this.index = left;
   }
@@ -231,7 +231,7 @@ export class ScoreTree {
    * Prefetches `count` entries from the current position, forward or backward, because they are scattered across the
    * arena. See {@link Arena.touch}.
    */
-  touchAhead(count: number, reverse: boolean): number {
+  prefetch(count: number, reverse: boolean): number {
     const { words } = this.#arena;
     const nodes = this.#nodes;
     let seen = 0;
@@ -300,14 +300,14 @@ export class ScoreTree {
 
   /** Moves the nodes on the path of the last `seek` out of sparse slabs, and updates `leaf`. */
   compactPath(root: number): void {
-    const height = this.#way.height(root);
+    const height = this.#treePath.height(root);
     for (let level = 0; level <= height; level++) {
       const node = this.#path[level];
       if (!this.#arena.isSparse(node)) continue;
       const moved = this.#nodes.relocate(node);
       this.#path[level] = moved;
-      if (level === 0) this.#way.setTop(root, moved, height);
-      else this.#nodes.setChild(this.#path[level - 1], this.#place[level - 1], moved);
+      if (level === 0) this.#treePath.setTop(root, moved, height);
+      else this.#nodes.setChild(this.#path[level - 1], this.#indexes[level - 1], moved);
     }
     this.leaf = this.#path[height];
   }
@@ -322,25 +322,25 @@ export class ScoreTree {
     entry: number,
   ): void {
     this.#descend(root, score, bytes, start, end);
-    const height = this.#way.height(root);
-    const at = this.#place[height];
+    const height = this.#treePath.height(root);
+    const at = this.#indexes[height];
     this.#nodes.setLeafEntry(this.#path[height], at, entry);
-    if (at === 0) this.#way.repairSeparator(height, score, entry);
+    if (at === 0) this.#treePath.repairSeparator(height, score, entry);
   }
 
   /** Bytes of all nodes, estimated from the first leaves when there are many. */
   memoryBytes(root: number, size: number): number {
     const nodes = this.#nodes;
-    let leaf = this.#way.top(root);
+    let leaf = this.#treePath.top(root);
     while (nodes.isInner(leaf)) leaf = nodes.child(leaf, 0);
     let leaves = 0;
     let entries = 0;
-    for (; leaf !== 0 && leaves < MOST_SAMPLED; leaf = nodes.next(leaf)) {
+    for (; leaf !== 0 && leaves < MAX_SAMPLED; leaf = nodes.next(leaf)) {
       leaves++;
       entries += nodes.count(leaf);
     }
     if (leaf !== 0) leaves = Math.ceil((leaves / entries) * size);
-    const inner = this.#way.height(root) === 0 ? 0 : Math.ceil(leaves / USUAL_CHILDREN);
+    const inner = this.#treePath.height(root) === 0 ? 0 : Math.ceil(leaves / USUAL_CHILDREN);
     return (leaves + inner) * NODE_BYTES;
   }
 
@@ -350,10 +350,10 @@ export class ScoreTree {
    */
   freeSlice(root: number, mostLeaves: number): number {
     const nodes = this.#nodes;
-    const height = this.#way.height(root);
+    const height = this.#treePath.height(root);
     let freed = 0;
-    while (freed < mostLeaves && this.#way.top(root) !== 0) {
-      let node = this.#way.top(root);
+    while (freed < mostLeaves && this.#treePath.top(root) !== 0) {
+      let node = this.#treePath.top(root);
       let level = 0;
       for (; nodes.isInner(node); level++) {
         this.#path[level] = node;
@@ -367,7 +367,7 @@ export class ScoreTree {
         if (nodes.count(parent) > 0) break;
         nodes.free(parent);
       }
-      if (level < 0) this.#way.setTop(root, 0, height);
+      if (level < 0) this.#treePath.setTop(root, 0, height);
     }
     return freed;
   }
@@ -377,8 +377,8 @@ export class ScoreTree {
    * The searches are inlined because this runs for every change and rank query.
    */
   #descend(root: number, score: number, bytes: Uint8Array, start: number, end: number): void {
-    const height = this.#way.height(root);
-    let node = this.#way.top(root);
+    const height = this.#treePath.height(root);
+    let node = this.#treePath.top(root);
     for (let level = 0; level < height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
       const floats = this.#arena.floats[node >>> CHUNK_SHIFT];
@@ -399,7 +399,7 @@ export class ScoreTree {
         }
       }
       this.#path[level] = node;
-      this.#place[level] = low - 1;
+      this.#indexes[level] = low - 1;
       node = words[(base << 1) + CHILDREN + low - 1];
     }
     const words = this.#arena.words[node >>> CHUNK_SHIFT];
@@ -421,7 +421,7 @@ export class ScoreTree {
       }
     }
     this.#path[height] = node;
-    this.#place[height] = low;
+    this.#indexes[height] = low;
   }
 
   /** True when the entry `at` of the leaf comes before (score, bytes[start, end)). */

@@ -3,7 +3,7 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Arena, ArenaFullError } from '#node/data/arena.ts';
 import { ScoreNodes } from './score-nodes.ts';
-import { LEAST_IN_INNER, LEAST_IN_LEAF } from './score-tree-path.ts';
+import { MIN_IN_INNER, MIN_IN_LEAF } from './score-tree-path.ts';
 import { SortedSet } from './sorted-set.ts';
 
 const HASH_SEED = [0x1234567, -77] as const;
@@ -180,7 +180,7 @@ function checkNode(
   must(nodes.isInner(node) === height > 0, 'height');
   if (height === 0) {
     must(count > 0 || (atLeft && atRight), 'an empty leaf');
-    must(count >= LEAST_IN_LEAF || !inside, `a leaf of ${count}`);
+    must(count >= MIN_IN_LEAF || !inside, `a leaf of ${count}`);
     leaves.push(node);
     for (let i = 1; i < count; i++) {
       must(nodes.score(node, i - 1) <= nodes.score(node, i), 'order of scores');
@@ -188,7 +188,7 @@ function checkNode(
     return { first: nodes.entry(node, 0), firstScore: nodes.score(node, 0), count };
   }
   must(count >= 2, 'an inner node of one child');
-  must(count >= LEAST_IN_INNER || !inside, `an inner node of ${count}`);
+  must(count >= MIN_IN_INNER || !inside, `an inner node of ${count}`);
   const total: Part = { first: 0, firstScore: 0, count: 0 };
   for (let i = 0; i < count; i++) {
     const left = atLeft && i === 0;
@@ -349,13 +349,13 @@ test('random and scan return every member', () => {
       drawn.add(shown(twin.set).member);
     }
     expect(drawn.size).toBe(count);
-    const walked: Pair[] = [];
+    const scanned: Pair[] = [];
     let cursor = 0;
     do {
-      cursor = twin.set.scan(cursor, 10, () => walked.push(shown(twin.set)));
+      cursor = twin.set.scan(cursor, 10, () => scanned.push(shown(twin.set)));
     } while (cursor !== 0);
-    walked.sort((a, b) => a.score - b.score || compare(a.member, b.member));
-    expectSame(walked, twin.sorted());
+    scanned.sort((a, b) => a.score - b.score || compare(a.member, b.member));
+    expectSame(scanned, twin.sorted());
   }
 });
 

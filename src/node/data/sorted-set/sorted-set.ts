@@ -34,8 +34,8 @@ export class SortedSet {
   /** The current member and its score, set by the read methods. They are valid until the next change. */
   readonly member = new ByteRange();
   score = Number.NaN;
-  /** Stores the result of {@link expect}, so that the compiler cannot remove its reads. */
-  seen = 0;
+  /** Stores the result of {@link prefetch}, so that the compiler cannot remove its reads. */
+  prefetchResult = 0;
 
   readonly #arena: Arena;
   readonly #packed: PackedScores;
@@ -51,7 +51,7 @@ export class SortedSet {
   #visitor: () => void = () => {};
   /** Created once, so that a scan allocates no closure. */
   readonly #visit = (entry: number): void => {
-    this.#show(entry);
+    this.#selectEntry(entry);
     this.#visitor();
   };
   readonly #moved = (old: number, next: number): void => {
@@ -79,7 +79,7 @@ export class SortedSet {
     this.#open = root;
     this.#openIsPacked = this.isPacked(root);
     this.#isSeeking = false;
-    this.#packed.forget();
+    this.#packed.invalidateOffsets();
   }
 
   /** How many members the open sorted set has. */
@@ -96,12 +96,12 @@ export class SortedSet {
   find(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#openIsPacked) {
       if (!this.#packed.find(this.#open, bytes, start, end)) return false;
-      this.#showPacked();
+      this.#selectPacked();
       return true;
     }
     const entry = this.#entry(this.#open, bytes, start, end);
     if (entry === 0) return false;
-    this.#show(entry);
+    this.#selectEntry(entry);
     return true;
   }
 
@@ -147,14 +147,15 @@ export class SortedSet {
       this.#seekPacked(rank);
     } else {
       this.#tree.seek(this.#open, rank);
-      this.#show(this.#tree.entry);
+      this.#selectEntry(this.#tree.entry);
     }
     return true;
   }
 
   /** Prefetches `count` members, starting at the current one, into the CPU cache. */
-  expect(count: number, reverse: boolean): void {
-    if (this.#isSeeking && !this.#openIsPacked) this.seen = this.#tree.touchAhead(count, reverse);
+  prefetch(count: number, reverse: boolean): void {
+    if (this.#isSeeking && !this.#openIsPacked)
+      this.prefetchResult = this.#tree.prefetch(count, reverse);
   }
 
   /** Moves to the member after the one that `seek`, `next` or `previous` selected. */
@@ -166,7 +167,7 @@ export class SortedSet {
       return true;
     }
     if (!this.#tree.next()) return false;
-    this.#show(this.#tree.entry);
+    this.#selectEntry(this.#tree.entry);
     return true;
   }
 
@@ -179,7 +180,7 @@ export class SortedSet {
       return true;
     }
     if (!this.#tree.previous()) return false;
-    this.#show(this.#tree.entry);
+    this.#selectEntry(this.#tree.entry);
     return true;
   }
 
@@ -215,7 +216,7 @@ export class SortedSet {
   }
 
   /** Marks the member that `seek` or `next` selected as visited. Returns false if it is already marked. */
-  passHere(): boolean {
+  passCurrent(): boolean {
     return this.#table.pass(this.#open, this.#tree.entry);
   }
 
@@ -226,7 +227,7 @@ export class SortedSet {
   passMember(bytes: Uint8Array, start: number, end: number): boolean {
     const entry = this.#entry(this.#open, bytes, start, end);
     if (entry === 0 || !this.#table.pass(this.#open, entry)) return false;
-    this.#show(entry);
+    this.#selectEntry(entry);
     return true;
   }
 
@@ -249,7 +250,7 @@ export class SortedSet {
       packed.insert(root, score, bytes, start, end);
       return 'updated';
     }
-    if (!packed.hasRoom(root, end - start)) {
+    if (!packed.canHold(root, end - start)) {
       this.#unpack(root);
       return this.#addLarge(this.root, score, bytes, start, end);
     }
@@ -442,7 +443,7 @@ export class SortedSet {
     const root = this.#createLarge();
     const bytes = this.#arena.bytes[old >>> CHUNK_SHIFT];
     const size = packed.size(old);
-    packed.forget();
+    packed.invalidateOffsets();
     try {
       for (let rank = 0; rank < size; rank++) {
         packed.seek(old, rank);
@@ -455,7 +456,7 @@ export class SortedSet {
       this.freeSlice(root, Infinity);
       throw error;
     }
-    packed.forget();
+    packed.invalidateOffsets();
     this.#arena.free(old);
     this.root = root;
   }
@@ -471,10 +472,10 @@ export class SortedSet {
   #seekPacked(rank: number): void {
     this.#rank = rank;
     this.#packed.seek(this.#open, rank);
-    this.#showPacked();
+    this.#selectPacked();
   }
 
-  #showPacked(): void {
+  #selectPacked(): void {
     const root = this.#open;
     const chunk = root >>> CHUNK_SHIFT;
     const { offset } = this.#packed;
@@ -487,7 +488,7 @@ export class SortedSet {
     this.score = this.#packed.score(root, offset);
   }
 
-  #show(entry: number): void {
+  #selectEntry(entry: number): void {
     const chunk = entry >>> CHUNK_SHIFT;
     const { member } = this;
     const start = this.#memberStart(entry);

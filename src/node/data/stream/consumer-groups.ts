@@ -40,7 +40,7 @@ const HIGHEST_ID = 12;
 const NAME = 64;
 
 /** MEMORY USAGE samples this many nodes of a group. */
-const MOST_SAMPLED = 64;
+const MAX_SAMPLED = 64;
 
 export class ConsumerGroups {
   /** The name and last delivered id of the current group. */
@@ -119,7 +119,7 @@ export class ConsumerGroups {
     const group = this.#lists.at(this.#groups, index);
     this.#group = group;
     this.#groupIndex = index;
-    this.#showName(this.name, group, GROUP_NAME_LENGTH, GROUP_NAME);
+    this.#readName(this.name, group, GROUP_NAME_LENGTH, GROUP_NAME);
     this.lastDeliveredId.readFrom(this.#view(group), this.#at(group, LAST_ID));
     this.pending.open(group);
     return true;
@@ -163,7 +163,7 @@ export class ConsumerGroups {
     }
     this.#consumer = this.#lists.at(consumers, index);
     this.#consumerIndex = index;
-    this.#showName(this.consumerName, this.#consumer, NAME_LENGTH, NAME);
+    this.#readName(this.consumerName, this.#consumer, NAME_LENGTH, NAME);
     return true;
   }
 
@@ -201,9 +201,9 @@ export class ConsumerGroups {
   }
 
   /** Sets `range` to the name of the consumer that owns the current pending entry. */
-  showOwner(range: ByteRange): void {
+  readOwnerName(range: ByteRange): void {
     const owner = this.#lists.at(this.#word(this.#group, NUMBERS), this.pending.consumer);
-    this.#showName(range, owner, NAME_LENGTH, NAME);
+    this.#readName(range, owner, NAME_LENGTH, NAME);
   }
 
   /**
@@ -308,7 +308,7 @@ export class ConsumerGroups {
   }
 
   /** Assigns the current pending entry to the current consumer. */
-  takeOver(deliveredAtMs: number, deliveryCount: number): void {
+  claimPending(deliveredAtMs: number, deliveryCount: number): void {
     const number = this.consumerNumber;
     this.#widenSpan(this.pending.id);
     this.#countPending(this.pending.consumer, -1);
@@ -362,7 +362,7 @@ export class ConsumerGroups {
       const group = lists.at(groups, i);
       const consumers = this.#word(group, CONSUMERS);
       const count = lists.count(consumers);
-      sum += this.#arena.capacity(group) + this.#chain.memoryBytes(group, MOST_SAMPLED);
+      sum += this.#arena.capacity(group) + this.#chain.memoryBytes(group, MAX_SAMPLED);
       sum += lists.memoryBytes(consumers) + lists.memoryBytes(this.#word(group, NUMBERS));
       // Assume that all consumer names have about the same length.
       if (count > 0) sum += count * this.#arena.capacity(lists.at(consumers, 0));
@@ -371,13 +371,13 @@ export class ConsumerGroups {
   }
 
   /**
-   * Moves the group at `index`, and its pending nodes from position `place` on, out of sparse slabs. Returns the next
-   * position, or 0 at the end.
+   * Moves the group at `index`, and its pending nodes from position `position` on, out of sparse slabs. Returns the
+   * next position, or 0 at the end.
    */
-  compactSlice(root: number, index: number, place: number, most: number): number {
+  compactSlice(root: number, index: number, position: number, most: number): number {
     const lists = this.#lists;
-    if (place === 0) this.#compactGroup(root, index);
-    return this.#chain.compactSlice(lists.at(this.#word(root, GROUPS), index), place, most);
+    if (position === 0) this.#compactGroup(root, index);
+    return this.#chain.compactSlice(lists.at(this.#word(root, GROUPS), index), position, most);
   }
 
   #compactGroup(root: number, index: number): void {
@@ -513,7 +513,7 @@ export class ConsumerGroups {
     let high = this.#lists.count(list);
     while (low < high) {
       const middle = (low + high) >>> 1;
-      this.#showName(range, this.#lists.at(list, middle), nameLength, nameAt);
+      this.#readName(range, this.#lists.at(list, middle), nameLength, nameAt);
       const order = compareBytes(range.bytes, range.start, range.end, bytes, start, end);
       if (order === 0) return middle;
       if (order < 0) low = middle + 1;
@@ -522,7 +522,7 @@ export class ConsumerGroups {
     return ~low;
   }
 
-  #showName(range: ByteRange, block: number, nameLength: number, nameAt: number): void {
+  #readName(range: ByteRange, block: number, nameLength: number, nameAt: number): void {
     const chunk = block >>> CHUNK_SHIFT;
     const start = ((block & UNIT_MASK) << 3) + nameAt;
     const end = start + this.#word(block, nameLength);

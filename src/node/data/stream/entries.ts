@@ -24,15 +24,15 @@ import { EntryContent } from './entry-content.ts';
 import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
 import { halfAt, StreamId } from './id.ts';
 
-const EVER = OWN;
+const ADDED_COUNT = OWN;
 const LAST_AT = OWN + 1;
 const MARKS = OWN + 2;
-const LISTED = OWN + 4;
+const LISTPACK_BYTES = OWN + 4;
 const PASSED_AT = OWN + 5;
 /** The interval, in entries, between the offsets that a node records to speed up searches. */
-const QUARTER = 20;
-const MOST_MARKS = 4;
-const LONGEST_MARK = 0xffff;
+const MARK_INTERVAL = 20;
+const MAX_MARKS = 4;
+const MAX_MARK_OFFSET = 0xffff;
 
 const SAME = 1;
 const WIDE = 2;
@@ -40,10 +40,10 @@ const ID_BYTES = 16;
 /** An id with a part at or above this value is stored as 16 bytes (WIDE), not as LEB128 integers. */
 const UNSAFE = 2 ** 53;
 /** The maximum size of an entry before its content. */
-const MOST_HEAD_BYTES = 8 + 1 + ID_BYTES;
+const MAX_HEAD_BYTES = 8 + 1 + ID_BYTES;
 /** Upper bounds for the configurable node limits. A single entry may exceed the byte limit. */
-const MOST_NODE_BYTES = 64 * 1024;
-const MOST_NODE_ENTRIES = 10_000;
+const MAX_NODE_BYTES = 64 * 1024;
+const MAX_NODE_ENTRIES = 10_000;
 
 export class StreamEntries {
   /** The current entry. Like the rest of the position, it is valid until the next change. */
@@ -95,11 +95,11 @@ export class StreamEntries {
   seek(id: StreamId): boolean {
     const chain = this.#chain;
     let node = chain.find(this.#anchor, id);
-    if (node === 0) return this.#leave();
+    if (node === 0) return this.#clearPosition();
     let at = this.#lowerBound(node, id);
     if (at === chain.word(node, END)) {
       node = chain.next(node);
-      if (node === 0) return this.#leave();
+      if (node === 0) return this.#clearPosition();
       at = chain.word(node, START);
     }
     return this.#goTo(node, at);
@@ -114,7 +114,7 @@ export class StreamEntries {
   seekBack(id: StreamId): boolean {
     const chain = this.#chain;
     const node = chain.find(this.#anchor, id);
-    if (node === 0) return this.#leave();
+    if (node === 0) return this.#clearPosition();
     const at = this.#lowerBound(node, id);
     if (at < chain.word(node, END) && this.#compareHere(id) === 0) return this.#goTo(node, at);
     return this.#goBefore(node, at);
@@ -127,7 +127,7 @@ export class StreamEntries {
     let at = this.#after;
     if (at === chain.word(node, END)) {
       node = chain.next(node);
-      if (node === 0) return this.#leave();
+      if (node === 0) return this.#clearPosition();
       at = chain.word(node, START);
     }
     return this.#goTo(node, at);
@@ -154,21 +154,21 @@ export class StreamEntries {
     this.#content.set(bytes, start);
     this.#content.measure();
     const last = chain.last(anchor);
-    if (last === 0) return this.#putAnew(0, id, bytes, start, end);
+    if (last === 0) return this.#putInNewNode(0, id, bytes, start, end);
     this.#readHead(last, chain.word(last, LAST_AT));
     if (this.#compareHere(id) < 0) {
       if (this.#isFull(last)) {
-        if (!this.#putAnew(last, id, bytes, start, end)) return false;
+        if (!this.#putInNewNode(last, id, bytes, start, end)) return false;
         this.#close(last);
         return true;
       }
       return this.#putAt(last, chain.word(last, END), id, bytes, start, end);
     }
     const node = chain.find(anchor, id);
-    if (chain.isBelow(id, node)) return this.#putAnew(0, id, bytes, start, end);
+    if (chain.isBelow(id, node)) return this.#putInNewNode(0, id, bytes, start, end);
     const at = this.#lowerBound(node, id);
     if (at === chain.word(node, END)) {
-      if (this.#isFull(node)) return this.#putAnew(node, id, bytes, start, end);
+      if (this.#isFull(node)) return this.#putInNewNode(node, id, bytes, start, end);
     } else if (this.#compareHere(id) === 0) {
       return false;
     }
@@ -287,7 +287,7 @@ export class StreamEntries {
     return count;
   }
 
-  #leave(): boolean {
+  #clearPosition(): boolean {
     this.#node = 0;
     return false;
   }
@@ -320,7 +320,7 @@ export class StreamEntries {
     let until = before;
     if (until === chain.word(node, START)) {
       node = chain.previous(node);
-      if (node === 0) return this.#leave();
+      if (node === 0) return this.#clearPosition();
       until = chain.word(node, END);
     }
     if (until === chain.word(node, END)) return this.#goTo(node, chain.word(node, LAST_AT));
@@ -372,7 +372,7 @@ export class StreamEntries {
     }
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
     const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
-    for (let i = 0; i < MOST_MARKS; i++) {
+    for (let i = 0; i < MAX_MARKS; i++) {
       const at = view.getUint16(marks + i * 2, true);
       // The mark is unset, in the gap, or not past `start`.
       if (at <= start) continue;
@@ -385,9 +385,9 @@ export class StreamEntries {
 
   /** Records an appended entry's offset if `before`, the count of earlier entries, is a multiple of MARK_INTERVAL. */
   #mark(node: number, at: number, before: number): void {
-    if (before % QUARTER !== 0 || at > LONGEST_MARK) return;
-    const index = before / QUARTER - 1;
-    if (index < 0 || index >= MOST_MARKS) return;
+    if (before % MARK_INTERVAL !== 0 || at > MAX_MARK_OFFSET) return;
+    const index = before / MARK_INTERVAL - 1;
+    if (index < 0 || index >= MAX_MARKS) return;
     const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
     this.#arena.views[node >>> CHUNK_SHIFT].setUint16(marks + index * 2, at, true);
   }
@@ -449,20 +449,26 @@ export class StreamEntries {
   }
 
   /** Inserts an entry into a new node after `left`. */
-  #putAnew(left: number, id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
+  #putInNewNode(
+    left: number,
+    id: StreamId,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): boolean {
     const chain = this.#chain;
     const content = this.#content;
     const { namesBytes } = content;
     const first = NODE_HEADER + namesBytes;
-    const entryBytes = MOST_HEAD_BYTES + end - start - namesBytes + 1;
+    const entryBytes = MAX_HEAD_BYTES + end - start - namesBytes + 1;
     // Use the size of the previous node, which was full.
-    const like = left === 0 ? 0 : Math.min(chain.word(left, END), MOST_NODE_BYTES);
+    const like = left === 0 ? 0 : Math.min(chain.word(left, END), MAX_NODE_BYTES);
     const node = chain.make(this.#anchor, left, id, Math.max(like, first + entryBytes));
     content.writeNames(this.#arena.views[node >>> CHUNK_SHIFT], this.#namesAt(node));
     chain.setWord(node, START, first);
     chain.setWord(node, END, first);
-    chain.setWord(node, EVER, 0);
-    chain.setWord(node, LISTED, content.listedHead);
+    chain.setWord(node, ADDED_COUNT, 0);
+    chain.setWord(node, LISTPACK_BYTES, content.listpackHeadBytes);
     this.#unmark(node);
     return this.#putAt(node, first, id, bytes, start, end);
   }
@@ -496,7 +502,7 @@ export class StreamEntries {
     if (nodeEnd + size > chain.capacity(node)) node = this.#widen(node, nodeEnd + size);
     if (at === nodeEnd) {
       chain.setWord(node, LAST_AT, at);
-      this.#mark(node, at, chain.word(node, EVER));
+      this.#mark(node, at, chain.word(node, ADDED_COUNT));
     } else {
       this.#unmark(node);
       this.#move(node, at, nodeEnd, at + size);
@@ -504,32 +510,32 @@ export class StreamEntries {
     }
     chain.setWord(node, END, nodeEnd + size);
     const count = chain.word(node, COUNT) + 1;
-    const ever = chain.word(node, EVER);
+    const ever = chain.word(node, ADDED_COUNT);
     chain.setWord(node, COUNT, count);
     if (at === nodeEnd || count > ever) {
-      chain.setWord(node, EVER, ever + 1);
-      const listed = content.listedBytes(isSame, msAbove, sequenceAbove);
-      chain.setWord(node, LISTED, chain.word(node, LISTED) + listed);
+      chain.setWord(node, ADDED_COUNT, ever + 1);
+      const listed = content.listpackBytes(isSame, msAbove, sequenceAbove);
+      chain.setWord(node, LISTPACK_BYTES, chain.word(node, LISTPACK_BYTES) + listed);
     }
     const to = this.#arena.bytes[node >>> CHUNK_SHIFT];
     const toView = this.#arena.views[node >>> CHUNK_SHIFT];
-    let place = writeLeb(to, ((node & UNIT_MASK) << 3) + at, rest);
-    to[place++] = (isSame ? SAME : 0) | (isWide ? WIDE : 0);
+    let writeAt = writeLeb(to, ((node & UNIT_MASK) << 3) + at, rest);
+    to[writeAt++] = (isSame ? SAME : 0) | (isWide ? WIDE : 0);
     if (isWide) {
-      id.writeTo(toView, place);
-      place += ID_BYTES;
+      id.writeTo(toView, writeAt);
+      writeAt += ID_BYTES;
     } else {
-      place = writeLeb(to, writeLeb(to, place, ms), sequence);
+      writeAt = writeLeb(to, writeLeb(to, writeAt, ms), sequence);
     }
-    if (isSame) content.writeValues(toView, place);
-    else copyBytes(toView, place, viewOf(bytes), start, end - start);
+    if (isSame) content.writeValues(toView, writeAt);
+    else copyBytes(toView, writeAt, viewOf(bytes), start, end - start);
     this.open(this.#anchor);
     return true;
   }
 
   /** Moves a node to a larger block with spare capacity. */
   #widen(node: number, need: number): number {
-    const full = this.nodeBytes > 0 ? Math.min(this.nodeBytes, MOST_NODE_BYTES) : MOST_NODE_BYTES;
+    const full = this.nodeBytes > 0 ? Math.min(this.nodeBytes, MAX_NODE_BYTES) : MAX_NODE_BYTES;
     const spare = Math.min(need >> 1, Math.max(0, full + NODE_HEADER - need));
     return this.#chain.move(this.#anchor, node, need + spare);
   }
@@ -538,10 +544,10 @@ export class StreamEntries {
   #isFull(node: number): boolean {
     const { nodeEntries, nodeBytes } = this;
     const chain = this.#chain;
-    const most = nodeEntries > 0 ? Math.min(nodeEntries, MOST_NODE_ENTRIES) : MOST_NODE_ENTRIES;
-    if (chain.word(node, EVER) >= most) return true;
-    const mostBytes = nodeBytes > 0 ? Math.min(nodeBytes, MOST_NODE_BYTES) : MOST_NODE_BYTES;
-    return chain.word(node, LISTED) + this.#content.plainBytes >= mostBytes;
+    const most = nodeEntries > 0 ? Math.min(nodeEntries, MAX_NODE_ENTRIES) : MAX_NODE_ENTRIES;
+    if (chain.word(node, ADDED_COUNT) >= most) return true;
+    const mostBytes = nodeBytes > 0 ? Math.min(nodeBytes, MAX_NODE_BYTES) : MAX_NODE_BYTES;
+    return chain.word(node, LISTPACK_BYTES) + this.#content.rawBytes >= mostBytes;
   }
 
   /** Releases the spare capacity of a node that will get no more appends. */

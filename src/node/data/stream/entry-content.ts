@@ -14,10 +14,10 @@ export class EntryContent {
   /** The size of the values alone, after {@link hasNames} returned true. */
   valueBytes = 0;
   /** After {@link measure}: bytes of all fields and values. */
-  plainBytes = 0;
+  rawBytes = 0;
   #fieldCount = 0;
-  #listedNames = 0;
-  #listedValues = 0;
+  #listpackNameBytes = 0;
+  #listpackValueBytes = 0;
   readonly #reader = new LebReader();
   #view: DataView = new DataView(new ArrayBuffer(0));
   #start = 0;
@@ -35,12 +35,12 @@ export class EntryContent {
     reader.at = this.#start;
     const count = reader.read();
     this.#fieldCount = count;
-    this.plainBytes = 0;
-    this.#listedNames = 0;
-    this.#listedValues = 0;
+    this.rawBytes = 0;
+    this.#listpackNameBytes = 0;
+    this.#listpackValueBytes = 0;
     for (let i = 0; i < count; i++) {
-      this.#listedNames += this.#measureNext();
-      this.#listedValues += this.#measureNext();
+      this.#listpackNameBytes += this.#measureNext();
+      this.#listpackValueBytes += this.#measureNext();
     }
   }
 
@@ -49,25 +49,29 @@ export class EntryContent {
     const length = reader.read();
     const start = reader.at;
     reader.at = start + length;
-    this.plainBytes += length;
+    this.rawBytes += length;
     return listpackEntryBytes(reader.bytes, start, reader.at);
   }
 
   /** The size of the header that a Redis node would have if this were its first entry. */
-  get listedHead(): number {
-    const names = listpackIntegerBytes(this.#fieldCount) + this.#listedNames;
+  get listpackHeadBytes(): number {
+    const names = listpackIntegerBytes(this.#fieldCount) + this.#listpackNameBytes;
     // Two counts precede the names, and a terminator follows them.
     return EMPTY_LISTPACK_BYTES + 2 + 2 + names + 2;
   }
 
   /** Returns the bytes that this entry adds to a Redis node. `ms` and `sequence` are relative to the node's key. */
-  listedBytes(hasNames: boolean, ms: number, sequence: number): number {
+  listpackBytes(hasNames: boolean, ms: number, sequence: number): number {
     const count = this.#fieldCount;
     // The first number flags whether the names are shared. The last is the entry's count of listpack elements.
-    const own = 2 + listpackIntegerBytes(ms) + listpackIntegerBytes(sequence) + this.#listedValues;
+    const own =
+      2 + listpackIntegerBytes(ms) + listpackIntegerBytes(sequence) + this.#listpackValueBytes;
     if (hasNames) return own + listpackIntegerBytes(count + 3);
     return (
-      own + listpackIntegerBytes(count) + this.#listedNames + listpackIntegerBytes(count * 2 + 4)
+      own +
+      listpackIntegerBytes(count) +
+      this.#listpackNameBytes +
+      listpackIntegerBytes(count * 2 + 4)
     );
   }
 
@@ -117,26 +121,26 @@ export class EntryContent {
     const count = reader.read();
     const countBytes = reader.at - this.#start;
     copyBytes(to, at, this.#view, this.#start, countBytes);
-    let place = at + countBytes;
+    let writeAt = at + countBytes;
     for (let i = 0; i < count; i++) {
       const from = reader.at;
       reader.skip();
-      copyBytes(to, place, this.#view, from, reader.at - from);
-      place += reader.at - from;
+      copyBytes(to, writeAt, this.#view, from, reader.at - from);
+      writeAt += reader.at - from;
       reader.skip();
     }
   }
 
   writeValues(to: DataView, at: number): void {
     const reader = this.#reader;
-    let place = at;
+    let writeAt = at;
     reader.at = this.#start;
     for (let left = reader.read(); left > 0; left--) {
       reader.skip();
       const from = reader.at;
       reader.skip();
-      copyBytes(to, place, this.#view, from, reader.at - from);
-      place += reader.at - from;
+      copyBytes(to, writeAt, this.#view, from, reader.at - from);
+      writeAt += reader.at - from;
     }
   }
 }

@@ -39,11 +39,11 @@ export const START = 9;
 export const OWN = 10;
 
 /** A chain with more nodes gets a tree. */
-const MOST_WITHOUT_TREE = 8;
+const MAX_WITHOUT_TREE = 8;
 /** The cost of visiting a node, in elements, for slice budgets. */
 const NODE_COST = 8;
 /** This many consecutive nodes span one or two leaves of the tree. */
-const NODES_A_PATH = 64;
+const NODES_PER_PATH = 64;
 
 export class IdChain {
   readonly #arena: Arena;
@@ -131,8 +131,8 @@ export class IdChain {
     this.setWord(node, NEXT, next);
     this.#relink(anchor, node);
     this.setWord(anchor, NODES, this.nodeCount(anchor) + 1);
-    if (this.nodeCount(anchor) > MOST_WITHOUT_TREE && this.word(anchor, TOP) === 0) {
-      this.#plant(anchor);
+    if (this.nodeCount(anchor) > MAX_WITHOUT_TREE && this.word(anchor, TOP) === 0) {
+      this.#buildTree(anchor);
     }
     return node;
   }
@@ -162,7 +162,7 @@ export class IdChain {
     this.#arena.free(node);
     const left = this.nodeCount(anchor) - 1;
     this.setWord(anchor, NODES, left);
-    if (left < 2) this.#fell(anchor);
+    if (left < 2) this.#freeTree(anchor);
   }
 
   /** Moves a node's content, up to its `end`, to a new block of `bytes` bytes. Returns the new block. */
@@ -200,7 +200,7 @@ export class IdChain {
       this.freeSlice(to, Infinity);
       throw error;
     }
-    if (this.nodeCount(to) > MOST_WITHOUT_TREE) this.#plant(to);
+    if (this.nodeCount(to) > MAX_WITHOUT_TREE) this.#buildTree(to);
   }
 
   /**
@@ -209,7 +209,7 @@ export class IdChain {
    */
   freeSlice(anchor: number, most: number): number {
     let left = most;
-    this.#fell(anchor);
+    this.#freeTree(anchor);
     let node = this.first(anchor);
     for (; node !== 0 && left > 0; left -= NODE_COST) {
       const next = this.next(node);
@@ -236,35 +236,35 @@ export class IdChain {
     return Math.round((sum / nodes) * count) + tree;
   }
 
-  /** Moves nodes out of sparse slabs, starting at index `place`. Returns the next index, or 0 at the end. */
-  compactSlice(anchor: number, place: number, mostElements: number): number {
-    const stop = place + Math.max(1, Math.ceil(mostElements / NODE_COST));
-    let at = place;
-    let node = this.#nodeAt(anchor, place);
+  /** Moves nodes out of sparse slabs, starting at index `position`. Returns the next index, or 0 at the end. */
+  compactSlice(anchor: number, position: number, mostElements: number): number {
+    const stop = position + Math.max(1, Math.ceil(mostElements / NODE_COST));
+    let at = position;
+    let node = this.#nodeAt(anchor, position);
     while (node !== 0 && at < stop) {
       if (this.#arena.isSparse(node)) node = this.move(anchor, node, this.word(node, END));
       node = this.next(node);
       at++;
-      if (at % NODES_A_PATH === 0 && node !== 0) this.#nodeAt(anchor, at);
+      if (at % NODES_PER_PATH === 0 && node !== 0) this.#nodeAt(anchor, at);
     }
     return node === 0 ? 0 : at;
   }
 
-  /** Returns the node at zero-based index `place`, and moves the tree nodes on its path out of sparse slabs. */
-  #nodeAt(anchor: number, place: number): number {
-    if (place >= this.nodeCount(anchor)) return 0;
+  /** Returns the node at zero-based index `position`, and moves the tree nodes on its path out of sparse slabs. */
+  #nodeAt(anchor: number, position: number): number {
+    if (position >= this.nodeCount(anchor)) return 0;
     if (this.word(anchor, TOP) !== 0) {
-      this.#tree.seek(anchor, place);
+      this.#tree.seek(anchor, position);
       this.#tree.compactPath(anchor);
       return this.#tree.entry;
     }
     let node = this.first(anchor);
-    for (let i = 0; i < place; i++) node = this.next(node);
+    for (let i = 0; i < position; i++) node = this.next(node);
     return node;
   }
 
   /** Builds the tree over all nodes. If the arena is full, searches stay linear. */
-  #plant(anchor: number): void {
+  #buildTree(anchor: number): void {
     const tree = this.#tree;
     try {
       tree.initialize(anchor);
@@ -274,12 +274,12 @@ export class IdChain {
       }
     } catch (error) {
       if (!(error instanceof ArenaFullError)) throw error;
-      this.#fell(anchor);
+      this.#freeTree(anchor);
     }
   }
 
   /** Frees the tree, if there is one. */
-  #fell(anchor: number): void {
+  #freeTree(anchor: number): void {
     if (this.word(anchor, TOP) !== 0) this.#tree.freeSlice(anchor, Infinity);
   }
 

@@ -8,9 +8,9 @@ const LARGEST_WORD = WORD - 1;
 const BILLION = 1e9;
 const PLUS = 0x2b;
 const MINUS = 0x2d;
-const MOST_DIGITS = 20;
+const MAX_DIGITS = 20;
 /** The maximum length of an id as text: two integers and a hyphen. */
-export const LONGEST_ID_TEXT = 2 * MOST_DIGITS + 1;
+export const LONGEST_ID_TEXT = 2 * MAX_DIGITS + 1;
 
 export class StreamId {
   readonly bytes: Uint8Array = new Uint8Array(16);

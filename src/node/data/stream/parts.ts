@@ -102,9 +102,9 @@ export class StreamPartWriter {
   readonly #owner = new ByteRange();
 
   /** Emits all parts of the open stream. */
-  give(stream: Stream, visit: PartVisitor): void {
+  emit(stream: Stream, visit: PartVisitor): void {
     const { groups, entries } = stream;
-    this.#giveGroups(stream, visit);
+    this.#emitGroups(stream, visit);
     for (let more = groups.goTo(0); more; more = groups.next()) {
       const { pending } = groups;
       for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
@@ -117,15 +117,15 @@ export class StreamPartWriter {
   }
 
   /** Emits all parts except entries and pending entries. */
-  giveHead(stream: Stream, visit: PartVisitor): void {
+  emitHead(stream: Stream, visit: PartVisitor): void {
     visit(this.#ids(stream));
-    this.#giveGroups(stream, visit);
+    this.#emitGroups(stream, visit);
   }
 
   /** Encodes the current pending entry. */
   pending({ groups }: Stream): ByteRange {
     const { id, deliveredAtMs, deliveryCount } = groups.pending;
-    groups.showOwner(this.#owner);
+    groups.readOwnerName(this.#owner);
     return this.#maker.pending(groups.name, this.#owner, id, deliveredAtMs, deliveryCount);
   }
 
@@ -144,7 +144,7 @@ export class StreamPartWriter {
     return this.#maker.ids(lastId, maxDeletedId, entriesAdded);
   }
 
-  #giveGroups({ groups }: Stream, visit: PartVisitor): void {
+  #emitGroups({ groups }: Stream, visit: PartVisitor): void {
     const maker = this.#maker;
     for (let more = groups.goTo(0); more; more = groups.next()) {
       visit(maker.group(groups.name, groups.lastDeliveredId, groups.entriesRead));

@@ -16,7 +16,7 @@ const TIME = 16;
 const DELIVERIES = 24;
 const CONSUMER = 28;
 const FIRST_ENTRIES = 4;
-const MOST_ENTRIES = 126;
+const MAX_ENTRIES = 126;
 /** Two adjacent nodes are merged if they have at most this many entries in total. */
 const MERGED_ENTRIES = 84;
 const FEW_ENTRIES = 32;
@@ -63,14 +63,14 @@ export class PendingEntries {
     this.#node = node;
     if (node === 0) return false;
     this.#at = this.#lowerBound(node, id);
-    return this.#show(consumer);
+    return this.#selectNext(consumer);
   }
 
   /** Moves to the consumer's next entry. */
   next(consumer: number): boolean {
     if (this.#node === 0) return false;
     this.#at += ENTRY_BYTES;
-    return this.#show(consumer);
+    return this.#selectNext(consumer);
   }
 
   /** Moves to the last entry, which must exist. */
@@ -78,7 +78,7 @@ export class PendingEntries {
     const node = this.#chain.last(this.#anchor);
     this.#node = node;
     this.#at = this.#chain.word(node, END) - ENTRY_BYTES;
-    this.#show(ANY_CONSUMER);
+    this.#selectNext(ANY_CONSUMER);
   }
 
   /** Moves to the entry with this id. Returns false if there is none. */
@@ -99,9 +99,9 @@ export class PendingEntries {
     let node = chain.find(anchor, id);
     if (node === 0) node = this.#make(0, id, FIRST_ENTRIES);
     let at = this.#lowerBound(node, id);
-    if (chain.word(node, COUNT) === MOST_ENTRIES) {
+    if (chain.word(node, COUNT) === MAX_ENTRIES) {
       if (at === chain.word(node, END)) {
-        node = this.#make(node, id, MOST_ENTRIES);
+        node = this.#make(node, id, MAX_ENTRIES);
       } else {
         const right = this.#split(node);
         if (!chain.isBelow(id, right)) node = right;
@@ -166,11 +166,11 @@ export class PendingEntries {
   /** Moves the second half of a node to a new one. */
   #split(node: number): number {
     const chain = this.#chain;
-    const half = MOST_ENTRIES >> 1;
+    const half = MAX_ENTRIES >> 1;
     const from = chain.word(node, START) + half * ENTRY_BYTES;
     const end = chain.word(node, END);
     this.id.readFrom(this.#arena.views[node >>> CHUNK_SHIFT], ((node & UNIT_MASK) << 3) + from);
-    const right = this.#make(node, this.id, MOST_ENTRIES);
+    const right = this.#make(node, this.id, MAX_ENTRIES);
     this.#append(node, from, end, right);
     chain.setWord(node, END, from);
     chain.setWord(node, COUNT, half);
@@ -225,7 +225,7 @@ export class PendingEntries {
     const count = chain.word(node, COUNT);
     const capacity = chain.capacity(node);
     if (NODE_HEADER + (count + 1) * ENTRY_BYTES <= capacity) return node;
-    const entries = Math.min(MOST_ENTRIES, (count + 1) * 2);
+    const entries = Math.min(MAX_ENTRIES, (count + 1) * 2);
     return chain.move(this.#anchor, node, NODE_HEADER + entries * ENTRY_BYTES);
   }
 
@@ -234,10 +234,10 @@ export class PendingEntries {
     const chain = this.#chain;
     const start = chain.word(node, START);
     const end = chain.word(node, END);
-    const hasRoomAfter = end + ENTRY_BYTES <= chain.capacity(node);
-    const hasRoomBefore = start >= NODE_HEADER + ENTRY_BYTES;
-    if (hasRoomBefore && (!hasRoomAfter || at - start < end - at)) {
-      if (at === end && !hasRoomAfter) {
+    const hasSpaceAfter = end + ENTRY_BYTES <= chain.capacity(node);
+    const hasSpaceBefore = start >= NODE_HEADER + ENTRY_BYTES;
+    if (hasSpaceBefore && (!hasSpaceAfter || at - start < end - at)) {
+      if (at === end && !hasSpaceAfter) {
         this.#toFront(node);
         const moved = chain.word(node, END);
         chain.setWord(node, END, moved + ENTRY_BYTES);
@@ -282,7 +282,7 @@ export class PendingEntries {
   }
 
   /** Selects the consumer's first entry at or after the current position. */
-  #show(consumer: number): boolean {
+  #selectNext(consumer: number): boolean {
     const chain = this.#chain;
     let node = this.#node;
     let at = this.#at;

@@ -13,30 +13,34 @@ export function radixNodeCount(arena: Arena, chain: IdChain, anchor: number): nu
   if (node === 0) return 1;
   let count = 0;
   // The depths of the branch points on the path to the current key, from the common prefixes of adjacent keys.
-  const places: number[] = [];
+  const branchDepths: number[] = [];
   for (let next = chain.next(node); next !== 0; next = chain.next(node)) {
     const shared = sharedBytes(arena, node, next);
-    count += 1 + stretch(Math.max(places.at(-1) ?? -1, shared), KEY_BYTES);
-    count += leaveUntil(places, shared);
-    if (places.at(-1) !== shared) places.push(shared);
+    count += 1 + runNodeCount(Math.max(branchDepths.at(-1) ?? -1, shared), KEY_BYTES);
+    count += popDeeperThan(branchDepths, shared);
+    if (branchDepths.at(-1) !== shared) branchDepths.push(shared);
     node = next;
   }
-  count += 1 + stretch(places.at(-1) ?? -1, KEY_BYTES);
-  return count + leaveUntil(places, -1);
+  count += 1 + runNodeCount(branchDepths.at(-1) ?? -1, KEY_BYTES);
+  return count + popDeeperThan(branchDepths, -1);
 }
 
 /** Pops the branch points deeper than `shared`. Returns the number of tree nodes for them and the runs before them. */
-function leaveUntil(places: number[], shared: number): number {
+function popDeeperThan(branchDepths: number[], shared: number): number {
   let count = 0;
-  for (let place = places.at(-1); place !== undefined && place > shared; place = places.at(-1)) {
-    places.pop();
-    count += 1 + stretch(Math.max(places.at(-1) ?? -1, shared), place);
+  for (
+    let depth = branchDepths.at(-1);
+    depth !== undefined && depth > shared;
+    depth = branchDepths.at(-1)
+  ) {
+    branchDepths.pop();
+    count += 1 + runNodeCount(Math.max(branchDepths.at(-1) ?? -1, shared), depth);
   }
   return count;
 }
 
 /** Returns 1 if the run between two depths needs its own node. Depth -1 is before the first byte. */
-function stretch(from: number, to: number): number {
+function runNodeCount(from: number, to: number): number {
   return to - from > 1 ? 1 : 0;
 }
 

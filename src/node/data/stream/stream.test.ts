@@ -259,7 +259,7 @@ test('pending entries stay sorted and correctly counted for the group and each c
         groups.createConsumer(bytes, 0, bytes.length, step);
         names.add(consumer);
       }
-      if (groups.pending.find(idAt(id))) groups.takeOver(step, step % 7);
+      if (groups.pending.find(idAt(id))) groups.claimPending(step, step % 7);
       else groups.addPending(idAt(id), step, step % 7);
       model.set(id, { consumer, at: step, count: step % 7 });
     };
@@ -273,7 +273,7 @@ test('pending entries stay sorted and correctly counted for the group and each c
       const number = groups.consumerNumber;
       let more = groups.seekPending(idOf('0-0'), consumer !== null);
       for (; more; more = pending.next(number)) {
-        groups.showOwner(owner);
+        groups.readOwnerName(owner);
         const { deliveredAtMs: at, deliveryCount: count } = pending;
         found.push([numberOf(pending.id), { consumer: shown(owner), at, count }]);
       }
@@ -392,7 +392,7 @@ function pendingOf({ stream, root }: Checked): string {
       out.push(shown(groups.consumerName), String(groups.consumerPendingCount));
     }
     for (let is = groups.seekPending(idOf('0-0'), false); is; is = pending.next(-1)) {
-      groups.showOwner(groups.consumerName);
+      groups.readOwnerName(groups.consumerName);
       out.push(`${pending.id.toString()} ${shown(groups.consumerName)}`);
     }
   }

@@ -23,9 +23,9 @@ const LENGTH = 16;
 const ROOT_BYTES = 72;
 
 /** A stream is small if its entries are in one node and total at most this size without shared names. */
-const MOST_SMALL_BYTES = 6 * 1024;
+const MAX_SMALL_BYTES = 6 * 1024;
 /** MEMORY USAGE samples this many nodes and extrapolates. */
-const MOST_SAMPLED = 256;
+const MAX_SAMPLED = 256;
 /** A compaction cursor is part * PART + position. Part 0 is the entries, and each further part is a group. */
 const PART = 2 ** 32;
 
@@ -131,7 +131,7 @@ export class Stream {
     return (
       chain.word(root, GROUPS) === 0 &&
       chain.nodeCount(root) <= 1 &&
-      this.entries.fullBytes(root) <= MOST_SMALL_BYTES
+      this.entries.fullBytes(root) <= MAX_SMALL_BYTES
     );
   }
 
@@ -162,7 +162,7 @@ export class Stream {
   }
 
   memoryBytes(root: number): number {
-    const entries = this.#chain.memoryBytes(root, MOST_SAMPLED);
+    const entries = this.#chain.memoryBytes(root, MAX_SAMPLED);
     return this.#arena.capacity(root) + entries + this.groups.memoryBytes(root);
   }
 
@@ -185,13 +185,13 @@ export class Stream {
     if (cursor === 0 && this.#arena.isSparse(this.root)) this.#moveRoot();
     const { root } = this;
     const part = Math.floor(cursor / PART);
-    const place = cursor % PART;
+    const position = cursor % PART;
     const groups = this.groups.countIn(root);
     if (part > groups) return 0;
     const next =
       part === 0
-        ? this.#chain.compactSlice(root, place, most)
-        : this.groups.compactSlice(root, part - 1, place, most);
+        ? this.#chain.compactSlice(root, position, most)
+        : this.groups.compactSlice(root, part - 1, position, most);
     if (next !== 0) return part * PART + next;
     return part === groups ? 0 : (part + 1) * PART;
   }

@@ -25,7 +25,7 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { CHUNK_BYTES, type ValueType } from '#node/keyspace/record.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
+import type { ElementVisitor } from '#node/keyspace/types/element-visitor.ts';
 
 /** The pseudo-type of a function library. */
 export const LIBRARY = 128;
@@ -53,19 +53,19 @@ const HASH_RANGE = 2 ** 32;
 /** The state of the hash, or a sum of hashes. */
 export type DigestWords = Int32Array;
 
-/** The saved hash state after a key. See {@link ContentDigest.goTo}. */
-export interface DigestPlace {
+/** The saved hash state after a key. See {@link ContentDigest.resumeKey}. */
+export interface DigestKeyState {
   h1: number;
   h2: number;
   h3: number;
   h4: number;
 }
 
-export function newPlace(): DigestPlace {
+export function newKeyState(): DigestKeyState {
   return { h1: 0, h2: 0, h3: 0, h4: 0 };
 }
 
-export class ContentDigest implements ElementTaker {
+export class ContentDigest implements ElementVisitor {
   /** XOR of all that was added. */
   readonly sum: DigestWords = new Int32Array(4);
   /** The hash state after the record's type, expiry and key. */
@@ -102,8 +102,8 @@ export class ContentDigest implements ElementTaker {
     copyWords(state, this.#prefix);
   }
 
-  /** Saves the state that {@link begin} computed, for {@link goTo}. */
-  keepPlace(into: DigestPlace): void {
+  /** Saves the state that {@link begin} computed, for {@link resumeKey}. */
+  saveKeyState(into: DigestKeyState): void {
     const prefix = this.#prefix;
     into.h1 = prefix[0];
     into.h2 = prefix[1];
@@ -112,7 +112,7 @@ export class ContentDigest implements ElementTaker {
   }
 
   /** Like {@link begin}, but resumes a key from its saved state. */
-  goTo({ h1, h2, h3, h4 }: DigestPlace): void {
+  resumeKey({ h1, h2, h3, h4 }: DigestKeyState): void {
     const prefix = this.#prefix;
     prefix[0] = h1;
     prefix[1] = h2;

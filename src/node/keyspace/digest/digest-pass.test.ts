@@ -12,7 +12,7 @@ const ELEMENTS = 2100;
 const STEP_BYTES = 16_000;
 
 /** Returns the digest of a fresh copy of the keyspace, which has nothing cached. */
-function digestAnew({ keyspace }: Driver): string {
+function uncachedDigest({ keyspace }: Driver): string {
   const out = new ByteWriter();
   keyspace.copySlots(...ALL, out).step(Infinity);
   const other = new Driver('replica', [3, 4]).keyspace;
@@ -21,7 +21,7 @@ function digestAnew({ keyspace }: Driver): string {
 }
 
 function stepsOfPass({ keyspace }: Driver, between?: (step: number) => void): number {
-  const pass = keyspace.digestAhead(...ALL);
+  const pass = keyspace.startDigestPass(...ALL);
   let steps = 1;
   for (; !pass.step(STEP_BYTES); steps++) between?.(steps);
   return steps;
@@ -36,7 +36,7 @@ test.each(LARGE_TYPES)(
       10,
     );
     expect(stepsOfPass(driver)).toBe(1);
-    expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+    expect(driver.keyspace.digestOf(...ALL)).toBe(uncachedDigest(driver));
   },
 );
 
@@ -45,7 +45,7 @@ test('changing a large value invalidates its cached digest', () => {
   makeLarge(driver, 'large', 'hash', ELEMENTS);
   stepsOfPass(driver);
   driver.hashSet('large', 'e0', 'other');
-  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+  expect(driver.keyspace.digestOf(...ALL)).toBe(uncachedDigest(driver));
 });
 
 test('a pass ends even if the value that it digests keeps changing', () => {
@@ -56,7 +56,7 @@ test('a pass ends even if the value that it digests keeps changing', () => {
     expect(step).toBeLessThan(20);
     driver.hashSet('large', `e${step}`, 'other');
   });
-  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+  expect(driver.keyspace.digestOf(...ALL)).toBe(uncachedDigest(driver));
 });
 
 test('an undo that replaces a value invalidates its cached digest', () => {
@@ -84,10 +84,10 @@ test.each([1, 2])('a precomputed digest matches the current keys (seed %i)', (se
     stepsOfPass(driver, () => {
       if (random.chance(0.05)) changes.change();
       if (!random.chance(0.01)) return;
-      expect(keyspace.digest()).toBe(digestAnew(driver));
+      expect(keyspace.digest()).toBe(uncachedDigest(driver));
     });
     for (let left = random.below(4); left > 0; left--) changes.change();
     const digest = keyspace.digestOf(...ALL);
-    expect({ round, digest }).toEqual({ round, digest: digestAnew(driver) });
+    expect({ round, digest }).toEqual({ round, digest: uncachedDigest(driver) });
   }
 });

@@ -20,7 +20,7 @@ const FOUND_AT_ONCE = 64;
 /** The cost that is charged for a packed collection. */
 const PACKED_BYTES = 2048;
 /** A value's digest is cached only if computing it cost at least this many bytes. */
-const KEPT_FROM_BYTES = 256 * 1024;
+const MIN_CACHED_BYTES = 256 * 1024;
 
 /** Keeps the results of a pass; implemented by `Digest`. */
 interface DigestCache {
@@ -94,7 +94,7 @@ export class DigestPass {
       return;
     }
     this.#content.begin(type, reader.expiresAtMs, key);
-    DECLARATIONS[type].give(reader, this.#content);
+    DECLARATIONS[type].visitElements(reader, this.#content);
     this.#leftBytes -= type === TYPE_STRING ? reader.value.length : PACKED_BYTES;
   };
 
@@ -108,15 +108,15 @@ export class DigestPass {
       const value = digest.ofValue(store.slot, store.hash, name);
       // If the key changed since the last step, `value` is a different object.
       this.#value ??= value;
-      if (value === this.#value && !this.#goOn(value)) return;
-      if (value.bytes < KEPT_FROM_BYTES) digest.forgetValue(store.slot, store.hash);
+      if (value === this.#value && !this.#continueValue(value)) return;
+      if (value.bytes < MIN_CACHED_BYTES) digest.forgetValue(store.slot, store.hash);
     }
     this.#large.pop();
     this.#value = null;
   }
 
   /** Digests more of the value. Returns true when all of it is added. */
-  #goOn(value: ValueDigest): boolean {
+  #continueValue(value: ValueDigest): boolean {
     const { bytes } = value;
     if (!value.isDone) value.step(this.#store.reader, this.#leftBytes);
     this.#leftBytes -= value.bytes - bytes;

@@ -16,7 +16,7 @@ import { ValueDigest } from './value-digest.ts';
 const WORDS = 4;
 const CHANGED = 1;
 /** A pass is digesting the slot. A change in the meantime overwrites this with {@link CHANGED}. */
-const UNDER_WAY = 2;
+const IN_PROGRESS = 2;
 
 /** The part of the store that the digest uses. */
 interface DigestStore extends DigestPassStore {
@@ -65,7 +65,7 @@ export class Digest {
   /** 32 lower-case hexadecimal digits; all zero for an empty keyspace. */
   text(): string {
     const dirty = this.#dirty;
-    for (const mark of [CHANGED, UNDER_WAY]) {
+    for (const mark of [CHANGED, IN_PROGRESS]) {
       for (let slot = dirty.indexOf(mark); slot >= 0; slot = dirty.indexOf(mark, slot + 1)) {
         this.#digestSlot(slot);
       }
@@ -87,13 +87,13 @@ export class Digest {
   /** Called when a pass reaches a slot. Returns false if the slot is clean. */
   beginSlot(slot: number): boolean {
     if (this.#dirty[slot] === 0) return false;
-    this.#dirty[slot] = UNDER_WAY;
+    this.#dirty[slot] = IN_PROGRESS;
     return true;
   }
 
   /** Caches the result of the pass, unless the slot changed in the meantime. */
   endSlot(slot: number, content: ContentDigest): void {
-    if (this.#dirty[slot] === UNDER_WAY) this.#keep(slot, content);
+    if (this.#dirty[slot] === IN_PROGRESS) this.#keep(slot, content);
   }
 
   /** Returns the partial or complete digest of a large value, creating it if none is cached. */
@@ -124,7 +124,7 @@ export class Digest {
     const { index, reader } = this.#store;
     reader.read(record, index.heap);
     content.begin(reader.type, reader.expiresAtMs, reader.key);
-    DECLARATIONS[reader.type].give(reader, content);
+    DECLARATIONS[reader.type].visitElements(reader, content);
   }
 
   #keep(slot: number, content: ContentDigest): void {

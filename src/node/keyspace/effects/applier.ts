@@ -19,7 +19,7 @@ import { stringType } from '#node/keyspace/types/string/declaration.ts';
 import { applySet } from '#node/keyspace/types/string/effects.ts';
 import { EffectCheck } from './check.ts';
 import { EFFECT, type EffectOp, skipOperands, UNDO } from './effects.ts';
-import { EffectsAhead } from './prefetch.ts';
+import { EffectPrefetcher } from './prefetch.ts';
 
 const NOTHING = new Uint8Array(0);
 const EFFECT_NAMES = new Map<number, string>(
@@ -32,7 +32,7 @@ export class EffectApplier {
   readonly #store: Store;
   readonly #owners: readonly (EffectOwner | null)[];
   readonly #strings: Strings;
-  readonly #ahead: EffectsAhead;
+  readonly #prefetcher: EffectPrefetcher;
   readonly #check: EffectCheck;
   #reader = new ByteReader(NOTHING);
   #bytes: Uint8Array = NOTHING;
@@ -43,7 +43,7 @@ export class EffectApplier {
     this.#store = store;
     this.#owners = types.owners;
     this.#strings = types.apiOf(stringType);
-    this.#ahead = new EffectsAhead(store);
+    this.#prefetcher = new EffectPrefetcher(store);
     this.#check = new EffectCheck(store);
   }
 
@@ -54,7 +54,7 @@ export class EffectApplier {
     let completeTo = start;
     try {
       while (reader.left > 0) {
-        if (reader.at >= completeTo) completeTo = this.#ahead.read(bytes, reader.at, end);
+        if (reader.at >= completeTo) completeTo = this.#prefetcher.read(bytes, reader.at, end);
         if (reader.at >= completeTo) throw new TruncatedError(MALFORMED);
         this.#applyChecked(reader.uint8() as EffectOp);
       }
@@ -63,7 +63,7 @@ export class EffectApplier {
       if (!(error instanceof TruncatedError)) throw error;
       this.#store.conflicts.report(null, MALFORMED);
     } finally {
-      this.#store.ahead.forget();
+      this.#store.prefetcher.forget();
     }
   }
 

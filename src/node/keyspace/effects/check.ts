@@ -5,7 +5,7 @@
  * Effects that merely find nothing to change, such as the removal of a missing field, are detected by the applier.
  */
 import type { ByteReader } from '#base/bytes.ts';
-import { DATABASE_COUNT, PLACES_TABLE } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT, DATABASE_MAP_TABLE } from '#node/keyspace/databases.ts';
 import { STRING_RAW, TYPE_NAMES } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { readsFinite } from '#node/keyspace/types/effect-handler.ts';
@@ -33,7 +33,7 @@ export class EffectCheck {
   ofSet(reader: ByteReader, keyStart: number, keyEnd: number): string | null {
     const store = this.#store;
     store.locate(reader.bytes, keyStart, keyEnd);
-    const fits = store.slot === PLACES_TABLE ? isDatabaseOrder(reader) : setFits(reader);
+    const fits = store.slot === DATABASE_MAP_TABLE ? isDatabaseMap(reader) : setFits(reader);
     reader.at = keyEnd;
     return fits ? null : OUT_OF_RANGE;
   }
@@ -54,7 +54,7 @@ export class EffectCheck {
       const found = store.records.typeOf(record);
       if (found !== type) return `the key holds a ${TYPE_NAMES[found]}`;
     }
-    const fits = store.slot !== PLACES_TABLE && handler.fits(op, reader, record);
+    const fits = store.slot !== DATABASE_MAP_TABLE && handler.fits(op, reader, record);
     reader.at = keyEnd;
     return fits ? null : OUT_OF_RANGE;
   }
@@ -64,7 +64,7 @@ export class EffectCheck {
     const store = this.#store;
     const record = store.locate(reader.bytes, keyStart, keyEnd);
     if (record === 0) return NO_KEY;
-    const fits = store.slot !== PLACES_TABLE && this.#operandsFit(op, reader, record);
+    const fits = store.slot !== DATABASE_MAP_TABLE && this.#operandsFit(op, reader, record);
     reader.at = keyEnd;
     return fits ? null : OUT_OF_RANGE;
   }
@@ -79,7 +79,9 @@ export class EffectCheck {
   #isOtherKey(reader: ByteReader, source: number): boolean {
     const start = reader.skipShortBlock();
     const store = this.#store;
-    return store.locate(reader.bytes, start, reader.at) !== source && store.slot !== PLACES_TABLE;
+    return (
+      store.locate(reader.bytes, start, reader.at) !== source && store.slot !== DATABASE_MAP_TABLE
+    );
   }
 }
 
@@ -87,10 +89,12 @@ export class EffectCheck {
  * True if the operands of a `set` are a valid database map (keyspace/database-map.ts): a permutation, without an
  * expiry.
  */
-function isDatabaseOrder(reader: ByteReader): boolean {
+function isDatabaseMap(reader: ByteReader): boolean {
   if (reader.uint8() !== STRING_RAW << 1) return false;
   const start = reader.skipShortBlock();
-  const places = reader.bytes.subarray(start, reader.at);
-  if (places.length !== DATABASE_COUNT) return false;
-  return places.every((place, at) => place < DATABASE_COUNT && places.indexOf(place) === at);
+  const physicalDbs = reader.bytes.subarray(start, reader.at);
+  if (physicalDbs.length !== DATABASE_COUNT) return false;
+  return physicalDbs.every(
+    (physicalDb, at) => physicalDb < DATABASE_COUNT && physicalDbs.indexOf(physicalDb) === at,
+  );
 }

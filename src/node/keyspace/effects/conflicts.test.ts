@@ -57,7 +57,7 @@ test('stray keys in unowned slots are dropped when the shard imports those slots
   const arriving = effectsOf(['SET {a}real 3']);
   const slot = slotOfKey(fromLatin1('a'), 0, 1);
   driver.keyspace.staged.apply(arriving, 0, arriving.length);
-  driver.keyspace.staged.take(slot, slot);
+  driver.keyspace.staged.adopt(slot, slot);
   expect([...driver.describeAll().keys()].sort()).toEqual(['b', '{a}real']);
   expect(conflicts).toHaveLength(1);
 });

@@ -4,12 +4,12 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
+import type { ElementVisitor } from '#node/keyspace/types/element-visitor.ts';
 import { EFFECT, type EffectWriter } from './effects.ts';
 
 const WRONG_FORM = 'a value is recorded in the element form of its type';
 
-export abstract class ElementRecorder implements ElementTaker {
+export abstract class ElementRecorder implements ElementVisitor {
   protected readonly recorder: EffectWriter;
   protected readonly key = new ByteRange();
   protected encoding = 0;

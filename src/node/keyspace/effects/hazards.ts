@@ -52,11 +52,11 @@ class HazardTable {
     return at;
   }
 
-  raise(hash: number, index: number): void {
+  raise(hash: number, batch: number): void {
     const at = this.slotOf(hash);
     const { slots } = this;
-    slots[at + 1] = index;
-    this.newest = index;
+    slots[at + 1] = batch;
+    this.newest = batch;
     if (slots[at + 2] === this.generation) return;
     slots[at] = hash;
     slots[at + 2] = this.generation;
@@ -64,7 +64,7 @@ class HazardTable {
   }
 
   /** Calls `visit` for each hazard. */
-  forEach(visit: (hash: number, index: number) => void): void {
+  forEach(visit: (hash: number, batch: number) => void): void {
     const { slots, generation } = this;
     for (let at = 0; at < slots.length; at += 3) {
       if (slots[at + 2] === generation) visit(slots[at], slots[at + 1]);
@@ -88,7 +88,7 @@ class HazardTable {
 
 export class Hazards {
   /** The last committed batch. Hazards at or below it have ended. */
-  committedIndex = 0;
+  committedBatch = 0;
   #young = new HazardTable();
   #old = new HazardTable();
   #newest = 0;
@@ -98,17 +98,17 @@ export class Hazards {
 
   /** Returns the batch that a reader of the key with this hash must wait for, or 0. Ignores slot hazards. */
   ofKey(hash: number): number {
-    if (this.#newest <= this.committedIndex) return 0;
+    if (this.#newest <= this.committedBatch) return 0;
     return this.#find(hash);
   }
 
   #find(hash: number): number {
-    const committed = this.committedIndex | 0;
+    const committed = this.committedBatch | 0;
     let ahead = 0;
     if (this.#young.used > 0) ahead = this.#aheadIn(this.#young, hash, committed);
     if (ahead <= 0 && this.#old.used > 0) ahead = this.#aheadIn(this.#old, hash, committed);
-    const index = ahead > 0 ? this.committedIndex + ahead : 0;
-    return this.#all > this.committedIndex && this.#all > index ? this.#all : index;
+    const batch = ahead > 0 ? this.committedBatch + ahead : 0;
+    return this.#all > this.committedBatch && this.#all > batch ? this.#all : batch;
   }
 
   /** Returns how far the hazard's batch is ahead of the committed one; 0 or less if there is no hazard. */
@@ -124,51 +124,51 @@ export class Hazards {
   }
 
   ofSlot(slot: number): number {
-    const index = this.#slots.get(slot) ?? 0;
-    return index > this.committedIndex ? index : 0;
+    const batch = this.#slots.get(slot) ?? 0;
+    return batch > this.committedBatch ? batch : 0;
   }
 
-  /** Records that the key with this hash has an effect in batch `index`. Batch numbers never decrease. */
-  raise(hash: number, index: number): void {
-    if (index !== this.#newest) this.#note(index);
-    this.#young.raise(hash, index | 0);
+  /** Records that the key with this hash has an effect in batch `batch`. Batch numbers never decrease. */
+  raise(hash: number, batch: number): void {
+    if (batch !== this.#newest) this.#note(batch);
+    this.#young.raise(hash, batch | 0);
   }
 
-  raiseAll(index: number): void {
-    this.#note(index);
-    this.#all = index;
+  raiseAll(batch: number): void {
+    this.#note(batch);
+    this.#all = batch;
   }
 
-  raiseSlot(slot: number, index: number): void {
-    this.#note(index);
-    this.#slots.set(slot, index);
+  raiseSlot(slot: number, batch: number): void {
+    this.#note(batch);
+    this.#slots.set(slot, batch);
   }
 
-  /** Ends the hazards of all batches up to and including `index`. */
-  committed(index: number): void {
-    if (index <= this.committedIndex) return;
-    this.committedIndex = index;
-    this.#turn();
+  /** Ends the hazards of all batches up to and including `batch`. */
+  committed(batch: number): void {
+    if (batch <= this.committedBatch) return;
+    this.committedBatch = batch;
+    this.#swapTables();
     if (this.#slots.size === 0) return;
-    for (const [slot, raised] of this.#slots) if (raised <= index) this.#slots.delete(slot);
+    for (const [slot, raised] of this.#slots) if (raised <= batch) this.#slots.delete(slot);
   }
 
-  /** Removes the hazards of the batches after `index`, which were undone. */
-  undone(index: number): void {
-    if (this.#newest <= index) return;
+  /** Removes the hazards of the batches after `batch`, which were undone. */
+  undone(batch: number): void {
+    if (this.#newest <= batch) return;
     const rest = new HazardTable();
     const keep = (hash: number, raised: number): void => {
-      if (((raised - (index | 0)) | 0) <= 0) rest.raise(hash, raised);
+      if (((raised - (batch | 0)) | 0) <= 0) rest.raise(hash, raised);
     };
     this.#old.forEach(keep);
     this.#young.forEach(keep);
     this.#young = rest;
     this.#old = new HazardTable();
-    this.#newest = index;
+    this.#newest = batch;
     // The newest remaining batch is unknown. Use an upper bound, so that the table is not emptied too early.
-    rest.newest = index | 0;
-    if (this.#all > index) this.#all = 0;
-    for (const [slot, raised] of this.#slots) if (raised > index) this.#slots.delete(slot);
+    rest.newest = batch | 0;
+    if (this.#all > batch) this.#all = 0;
+    for (const [slot, raised] of this.#slots) if (raised > batch) this.#slots.delete(slot);
   }
 
   /** Removes all hazards, after their changes were discarded. */
@@ -180,17 +180,17 @@ export class Hazards {
     this.#slots.clear();
   }
 
-  #note(index: number): void {
-    invariant(index > this.committedIndex, 'an effect is recorded before its batch is committed');
-    invariant(index >= this.#newest, 'batches are filled in order');
-    this.#newest = index;
-    this.#turn();
+  #note(batch: number): void {
+    invariant(batch > this.committedBatch, 'an effect is recorded before its batch is committed');
+    invariant(batch >= this.#newest, 'batches are filled in order');
+    this.#newest = batch;
+    this.#swapTables();
   }
 
   /** Swaps the tables if all hazards in the old one have ended. */
-  #turn(): void {
+  #swapTables(): void {
     const old = this.#old;
-    if (old.used > 0 && ((old.newest - (this.committedIndex | 0)) | 0) > 0) return;
+    if (old.used > 0 && ((old.newest - (this.committedBatch | 0)) | 0) > 0) return;
     if (this.#young.used === 0) return;
     old.empty();
     this.#old = this.#young;

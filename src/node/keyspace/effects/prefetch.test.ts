@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import { EffectsAhead } from './prefetch.ts';
+import { EffectPrefetcher } from './prefetch.ts';
 import { Store } from '#node/keyspace/store.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
@@ -9,7 +9,7 @@ import { Watches } from '#node/keyspace/watches.ts';
 test('prefetching steps correctly over effects of every kind', () => {
   const driver = new Driver('primary');
   const changes = new RandomChanges(driver, new Prng(5), { keys: 30, elements: 40, drops: true });
-  const ahead = new EffectsAhead(new Store([1, 2], new Watches()));
+  const ahead = new EffectPrefetcher(new Store([1, 2], new Watches()));
   for (let round = 0; round < 500; round++) {
     for (let step = 0; step < 20; step++) changes.change();
     driver.keyspace.nowMs += 20;

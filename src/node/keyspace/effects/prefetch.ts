@@ -3,13 +3,13 @@
  * the key of each effect and skips the operands.
  */
 import { LebReader } from '#base/leb.ts';
-import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
+import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { EFFECT, isEffect, skipOperands } from './effects.ts';
 
-type PrefetchStore = Pick<Store, 'ahead' | 'index'>;
+type PrefetchStore = Pick<Store, 'prefetcher' | 'index'>;
 
-export class EffectsAhead {
+export class EffectPrefetcher {
   readonly #store: PrefetchStore;
   readonly #reader = new LebReader();
 
@@ -22,13 +22,13 @@ export class EffectsAhead {
    * effect that is unknown or truncated, so all effects up to the returned position are complete.
    */
   read(bytes: Uint8Array, at: number, end: number): number {
-    const { ahead, index } = this.#store;
+    const { prefetcher, index } = this.#store;
     const reader = this.#reader;
     reader.bytes = bytes;
     reader.at = at;
-    ahead.begin(bytes);
+    prefetcher.begin(bytes);
     let completeTo = at;
-    for (let left = MOST_KEYS_AHEAD; left > 0 && reader.at < end; left--) {
+    for (let left = MAX_PREFETCH_KEYS; left > 0 && reader.at < end; left--) {
       const op = bytes[reader.at++];
       if (!isEffect(op)) break;
       const length = op === EFFECT.flushAll ? 0 : reader.read();
@@ -40,10 +40,10 @@ export class EffectsAhead {
       }
       // The negated comparison also catches NaN.
       if (!(reader.at <= end)) break;
-      if (hasKey) ahead.add(index, start, start + length);
+      if (hasKey) prefetcher.add(index, start, start + length);
       completeTo = reader.at;
     }
-    ahead.read();
+    prefetcher.read();
     return completeTo;
   }
 }

@@ -4,7 +4,10 @@
  */
 import type { Store } from '#node/keyspace/store.ts';
 
-type SavepointStore = Pick<Store, 'effects' | 'forget' | 'recording' | 'undo' | 'walk' | 'watches'>;
+type SavepointStore = Pick<
+  Store,
+  'effects' | 'forget' | 'recording' | 'undo' | 'snapshotScan' | 'watches'
+>;
 
 export class Savepoint {
   readonly #store: SavepointStore;
@@ -33,7 +36,7 @@ export class Savepoint {
   }
 
   /** False if the changes since the savepoint were too large to record for undo. */
-  get reachable(): boolean {
+  get canRollBack(): boolean {
     return this.#store.undo.possible;
   }
 
@@ -41,16 +44,16 @@ export class Savepoint {
    * Rolls back to the savepoint and returns true if anything had changed. Hazards and the unit's awaited batch remain,
    * so the open batch must be logged even if it is now empty.
    */
-  goBack(): boolean {
+  rollBack(): boolean {
     const store = this.#store;
     if (store.effects.length === this.#effectBytes) return false;
-    store.walk.abandon();
+    store.snapshotScan.abandon();
     store.recording = false;
     store.undo.takeMarked(this.#undoRow);
     store.recording = true;
     store.effects.length = this.#effectBytes;
     store.forget();
-    store.watches.goBack();
+    store.watches.rollBack();
     return true;
   }
 }

@@ -18,15 +18,15 @@ import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import { EffectWriter, UNDO } from './effects.ts';
 
 /** A value longer than this is not copied into a row. */
-export const MOST_COPIED_BYTES = 4096;
+export const MAX_COPIED_BYTES = 4096;
 /** Limit on the rows of all uncommitted batches together. */
-const MOST_ROW_BYTES = 64 * 1024 * 1024;
+const MAX_ROW_BYTES = 64 * 1024 * 1024;
 const LENGTH_BYTES = 4;
 /** Committed rows are removed from the buffer once they take at least this many bytes. */
 const COMPACTED_BYTES = 64 * 1024;
 
 /** A larger array of kept records is released when it becomes empty. */
-const MOST_IDLE_RECORDS = 1 << 20;
+const MAX_IDLE_RECORDS = 1 << 20;
 
 /** Keys that were dropped together: the whole key index (FLUSHALL), or the tables of a slot or a database. */
 export interface DroppedPart {
@@ -53,7 +53,7 @@ export interface KeptReceiver {
 }
 
 /** Receives a row, without its length suffix, as bytes[start, end). */
-type RowTaker = (bytes: Uint8Array, start: number, end: number) => void;
+type RowVisitor = (bytes: Uint8Array, start: number, end: number) => void;
 
 interface Batch {
   number: number;
@@ -134,12 +134,12 @@ export class UndoLog {
   }
 
   bytes(source: Uint8Array, start: number, end: number): void {
-    if (end - start > MOST_COPIED_BYTES) this.#tooLong = true;
+    if (end - start > MAX_COPIED_BYTES) this.#tooLong = true;
     else this.#encoder.bytes(source, start, end);
   }
 
   view(source: DataView, start: number, end: number): void {
-    if (end - start > MOST_COPIED_BYTES) this.#tooLong = true;
+    if (end - start > MAX_COPIED_BYTES) this.#tooLong = true;
     else this.#encoder.view(source, start, end);
   }
 
@@ -161,8 +161,8 @@ export class UndoLog {
 
   end(): void {
     const writer = this.#writer;
-    if (this.#tooLong || writer.length > MOST_ROW_BYTES) {
-      this.giveUp();
+    if (this.#tooLong || writer.length > MAX_ROW_BYTES) {
+      this.markNotUndoable();
       return;
     }
     writer.uint32(writer.length - this.#rowStart);
@@ -176,7 +176,7 @@ export class UndoLog {
     this.#writer.uint8(UNDO.restore);
     this.#writer.uint32(record >>> 0);
     this.#writer.float64(expiresAtMs);
-    if (this.#keptEnd === this.#kept.length) this.#makeRoom();
+    if (this.#keptEnd === this.#kept.length) this.#growKept();
     this.#keptBytes[this.#keptEnd + 1] = this.#keptBytes[this.#keptEnd] + bytes;
     this.#kept[this.#keptEnd++] = record;
     this.end();
@@ -193,7 +193,7 @@ export class UndoLog {
   }
 
   /** Marks the open batch as not undoable and discards its rows. */
-  giveUp(): void {
+  markNotUndoable(): void {
     const open = this.#batches[this.#batches.length - 1];
     open.undoable = false;
     this.possible = false;
@@ -209,7 +209,7 @@ export class UndoLog {
     if (done === batches.length) {
       this.#release(this.#keptEnd, number);
       this.#writer.clear();
-      this.#startAnew(number + 1);
+      this.#reset(number + 1);
       return;
     }
     batches.splice(0, done);
@@ -220,7 +220,7 @@ export class UndoLog {
   /** Resets the log without freeing anything, after the whole keyspace was cleared. */
   forget(): void {
     this.#parts = [];
-    this.#startAnew(this.#batches[this.#batches.length - 1].number);
+    this.#reset(this.#batches[this.#batches.length - 1].number);
   }
 
   /** True if all batches after `afterNumber` can be undone. */
@@ -232,7 +232,7 @@ export class UndoLog {
    * Passes the rows of the batches after `afterNumber` to `apply`, newest first, and removes them and their kept
    * records.
    */
-  takeRows(afterNumber: number, apply: RowTaker): void {
+  takeRows(afterNumber: number, apply: RowVisitor): void {
     const batches = this.#batches;
     while (batches.length > 0 && batches[batches.length - 1].number > afterNumber) {
       const { rowStart, keptStart } = batches[batches.length - 1];
@@ -240,7 +240,7 @@ export class UndoLog {
       batches.pop();
     }
     if (batches.length > 0) this.#pushOpen(afterNumber + 1);
-    else this.#startAnew(afterNumber + 1);
+    else this.#reset(afterNumber + 1);
   }
 
   /** Sets a savepoint. Later changes in the open batch can be undone separately while {@link possible} is true. */
@@ -252,12 +252,12 @@ export class UndoLog {
   }
 
   /** Like {@link takeRows}, for the rows after the mark. */
-  takeMarked(apply: RowTaker): void {
+  takeMarked(apply: RowVisitor): void {
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
     this.#takeFrom(rowStart + this.#markedRows, keptStart + this.#markedKept, apply);
   }
 
-  #takeFrom(rowStart: number, keptStart: number, apply: RowTaker): void {
+  #takeFrom(rowStart: number, keptStart: number, apply: RowVisitor): void {
     const writer = this.#writer;
     const view = new DataView(writer.bytes.buffer, writer.bytes.byteOffset);
     for (let end = writer.length; end > rowStart; ) {
@@ -286,13 +286,13 @@ export class UndoLog {
     this.possible = true;
   }
 
-  #startAnew(number: number): void {
+  #reset(number: number): void {
     this.#batches = [{ number, rowStart: 0, keptStart: 0, undoable: true }];
     this.#writer.clear();
     this.#keptStart = 0;
     this.#keptEnd = 0;
     this.#keptBytes[0] = 0;
-    if (this.#kept.length > MOST_IDLE_RECORDS) {
+    if (this.#kept.length > MAX_IDLE_RECORDS) {
       this.#kept = new Int32Array(256);
       this.#keptBytes = new Float64Array(257);
     }
@@ -316,7 +316,7 @@ export class UndoLog {
   }
 
   /** Reallocates the array of kept records: removes released entries and leaves space for as many again. */
-  #makeRoom(): void {
+  #growKept(): void {
     const live = this.#kept.subarray(this.#keptStart, this.#keptEnd);
     const grown = new Int32Array(Math.max(256, live.length * 2));
     const grownBytes = new Float64Array(grown.length + 1);

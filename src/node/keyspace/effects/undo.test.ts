@@ -25,13 +25,13 @@ for (const [seed, keys, elements] of [
     const driver = new Driver('primary');
     const { keyspace } = driver;
     let undone = 0;
-    let index = 1;
+    let openBatch = 1;
     for (let round = 0; round < 120; round++) {
       const changes = new RandomChanges(driver, random, { keys, elements, drops: true });
       changes.adopt();
       const states: unknown[] = [];
       const dumps: Map<string, string>[] = [];
-      const committed = index - 1;
+      const committed = openBatch - 1;
       const batches = 1 + random.below(5);
       for (let batch = 0; batch < batches; batch++) {
         states.push(state(driver));
@@ -41,7 +41,7 @@ for (const [seed, keys, elements] of [
           if (random.chance(0.02)) changes.expireAll();
         }
         driver.takeEffects();
-        keyspace.openBatch = ++index;
+        keyspace.openBatch = ++openBatch;
       }
       keyspace.freeSlice(random.below(50));
       const kept = random.below(batches);
@@ -52,18 +52,18 @@ for (const [seed, keys, elements] of [
       expect({ round, state: state(driver) }).toEqual({ round, state: expected });
       expect(driver.describeAll()).toEqual(done ? dumps[kept] : dump);
       if (done) {
-        index = committed + kept + 1;
-        keyspace.openBatch = index;
+        openBatch = committed + kept + 1;
+        keyspace.openBatch = openBatch;
         undone++;
       }
-      keyspace.committed(index - 1);
+      keyspace.committed(openBatch - 1);
       // Advance the time only when no change can be undone, so that no key has to expire twice.
       keyspace.nowMs += random.below(100);
     }
     expect(undone).toBeGreaterThan(60);
     keyspace.flushAll();
-    keyspace.openBatch = index + 1;
-    keyspace.committed(index);
+    keyspace.openBatch = openBatch + 1;
+    keyspace.committed(openBatch);
     while (keyspace.freeSlice(100));
     expect(keyspace.memoryBytes).toBe(0);
   });
@@ -78,9 +78,9 @@ for (const [seed, keys, elements] of [
     const random = new Prng(seed);
     const driver = new Driver('primary');
     const { keyspace } = driver;
-    let wentBack = 0;
+    let rollbacks = 0;
     for (let round = 0; round < 80; round++) {
-      const index = keyspace.openBatch;
+      const openBatch = keyspace.openBatch;
       const changes = new RandomChanges(driver, random, { keys, elements, drops: true });
       changes.adopt();
       const change = (most: number): void => {
@@ -94,29 +94,29 @@ for (const [seed, keys, elements] of [
       const watched = [...dump.keys()].map((key) => keyspace.watch(utf8(key), 0, key.length));
       change(60);
       // Background work that runs while a script is paused.
-      keyspace.committed(index - 1);
+      keyspace.committed(openBatch - 1);
       keyspace.freeSlice(random.below(50));
       keyspace.compactSlice(random.below(50));
       const after = [state(driver), driver.describeAll(), keyspace.effects.length];
-      const reachable = keyspace.mayGoBack;
-      if (reachable) keyspace.goBack();
+      const reachable = keyspace.canRollBack;
+      if (reachable) keyspace.rollBack();
       const now = [state(driver), driver.describeAll(), keyspace.effects.length];
       expect({ round, now }).toEqual({ round, now: reachable ? before : after });
       const changed = watched.filter((token) => keyspace.changedSince(token));
       expect(reachable ? changed : []).toEqual([]);
-      wentBack += reachable ? 1 : 0;
+      rollbacks += reachable ? 1 : 0;
       for (const token of watched) keyspace.unwatch(token);
       keyspace.forgetSavepoint();
       changes.adopt();
       change(10);
       const atEnd = [state(driver), driver.describeAll()];
-      const isUndone = random.chance(0.3) && keyspace.undo(index - 1);
+      const isUndone = random.chance(0.3) && keyspace.undo(openBatch - 1);
       expect([state(driver), driver.describeAll()]).toEqual(isUndone ? atStart : atEnd);
       driver.takeEffects();
-      keyspace.openBatch = index + 1;
-      if (random.chance(0.5)) keyspace.committed(index);
+      keyspace.openBatch = openBatch + 1;
+      if (random.chance(0.5)) keyspace.committed(openBatch);
     }
-    expect(wentBack).toBeGreaterThan(50);
+    expect(rollbacks).toBeGreaterThan(50);
   });
 }
 
@@ -128,11 +128,11 @@ test('a savepoint works if it is set after a change that cannot be undone, but n
   const before = state(driver);
   keyspace.setSavepoint();
   driver.hashSet('h', 'g', '1');
-  expect(keyspace.mayGoBack).toBe(true);
-  keyspace.goBack();
+  expect(keyspace.canRollBack).toBe(true);
+  keyspace.rollBack();
   expect(state(driver)).toEqual(before);
   driver.hashSet('h', 'f', '1');
-  expect(keyspace.mayGoBack).toBe(false);
+  expect(keyspace.canRollBack).toBe(false);
 });
 
 test('W6: undo refuses a batch that is not undoable, but still reverts later batches', () => {
@@ -181,8 +181,8 @@ test('W2, W6: undo ends only the hazards of the undone batches', () => {
   driver.keyspace.openBatch = 3;
   driver.set('a', '2');
   expect(driver.keyspace.undo(2)).toBe(true);
-  expect([driver.waitOf('b'), driver.waitOf('c')]).toEqual([2, 0]);
+  expect([driver.awaitedBatchOf('b'), driver.awaitedBatchOf('c')]).toEqual([2, 0]);
   driver.keyspace.openBatch = 3;
   driver.set('c', '1');
-  expect(driver.waitOf('c')).toBe(3);
+  expect(driver.awaitedBatchOf('c')).toBe(3);
 });

@@ -12,7 +12,7 @@ import { NO_TIME_MASK, TIME_MODULUS, TIME_SHIFT } from '#node/keyspace/record.ts
 
 /** The initial count of a new key, so that it is not evicted first. */
 const FIRST_COUNT = 5;
-const MOST_COUNT = 255;
+const MAX_COUNT = 255;
 const COUNT_BITS = 8;
 const MINUTE_MODULUS = 2 ** 16;
 
@@ -27,7 +27,7 @@ export class AccessTimes {
   /** The stamp for a key that is created now. */
   #fresh = 0;
   #counting = false;
-  #kept = false;
+  #noTouch = false;
   /** True if an access does not simply assign the fresh stamp (LFU or no-touch). */
   #isSpecial = false;
 
@@ -54,17 +54,17 @@ export class AccessTimes {
   set counting(counting: boolean) {
     this.#counting = counting;
     this.#refresh();
-    this.kept = this.#kept;
+    this.noTouch = this.#noTouch;
   }
 
   /** If true, finding a key or changing part of its value is not an access (CLIENT NO-TOUCH). */
-  get kept(): boolean {
-    return this.#kept;
+  get noTouch(): boolean {
+    return this.#noTouch;
   }
 
-  set kept(kept: boolean) {
-    this.#kept = kept;
-    this.#isSpecial = kept || this.#counting;
+  set noTouch(noTouch: boolean) {
+    this.#noTouch = noTouch;
+    this.#isSpecial = noTouch || this.#counting;
   }
 
   /** The stamp of a new key, shifted to its position in the word. */
@@ -77,7 +77,7 @@ export class AccessTimes {
    */
   afterReplacing(head: number): number {
     if (!this.#counting) return this.#fresh;
-    return this.#kept ? head & ~NO_TIME_MASK : this.#counted(head);
+    return this.#noTouch ? head & ~NO_TIME_MASK : this.#counted(head);
   }
 
   /** Sets the stamp of the new record `next`, which replaces `old` with a different value. */
@@ -94,7 +94,7 @@ export class AccessTimes {
     const old = words[at];
     let stamp = this.#fresh;
     if (this.#isSpecial) {
-      if (this.#kept) return;
+      if (this.#noTouch) return;
       stamp = this.#counted(old);
     }
     const head = (old & NO_TIME_MASK) | stamp;
@@ -106,7 +106,7 @@ export class AccessTimes {
   replaced(old: number, next: number): void {
     if (!this.#isSpecial) return;
     const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << 1];
-    this.#setStamp(next, this.#kept ? head & ~NO_TIME_MASK : this.#counted(head));
+    this.#setStamp(next, this.#noTouch ? head & ~NO_TIME_MASK : this.#counted(head));
   }
 
   /** Sets the record's idle time. Does nothing under an LFU policy. */
@@ -133,17 +133,17 @@ export class AccessTimes {
   /** Returns the access count in a record's first word, after decay. */
   countOf(head: number): number {
     const stamp = head >>> TIME_SHIFT;
-    const count = stamp & MOST_COUNT;
+    const count = stamp & MAX_COUNT;
     if (this.decayMinutes === 0) return count;
     const minutes = (this.#minute - (stamp >>> COUNT_BITS) + MINUTE_MODULUS) % MINUTE_MODULUS;
     return Math.max(0, count - Math.floor(minutes / this.decayMinutes));
   }
 
   /** Returns the record's eviction score. Records with a higher score are evicted first. */
-  disuseOf(record: number): number {
+  evictionScoreOf(record: number): number {
     const head = this.#words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
     return this.#counting
-      ? MOST_COUNT - this.countOf(head)
+      ? MAX_COUNT - this.countOf(head)
       : this.#nowSeconds - this.secondsOf(head);
   }
 
@@ -158,7 +158,7 @@ export class AccessTimes {
   /** Returns the stamp after one more access. */
   #counted(head: number): number {
     let count = this.countOf(head);
-    if (count < MOST_COUNT) {
+    if (count < MAX_COUNT) {
       const uses = Math.max(0, count - FIRST_COUNT) * this.logFactor + 1;
       if (this.#random.chance(1 / uses)) count++;
     }

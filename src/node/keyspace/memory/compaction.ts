@@ -14,13 +14,13 @@ import type { Store } from '#node/keyspace/store.ts';
 const STARTS_ABOVE = 0.3;
 const STOPS_BELOW = 0.15;
 /** Less waste than this is ignored: the slabs of rarely used size classes account for it. */
-const LEAST_BYTES = 32 * 1024 * 1024;
+const MIN_WASTE_BYTES = 32 * 1024 * 1024;
 /** After compaction gives up, the waste must grow by this many bytes before it is retried. */
 const RETRY_AFTER_BYTES = 64 * 1024 * 1024;
 /** A round made progress if less than this fraction of the waste remains. */
-const HELPED = 0.9;
+const PROGRESS_RATIO = 0.9;
 /** A round may only prepare for the next one, for example when the last block of a chunk is not moved yet. */
-const MOST_ROUNDS_IN_VAIN = 4;
+const MAX_ROUNDS_WITHOUT_PROGRESS = 4;
 const EMPTY_SLOTS_PER_UNIT = 32;
 const SCANNED_RECORDS = 256;
 
@@ -43,7 +43,7 @@ export class Compaction {
   #partCursor = 0;
   readonly #records: number[] = [];
   #wasteAtStart = 0;
-  #roundsInVain = 0;
+  #roundsWithoutProgress = 0;
   #wasteGivenUp = 0;
   readonly #moved = (old: number, next: number): void => this.#recordMoved(old, next);
   readonly #collect = (record: number): void => {
@@ -56,7 +56,7 @@ export class Compaction {
 
   /** Processes about `budget` records and elements. Returns true if work remains. */
   slice(budget: number): boolean {
-    if (!this.active && !this.#worthIt()) return false;
+    if (!this.active && !this.#startIfNeeded()) return false;
     this.#store.forget();
     let left = budget;
     while (left > 0 && this.active) left -= this.#step(left);
@@ -74,9 +74,9 @@ export class Compaction {
     return arena.reservedBytes - arena.usedBytes;
   }
 
-  #worthIt(): boolean {
+  #startIfNeeded(): boolean {
     const waste = this.#waste;
-    if (waste < LEAST_BYTES || waste < this.#store.arena.usedBytes * STARTS_ABOVE) {
+    if (waste < MIN_WASTE_BYTES || waste < this.#store.arena.usedBytes * STARTS_ABOVE) {
       this.#wasteGivenUp = 0;
       return false;
     }
@@ -85,11 +85,11 @@ export class Compaction {
     this.#slot = -1;
     this.#nextSlot();
     this.#wasteAtStart = waste;
-    this.#roundsInVain = 0;
+    this.#roundsWithoutProgress = 0;
     return true;
   }
 
-  #step(most: number): number {
+  #step(maxElements: number): number {
     if (this.#slot >= TABLE_COUNT) {
       this.#endRound();
       return 1;
@@ -100,37 +100,37 @@ export class Compaction {
       this.#nextSlot();
       return 1 / EMPTY_SLOTS_PER_UNIT;
     }
-    if (this.#valueCursor >= 0) return this.#compactValues(most);
+    if (this.#valueCursor >= 0) return this.#compactValues(maxElements);
     const root = index.rootOf(this.#slot);
-    this.#cursor = table.compactSlice(root, this.#cursor, most, this.#moved);
+    this.#cursor = table.compactSlice(root, this.#cursor, maxElements, this.#moved);
     if (this.#cursor === 0) this.#valueCursor = 0;
-    return Math.min(count, most) + 1;
+    return Math.min(count, maxElements) + 1;
   }
 
   /** Continues with the collections of the slot. An unfinished collection is found again by its hash. */
-  #compactValues(most: number): number {
+  #compactValues(maxElements: number): number {
     const { table, index } = this.#store;
     const records = this.#records;
     records.length = 0;
     const root = index.rootOf(this.#slot);
     const next = table.scan(root, this.#valueCursor, SCANNED_RECORDS, this.#collect);
-    let left = most - SCANNED_RECORDS / EMPTY_SLOTS_PER_UNIT;
+    let left = maxElements - SCANNED_RECORDS / EMPTY_SLOTS_PER_UNIT;
     for (const record of records) {
       if (left <= 0) {
         this.#valueCursor = table.entryHash(record) >>> 0;
-        return most;
+        return maxElements;
       }
       left -= this.#compactCollection(record, left);
       if (this.#partCursor === 0) continue;
       this.#valueCursor = table.entryHash(record) >>> 0;
-      return most;
+      return maxElements;
     }
     if (next === 0) this.#nextSlot();
     else this.#valueCursor = next;
-    return most - left;
+    return maxElements - left;
   }
 
-  #compactCollection(record: number, most: number): number {
+  #compactCollection(record: number, maxElements: number): number {
     const store = this.#store;
     const { values } = store;
     const type = store.records.typeOf(record);
@@ -141,11 +141,11 @@ export class Compaction {
       return 1;
     }
     const isPacked = values.isPacked(type, root);
-    this.#partCursor = values.compactSlice(type, root, this.#partCursor, most);
+    this.#partCursor = values.compactSlice(type, root, this.#partCursor, maxElements);
     const changed = values.rootOf(type);
     store.records.setRootOf(record, changed);
     if (isPacked) return 1;
-    return this.#partCursor === 0 ? Math.min(most, values.size(type, changed)) : most;
+    return this.#partCursor === 0 ? Math.min(maxElements, values.size(type, changed)) : maxElements;
   }
 
   #nextSlot(): void {
@@ -158,12 +158,12 @@ export class Compaction {
   #endRound(): void {
     const waste = this.#waste;
     const { usedBytes } = this.#store.arena;
-    if (waste < this.#wasteAtStart * HELPED) this.#roundsInVain = 0;
-    else this.#roundsInVain++;
-    const inVain = this.#roundsInVain >= MOST_ROUNDS_IN_VAIN;
-    if (waste < usedBytes * STOPS_BELOW || waste < LEAST_BYTES || inVain) {
+    if (waste < this.#wasteAtStart * PROGRESS_RATIO) this.#roundsWithoutProgress = 0;
+    else this.#roundsWithoutProgress++;
+    const isStalled = this.#roundsWithoutProgress >= MAX_ROUNDS_WITHOUT_PROGRESS;
+    if (waste < usedBytes * STOPS_BELOW || waste < MIN_WASTE_BYTES || isStalled) {
       this.active = false;
-      this.#wasteGivenUp = inVain ? waste : 0;
+      this.#wasteGivenUp = isStalled ? waste : 0;
       return;
     }
     this.#slot = -1;
@@ -175,7 +175,7 @@ export class Compaction {
     const { arena, index, large } = this.#store;
     large.recordMoved(old, next);
     this.moves++;
-    const place = arena.words[next >>> CHUNK_SHIFT][((next & UNIT_MASK) << 1) + 1];
-    if (place !== 0) index.heap.moved(place - 1, next);
+    const heapPosition = arena.words[next >>> CHUNK_SHIFT][((next & UNIT_MASK) << 1) + 1];
+    if (heapPosition !== 0) index.heap.moved(heapPosition - 1, next);
   }
 }

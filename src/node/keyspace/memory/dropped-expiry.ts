@@ -18,7 +18,7 @@ interface DroppedTables {
  * Removes the top record from the expiry heap and keeps its time with its dropped table. Its key must be the one
  * located last.
  */
-export function letGoFirst(store: DroppedTables, key: ByteRange): void {
+export function removeDroppedFromHeap(store: DroppedTables, key: ByteRange): void {
   const { table, undo, slot, hash } = store;
   const { heap } = store.index;
   const record = heap.recordAt(0);

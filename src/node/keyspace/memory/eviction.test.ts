@@ -6,7 +6,7 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 const KEYS = 2000;
 const VALUE = 'v'.repeat(100);
 
-function follow(keyspace: Keyspace, policy: EvictionPolicy, decayMinutes = 1): void {
+function setPolicy(keyspace: Keyspace, policy: EvictionPolicy, decayMinutes = 1): void {
   keyspace.eviction.rules = { policy, samples: 5, logFactor: 10, decayMinutes };
 }
 
@@ -15,14 +15,14 @@ function filled(policy: EvictionPolicy): Driver {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   keyspace.nowMs = 1_000_000_000;
-  follow(keyspace, policy);
+  setPolicy(keyspace, policy);
   for (let i = 0; i < KEYS; i++) {
     driver.set(String(i), VALUE, i % 2 === 0 ? 2_000_000_000 + i * 1000 : 0);
   }
   return driver;
 }
 
-function isThere(driver: Driver, i: number): boolean {
+function exists(driver: Driver, i: number): boolean {
   const name = new TextEncoder().encode(String(i));
   return driver.keyspace.peek(name, 0, name.length) !== 'none';
 }
@@ -35,7 +35,7 @@ function evict(driver: Driver, share: number): number[] {
   expect(keyspace.memoryBytes).toBeLessThanOrEqual(limit);
   // It evicts no more than necessary.
   expect(keyspace.memoryBytes).toBeGreaterThan(limit - 1000);
-  return Array.from({ length: KEYS }, (_, i) => i).filter((i) => !isThere(driver, i));
+  return Array.from({ length: KEYS }, (_, i) => i).filter((i) => !exists(driver, i));
 }
 
 for (const policy of EVICTION_POLICIES.filter((name) => name !== 'noeviction')) {
@@ -65,10 +65,10 @@ test('eviction reports failure if no key is evictable, and keeps the other keys'
   const { keyspace } = driver;
   expect(keyspace.evictSlice(0, Infinity)).toBe(false);
   expect(keyspace.size).toBe(KEYS / 2);
-  follow(keyspace, 'noeviction');
+  setPolicy(keyspace, 'noeviction');
   expect(keyspace.evictFor(0)).toBe(false);
   expect(keyspace.size).toBe(KEYS / 2);
-  follow(keyspace, 'allkeys-lfu');
+  setPolicy(keyspace, 'allkeys-lfu');
   expect(keyspace.evictSlice(-1, Infinity)).toBe(false);
   expect(keyspace.size).toBe(0);
 });
@@ -122,11 +122,11 @@ test('the LFU counter grows logarithmically and decays over time', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   keyspace.nowMs = 1_000_000_000;
-  follow(keyspace, 'allkeys-lfu', 2);
+  setPolicy(keyspace, 'allkeys-lfu', 2);
   driver.set('0', 'v');
   const count = (): number => {
     use(driver, 0, 1);
-    return keyspace.useCount;
+    return keyspace.accessCount;
   };
   expect(count()).toBe(5);
   for (let i = 0; i < 100; i++) use(driver, 0, 1);

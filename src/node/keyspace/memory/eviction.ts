@@ -8,7 +8,7 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { Prng } from '#base/prng.ts';
-import { PLACES_TABLE, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
+import { DATABASE_MAP_TABLE, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { Store } from '#node/keyspace/store.ts';
@@ -27,11 +27,11 @@ export const EVICTION_POLICIES = [
 export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
 
 /** Size of the candidate pool. */
-const REMEMBERED = 16;
+const POOL_SIZE = 16;
 /** The key counts of the slots are refreshed after this many samples. */
-const SAMPLES_BY_ONE_COUNT = 4096;
+const SAMPLES_PER_RECOUNT = 4096;
 /** Limit on retries, which skip slots that have become empty and records of dropped slots. */
-const MOST_ATTEMPTS = 64;
+const MAX_ATTEMPTS = 64;
 
 export interface EvictionRules {
   readonly policy: EvictionPolicy;
@@ -72,9 +72,9 @@ export class Eviction {
   #onlyVolatile = false;
 
   // The candidate pool, sorted by eviction score. The last entry is evicted first.
-  readonly #disuses = new Float64Array(REMEMBERED);
-  readonly #slots = new Int32Array(REMEMBERED);
-  readonly #hashes = new Int32Array(REMEMBERED);
+  readonly #scores = new Float64Array(POOL_SIZE);
+  readonly #slots = new Int32Array(POOL_SIZE);
+  readonly #hashes = new Int32Array(POOL_SIZE);
   #count = 0;
 
   /** Cumulative key counts by slot, as of the last refresh. */
@@ -85,7 +85,7 @@ export class Eviction {
   /** The slot of the record that was sampled. */
   #slot = 0;
   readonly #key = new ByteRange();
-  readonly #place = new Int32Array(1);
+  readonly #address = new Int32Array(1);
   readonly #hash = new Int32Array(1);
 
   /** @param statistics counts the evicted keys. */
@@ -112,10 +112,10 @@ export class Eviction {
     accessTimes.counting = policy.endsWith('lfu');
   }
 
-  /** Evicts up to `most` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
-  slice(limitBytes: number, most: number): boolean {
+  /** Evicts up to `maxKeys` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
+  slice(limitBytes: number, maxKeys: number): boolean {
     const { memory } = this.#store;
-    for (let left = most; left > 0 && memory.usedBytes > limitBytes; left--) {
+    for (let left = maxKeys; left > 0 && memory.usedBytes > limitBytes; left--) {
       if (!this.#evictOne()) return false;
     }
     return true;
@@ -131,7 +131,7 @@ export class Eviction {
   /** Locates and returns the record to evict; 0 if there is none. */
   #choose(): number {
     const { index } = this.#store;
-    const keyCount = index.size - index.counts[PLACES_TABLE];
+    const keyCount = index.size - index.counts[DATABASE_MAP_TABLE];
     if ((this.#onlyVolatile ? index.expiringCount : keyCount) === 0) return 0;
     switch (this.#policy) {
       case 'noeviction':
@@ -147,7 +147,7 @@ export class Eviction {
   }
 
   #goToAny(): number {
-    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const record = this.#sample();
       if (record !== 0 && this.#goTo(record)) return record;
     }
@@ -175,12 +175,12 @@ export class Eviction {
   }
 
   #goToWorst(): number {
-    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
-      for (let i = 0; i < this.#samples; i++) this.#remember(this.#sample());
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      for (let i = 0; i < this.#samples; i++) this.#addCandidate(this.#sample());
       while (this.#count > 0) {
         const at = --this.#count;
         const record = this.#find(this.#slots[at], this.#hashes[at]);
-        if (record === 0 || this.#disuseOf(record) < this.#disuses[at]) continue;
+        if (record === 0 || this.#scoreOf(record) < this.#scores[at]) continue;
         if (this.#goTo(record)) return record;
       }
     }
@@ -190,45 +190,45 @@ export class Eviction {
   /** Returns the evictable record with this key hash in the slot, or 0. */
   #find(slot: number, hash: number): number {
     const { table, index } = this.#store;
-    this.#place[0] = index.rootOf(slot);
+    this.#address[0] = index.rootOf(slot);
     this.#hash[0] = hash;
-    table.findAhead(this.#place, this.#hash, 1);
-    const [record] = this.#place;
-    const mayGo = record !== 0 && (!this.#onlyVolatile || this.#store.expiryOf(record) !== 0);
-    return mayGo ? record : 0;
+    table.prefetch(this.#address, this.#hash, 1);
+    const [record] = this.#address;
+    const isEvictable = record !== 0 && (!this.#onlyVolatile || this.#store.expiryOf(record) !== 0);
+    return isEvictable ? record : 0;
   }
 
-  #disuseOf(record: number): number {
+  #scoreOf(record: number): number {
     if (this.#policy === 'volatile-ttl') return -this.#store.expiryOf(record);
-    return this.#store.accessTimes.disuseOf(record);
+    return this.#store.accessTimes.evictionScoreOf(record);
   }
 
   /**
    * Adds the record to the pool unless it is already there. In a full pool it replaces a candidate with a lower score.
    */
-  #remember(record: number): void {
+  #addCandidate(record: number): void {
     if (record === 0) return;
-    const disuse = this.#disuseOf(record);
-    const disuses = this.#disuses;
+    const score = this.#scoreOf(record);
+    const scores = this.#scores;
     const slots = this.#slots;
     const hashes = this.#hashes;
-    if (this.#count === REMEMBERED && disuse <= disuses[0]) return;
+    if (this.#count === POOL_SIZE && score <= scores[0]) return;
     const hash = this.#store.table.entryHash(record);
     const slot = this.#slot;
     for (let i = 0; i < this.#count; i++) if (hashes[i] === hash && slots[i] === slot) return;
     let at: number;
-    if (this.#count < REMEMBERED) {
-      for (at = this.#count++; at > 0 && disuses[at - 1] > disuse; at--) this.#move(at - 1, at);
+    if (this.#count < POOL_SIZE) {
+      for (at = this.#count++; at > 0 && scores[at - 1] > score; at--) this.#move(at - 1, at);
     } else {
-      for (at = 0; at + 1 < REMEMBERED && disuses[at + 1] < disuse; at++) this.#move(at + 1, at);
+      for (at = 0; at + 1 < POOL_SIZE && scores[at + 1] < score; at++) this.#move(at + 1, at);
     }
-    disuses[at] = disuse;
+    scores[at] = score;
     slots[at] = slot;
     hashes[at] = hash;
   }
 
   #move(from: number, to: number): void {
-    this.#disuses[to] = this.#disuses[from];
+    this.#scores[to] = this.#scores[from];
     this.#slots[to] = this.#slots[from];
     this.#hashes[to] = this.#hashes[from];
   }
@@ -267,11 +267,11 @@ export class Eviction {
   #countKeys(): void {
     const { index } = this.#store;
     this.#index = index;
-    this.#samplesLeft = SAMPLES_BY_ONE_COUNT;
+    this.#samplesLeft = SAMPLES_PER_RECOUNT;
     let sum = 0;
     for (let slot = 0; slot < TABLE_COUNT; slot++) {
       // The database map is not a client key and is never evicted.
-      if (slot !== PLACES_TABLE) sum += index.counts[slot];
+      if (slot !== DATABASE_MAP_TABLE) sum += index.counts[slot];
       this.#sums[slot] = sum;
     }
   }

@@ -11,7 +11,7 @@ test('the top is always the earliest time, and every record stores its heap posi
     const model = new Map<number, number>();
     const records: number[] = [];
     let lost = false;
-    const placeOf = (record: number): number =>
+    const positionOf = (record: number): number =>
       arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] - 1;
     for (let step = 0; step < 60_000; step++) {
       const grows = random.chance(step < 35_000 ? 0.7 : 0.3);
@@ -19,22 +19,22 @@ test('the top is always the earliest time, and every record stores its heap posi
       if (grows || record === undefined) {
         const made = arena.alloc(16);
         heap.insert(made, random.below(1e9));
-        model.set(made, heap.timeAt(placeOf(made)));
+        model.set(made, heap.timeAt(positionOf(made)));
         records.push(made);
       } else if (random.chance(0.3)) {
         const time = random.below(1e9);
-        heap.change(placeOf(record), time);
+        heap.change(positionOf(record), time);
         model.set(record, time);
       } else {
-        heap.remove(placeOf(record));
-        lost ||= placeOf(record) !== -1;
+        heap.remove(positionOf(record));
+        lost ||= positionOf(record) !== -1;
         model.delete(record);
         records.splice(records.indexOf(record), 1);
         arena.free(record);
       }
       if (step % 500 !== 0) continue;
       for (const [one, time] of model) {
-        lost ||= heap.recordAt(placeOf(one)) !== one || heap.timeAt(placeOf(one)) !== time;
+        lost ||= heap.recordAt(positionOf(one)) !== one || heap.timeAt(positionOf(one)) !== time;
       }
       const earliest = Math.min(...model.values());
       lost ||= model.size > 0 && heap.timeAt(0) !== earliest;

@@ -10,7 +10,7 @@ import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 const PAGE_SHIFT = 14;
 const PAGE_ENTRIES = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ENTRIES - 1;
-const MOST_SAMPLED = 1024;
+const MAX_SAMPLES = 1024;
 const PAGE_BYTES = PAGE_ENTRIES * 12;
 
 export class ExpiryHeap {
@@ -33,35 +33,35 @@ export class ExpiryHeap {
   }
 
   /** The time at a position, in milliseconds since the Unix epoch. */
-  timeAt(place: number): number {
-    return this.#times[place >>> PAGE_SHIFT][place & PAGE_MASK];
+  timeAt(position: number): number {
+    return this.#times[position >>> PAGE_SHIFT][position & PAGE_MASK];
   }
 
   /** The mean of the times, estimated from a sample; 0 if the heap is empty. */
   meanTime(): number {
     let sum = 0;
-    const samples = Math.min(this.size, MOST_SAMPLED);
+    const samples = Math.min(this.size, MAX_SAMPLES);
     for (let i = 0; i < samples; i++) sum += this.timeAt(Math.floor((i * this.size) / samples));
     return samples === 0 ? 0 : sum / samples;
   }
 
-  recordAt(place: number): number {
-    return this.#records[place >>> PAGE_SHIFT][place & PAGE_MASK];
+  recordAt(position: number): number {
+    return this.#records[position >>> PAGE_SHIFT][position & PAGE_MASK];
   }
 
   /** Updates the address of a record that moved in the arena. The new record must already store its position. */
-  moved(place: number, record: number): void {
-    this.#records[place >>> PAGE_SHIFT][place & PAGE_MASK] = record;
+  moved(position: number, record: number): void {
+    this.#records[position >>> PAGE_SHIFT][position & PAGE_MASK] = record;
   }
 
   /** Adds a record that is not in the heap yet. */
   insert(record: number, time: number): void {
-    const place = this.size++;
-    if (place >>> PAGE_SHIFT === this.#times.length) {
+    const position = this.size++;
+    if (position >>> PAGE_SHIFT === this.#times.length) {
       this.#times.push(new Float64Array(PAGE_ENTRIES));
       this.#records.push(new Int32Array(PAGE_ENTRIES));
     }
-    this.#up(place, record, time);
+    this.#up(position, record, time);
   }
 
   /** Moves all entries of another heap into this one. The smaller heap is inserted into the larger. */
@@ -71,8 +71,8 @@ export class ExpiryHeap {
       [this.#times, other.#times] = [other.#times, this.#times];
       [this.#records, other.#records] = [other.#records, this.#records];
     }
-    for (let place = 0; place < other.size; place++) {
-      this.insert(other.recordAt(place), other.timeAt(place));
+    for (let position = 0; position < other.size; position++) {
+      this.insert(other.recordAt(position), other.timeAt(position));
     }
     other.size = 0;
     other.#times = [];
@@ -80,21 +80,21 @@ export class ExpiryHeap {
   }
 
   /** Changes the time at a position. */
-  change(place: number, time: number): void {
-    const record = this.recordAt(place);
-    if (time < this.timeAt(place)) this.#up(place, record, time);
-    else this.#down(place, record, time);
+  change(position: number, time: number): void {
+    const record = this.recordAt(position);
+    if (time < this.timeAt(position)) this.#up(position, record, time);
+    else this.#down(position, record, time);
   }
 
   /** Removes the record at a position, which then has no expiry. */
-  remove(place: number): void {
-    this.#setPlace(this.recordAt(place), 0);
+  remove(position: number): void {
+    this.#setPosition(this.recordAt(position), 0);
     const last = --this.size;
-    if (place !== last) {
+    if (position !== last) {
       const record = this.recordAt(last);
       const time = this.timeAt(last);
-      if (time < this.timeAt(place)) this.#up(place, record, time);
-      else this.#down(place, record, time);
+      if (time < this.timeAt(position)) this.#up(position, record, time);
+      else this.#down(position, record, time);
     }
     // Keep one spare page, so that growing and shrinking across a page boundary allocates nothing.
     const pages = ((last + PAGE_MASK) >>> PAGE_SHIFT) + 1;
@@ -105,22 +105,22 @@ export class ExpiryHeap {
   }
 
   #up(from: number, record: number, time: number): void {
-    let place = from;
-    while (place > 0) {
-      const parent = (place - 1) >>> 2;
+    let position = from;
+    while (position > 0) {
+      const parent = (position - 1) >>> 2;
       const parentTime = this.timeAt(parent);
       if (parentTime <= time) break;
-      this.#put(place, this.recordAt(parent), parentTime);
-      place = parent;
+      this.#put(position, this.recordAt(parent), parentTime);
+      position = parent;
     }
-    this.#put(place, record, time);
+    this.#put(position, record, time);
   }
 
   #down(from: number, record: number, time: number): void {
     const { size } = this;
-    let place = from;
+    let position = from;
     for (;;) {
-      const first = place * 4 + 1;
+      const first = position * 4 + 1;
       if (first >= size) break;
       const end = first + 4 < size ? first + 4 : size;
       let least = first;
@@ -133,21 +133,21 @@ export class ExpiryHeap {
         }
       }
       if (leastTime >= time) break;
-      this.#put(place, this.recordAt(least), leastTime);
-      place = least;
+      this.#put(position, this.recordAt(least), leastTime);
+      position = least;
     }
-    this.#put(place, record, time);
+    this.#put(position, record, time);
   }
 
-  #put(place: number, record: number, time: number): void {
-    const page = place >>> PAGE_SHIFT;
-    const at = place & PAGE_MASK;
+  #put(position: number, record: number, time: number): void {
+    const page = position >>> PAGE_SHIFT;
+    const at = position & PAGE_MASK;
     this.#times[page][at] = time;
     this.#records[page][at] = record;
-    this.#setPlace(record, place + 1);
+    this.#setPosition(record, position + 1);
   }
 
-  #setPlace(record: number, value: number): void {
+  #setPosition(record: number, value: number): void {
     this.#words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] = value;
   }
 }

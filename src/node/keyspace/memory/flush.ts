@@ -17,11 +17,11 @@ const NO_KEYS = new Int32Array(TABLE_COUNT);
 export function flushAll(store: Store): void {
   store.watches.manyChanged();
   // Keep even an empty index if keys are staged: an import that precedes this flush in the log adds its keys to it.
-  if (store.index.size > 0 || (store.recording && store.beside !== null)) putAsideAll(store);
+  if (store.index.size > 0 || (store.recording && store.stagedIndex !== null)) detachAll(store);
   if (!store.recording) return;
   if (!store.undo.possible) {
     const { undo, hazards, openBatch } = store;
-    const inFlight = undo.lostFlushes.filter((batch) => batch > hazards.committedIndex);
+    const inFlight = undo.lostFlushes.filter((batch) => batch > hazards.committedBatch);
     undo.lostFlushes = [...inFlight, openBatch];
   }
   store.hazards.raiseAll(store.openBatch);
@@ -29,15 +29,15 @@ export function flushAll(store: Store): void {
   store.recorder.flushAll();
 }
 
-function putAsideAll(store: Store): void {
+function detachAll(store: Store): void {
   const { index, arena } = store;
-  tellWatches(store, 0, TABLE_COUNT, false);
+  notifyWatches(store, 0, TABLE_COUNT, false);
   const deadBytes = store.memory.ofKeys(index.size);
   store.index = new SlotIndex(arena, store.table);
   index.heap.use = 'kept';
   store.forget();
   store.digest.forget();
-  putAside(store, partOf(store, index, deadBytes));
+  keepOrFree(store, partOf(store, index, deadBytes));
 }
 
 /** Describes a whole key index as a dropped part. */
@@ -54,11 +54,11 @@ export function dropSlot(store: Store, slot: number): number {
 }
 
 /** Deletes all keys of a physical database. */
-export function dropDatabase(store: Store, place: number): void {
-  dropTables(store, SLOT_COUNT + place, firstTableOf(place), endOfTables(place));
+export function dropDatabase(store: Store, physicalDb: number): void {
+  dropTables(store, SLOT_COUNT + physicalDb, firstTableOf(physicalDb), endOfTables(physicalDb));
   if (!store.recording) return;
-  if (place === 0) store.hazards.raiseAll(store.openBatch);
-  else store.hazards.raiseSlot(SLOT_COUNT + place, store.openBatch);
+  if (physicalDb === 0) store.hazards.raiseAll(store.openBatch);
+  else store.hazards.raiseSlot(SLOT_COUNT + physicalDb, store.openBatch);
 }
 
 /** Applies {@link EFFECT.dropSlot}. */
@@ -73,8 +73,8 @@ function dropTables(store: Store, number: number, first: number, end: number): n
   const count = countOf(index, first, end);
   store.watches.manyChanged();
   if (count > 0) {
-    tellWatches(store, first, end, false);
-    putAside(store, takeOutTables(store, index, first, end, store.memory.ofKeys(count)));
+    notifyWatches(store, first, end, false);
+    keepOrFree(store, detachTables(store, index, first, end, store.memory.ofKeys(count)));
   }
   if (store.recording) {
     store.awaitedBatch = store.openBatch;
@@ -87,7 +87,7 @@ function dropTables(store: Store, number: number, first: number, end: number): n
  * Frees the keys in these tables of an index, without recording an effect or undo data. Returns their number.
  * @param bytes the memory of all keys in the index.
  */
-export function letTablesGo(
+export function discardTables(
   store: Store,
   index: SlotIndex,
   first: number,
@@ -97,12 +97,12 @@ export function letTablesGo(
   const count = countOf(index, first, end);
   if (count === 0) return 0;
   const deadBytes = Math.floor(bytes * (count / index.size));
-  store.discards.releasePart(takeOutTables(store, index, first, end, deadBytes));
+  store.lazyFree.releasePart(detachTables(store, index, first, end, deadBytes));
   return count;
 }
 
 /** Deletes the keys of slots that another shard now owns. See `KeyspaceCore.dropSlots`. */
-export function dropGivenAway(store: Store, first: number, last: number): number {
+export function dropExportedSlots(store: Store, first: number, last: number): number {
   const { index, memory, undo, watches } = store;
   watches.manyChanged();
   // Undoing a FLUSHALL must not restore these keys.
@@ -110,10 +110,10 @@ export function dropGivenAway(store: Store, first: number, last: number): number
     if (part.index === null) continue;
     const { index: flushed, deadBytes } = part;
     const { size } = flushed;
-    const gone = letTablesGo(store, flushed, first, last + 1, deadBytes);
+    const gone = discardTables(store, flushed, first, last + 1, deadBytes);
     if (gone > 0) part.deadBytes -= Math.floor(deadBytes * (gone / size));
   }
-  const count = letTablesGo(store, index, first, last + 1, memory.ofKeys(index.size));
+  const count = discardTables(store, index, first, last + 1, memory.ofKeys(index.size));
   watches.tablesWritten(first, last);
   return count;
 }
@@ -126,7 +126,7 @@ export function dropStrays(store: Store, arriving: SlotIndex, first: number, las
   const indexes = [store.index, ...store.undo.parts.flatMap(({ index }) => index ?? [])];
   for (let slot = first; slot <= last; slot++) {
     if (arriving.counts[slot] === 0 || indexes.every(({ counts }) => counts[slot] === 0)) continue;
-    dropGivenAway(store, slot, slot);
+    dropExportedSlots(store, slot, slot);
     store.conflicts.report(
       null,
       `keys written to slot ${slot} by a shard that did not own it are deleted`,
@@ -135,7 +135,7 @@ export function dropStrays(store: Store, arriving: SlotIndex, first: number, las
 }
 
 /** Detaches these tables, which are not all empty, from an index. `deadBytes` is their memory size. */
-function takeOutTables(
+function detachTables(
   store: Store,
   index: SlotIndex,
   first: number,
@@ -150,7 +150,7 @@ function takeOutTables(
     const to = root + i * (TABLE_ROOT_BYTES / 8);
     copyRoot(store, from, to);
     store.table.initialize(from);
-    if (counts[i] > 0) store.walk.tableDropped(index, first + i, to);
+    if (counts[i] > 0) store.snapshotScan.tableDropped(index, first + i, to);
   }
   setCounts(store, index, first, NO_KEYS, NO_KEYS, counts.length);
   store.forget();
@@ -163,9 +163,9 @@ function takeOutTables(
  * Moves the staged keys of these slots into the keyspace. A FLUSHALL in a batch after `committed` follows the import in
  * the log, so it deletes these keys too, and undoing it restores them.
  */
-export function takeIn(
+export function adoptStaged(
   store: Store,
-  aside: SlotIndex,
+  staged: SlotIndex,
   first: number,
   last: number,
   committed: number,
@@ -174,12 +174,12 @@ export function takeIn(
   const lost = lostFlushes.find((batch) => batch > committed);
   const flushed = parts.find(({ index, number }) => index !== null && number > committed);
   if (lost !== undefined && (flushed === undefined || lost <= flushed.number)) {
-    letTablesGo(store, aside, first, last + 1, store.memory.ofKeys(aside.size));
+    discardTables(store, staged, first, last + 1, store.memory.ofKeys(staged.size));
   } else if (flushed === undefined || flushed.index === null) {
-    moveTables(store, aside, store.index, first, last + 1);
+    moveTables(store, staged, store.index, first, last + 1);
   } else {
-    flushed.deadBytes += store.memory.ofKeys(countOf(aside, first, last + 1));
-    moveTables(store, aside, flushed.index, first, last + 1);
+    flushed.deadBytes += store.memory.ofKeys(countOf(staged, first, last + 1));
+    moveTables(store, staged, flushed.index, first, last + 1);
   }
 }
 
@@ -205,7 +205,7 @@ function moveTables(
   }
   if (from.size === 0) {
     to.heap.takeAll(from.heap);
-    store.discards.heapTaken(from.heap, to.heap);
+    store.lazyFree.heapTaken(from.heap, to.heap);
   }
   store.forget();
 }
@@ -220,7 +220,7 @@ function moveExpiries(
   if (from.heap.size === 0) return;
   table.begin(to.rootOf(slot));
   for (let record = table.next(); record !== 0; record = table.next()) {
-    const heapPosition = records.heapPlaceOf(record);
+    const heapPosition = records.heapPositionOf(record);
     if (heapPosition === 0) continue;
     const time = from.heap.timeAt(heapPosition - 1);
     from.heap.remove(heapPosition - 1);
@@ -239,14 +239,14 @@ export function unflush(store: Store): void {
   const part = store.undo.takePart();
   invariant(part !== undefined && part.index !== null, 'a FLUSHALL that is undone was kept');
   invariant(store.index.size === 0, 'changes after a FLUSHALL are undone first');
-  store.discards.releasePart({ ...partOf(store, store.index, 0), number: 0 });
+  store.lazyFree.releasePart({ ...partOf(store, store.index, 0), number: 0 });
   part.heap.use = 'live';
   store.index = part.index;
   store.forget();
   store.digest.forget();
   store.digest.markAll();
   store.watches.manyChanged();
-  tellWatches(store, 0, TABLE_COUNT, true);
+  notifyWatches(store, 0, TABLE_COUNT, true);
 }
 
 /** Undoes the newest {@link applyDrop}. */
@@ -265,13 +265,13 @@ export function undrop(store: Store): void {
   setCounts(store, index, first, part.counts, part.expiring, length);
   store.forget();
   store.watches.manyChanged();
-  tellWatches(store, first, first + length, true);
+  notifyWatches(store, first, first + length, true);
 }
 
 /** Keeps the dropped tables for undo until their batch is committed, or queues them to be freed. */
-function putAside(store: Store, part: DroppedPart): void {
+function keepOrFree(store: Store, part: DroppedPart): void {
   if (store.recording && store.undo.possible) store.undo.keepPart(part);
-  else store.discards.releasePart(part);
+  else store.lazyFree.releasePart(part);
 }
 
 function copyRoot({ arena }: Store, from: number, to: number): void {
@@ -299,14 +299,14 @@ function setCounts(
 }
 
 /** Notifies the watchers of keys in these tables, which were just restored or are about to be dropped. */
-function tellWatches(store: Store, first: number, end: number, areBack: boolean): void {
+function notifyWatches(store: Store, first: number, end: number, areRestored: boolean): void {
   const { watches } = store;
   if (!watches.any) return;
   for (const key of watches.keys()) {
     const table = tableOf(key, 0, key.length);
     if (table < first || table >= end) continue;
     if (store.locateUnchecked(key, 0, key.length) === 0) continue;
-    if (areBack) watches.written(key);
+    if (areRestored) watches.written(key);
     else watches.removed(key);
   }
 }

@@ -29,9 +29,9 @@ interface DeadCollection {
   bytes: number;
 }
 
-export class Discards implements KeptReceiver {
+export class LazyFree implements KeptReceiver {
   /** True while a snapshot scan runs. */
-  walking = false;
+  scanning = false;
   readonly #arena: Arena;
   readonly #table: Table;
   readonly #values: Values;
@@ -77,7 +77,7 @@ export class Discards implements KeptReceiver {
 
   /** Frees the block of a record, but not its collection. */
   releaseBlock(record: number): void {
-    if (!this.#large.takesOver(record)) this.#arena.free(record);
+    if (!this.#large.defersFree(record)) this.#arena.free(record);
   }
 
   releasePart(part: DroppedPart): void {
@@ -92,7 +92,7 @@ export class Discards implements KeptReceiver {
 
   /** Frees a collection that no record refers to. */
   releaseCollection(type: CollectionType, root: number): void {
-    if (this.#large.takesOver(root)) return;
+    if (this.#large.defersFree(root)) return;
     const rest = this.#values.freeSlice(type, root, FREED_AT_ONCE);
     if (rest === 0) return;
     const bytes = this.#measured.memoryBytes(type, rest);
@@ -131,7 +131,7 @@ export class Discards implements KeptReceiver {
   }
 
   get #mayFreeParts(): boolean {
-    return !this.walking && this.#parts.length > 0 && this.#parts[0].heap.use !== 'kept';
+    return !this.scanning && this.#parts.length > 0 && this.#parts[0].heap.use !== 'kept';
   }
 
   #freePart(budget: number): number {
@@ -191,8 +191,8 @@ export class Discards implements KeptReceiver {
     const chunk = record >>> CHUNK_SHIFT;
     const words = this.#arena.words[chunk];
     const at = (record & UNIT_MASK) << 1;
-    const place = words[at + 1];
-    if (place !== 0 && this.#heap !== null) this.#heap.remove(place - 1);
+    const heapPosition = words[at + 1];
+    if (heapPosition !== 0 && this.#heap !== null) this.#heap.remove(heapPosition - 1);
     const type = typeOfRecord(this.#arena, record, words[at]);
     if (type === TYPE_STRING) return;
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];

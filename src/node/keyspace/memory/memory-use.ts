@@ -9,12 +9,12 @@ import { TYPE_STRING } from '#node/keyspace/record.ts';
 import type { Records } from '#node/keyspace/records.ts';
 import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
-import type { Discards } from './lazy-free.ts';
+import type { LazyFree } from './lazy-free.ts';
 
 /** A key's share of the index: an eight-byte entry in tables that are 40 to 80% full. */
 const INDEX_BYTES = 13;
 /** Elements that one command frees to get below the limit (about half a millisecond), and the step size. */
-const MOST_FREED = 2000;
+const MAX_FREED = 2000;
 const FREED_IN_A_STEP = 50;
 /** Deleted data may exceed the limit by this fraction. Beyond that, a command frees as much as necessary. */
 const DEAD_SHARE = 0.25;
@@ -30,10 +30,10 @@ const SPARE_CHUNKS = 288;
  * Below this limit all writes are refused. This matches Redis, which uses more even when empty, so a limit of 1 forbids
  * writes.
  */
-const LEAST_LIMIT_BYTES = 1024;
+const MIN_LIMIT_BYTES = 1024;
 
 /** The most that keys and values may take together with those that are deleted but not freed yet. */
-export function mostHeldBytes(limitBytes: number): number {
+export function maxHeldBytes(limitBytes: number): number {
   return limitBytes * (1 + DEAD_SHARE) + DEAD_BYTES;
 }
 
@@ -43,9 +43,9 @@ interface MemoryStore {
   readonly records: Records;
   readonly reader: RecordReader;
   readonly index: SlotIndex;
-  readonly beside: SlotIndex | null;
+  readonly stagedIndex: SlotIndex | null;
   readonly libraries: { readonly bytes: number };
-  readonly discards: Pick<Discards, 'deadBytes' | 'freeSlice'>;
+  readonly lazyFree: Pick<LazyFree, 'deadBytes' | 'freeSlice'>;
   readonly undo: { readonly deadBytes: number };
   readonly large: { readonly deadBytes: number };
 }
@@ -64,17 +64,17 @@ export class MemoryUse {
   }
 
   /** Updates the accounting after the staged keys changed. They count like all other keys. */
-  besideChanged(): void {
-    const { arena, beside } = this.#store;
+  stagedChanged(): void {
+    const { arena, stagedIndex } = this.#store;
     this.#baseBytes = this.#emptyBytes;
-    if (beside === null) return;
-    this.#baseBytes += arena.capacity(beside.roots) - beside.heap.memoryBytes;
+    if (stagedIndex === null) return;
+    this.#baseBytes += arena.capacity(stagedIndex.roots) - stagedIndex.heap.memoryBytes;
   }
 
   /** Estimates the memory of `count` live keys. */
   ofKeys(count: number): number {
-    const { arena, index, beside } = this.#store;
-    const all = index.size + (beside === null ? 0 : beside.size);
+    const { arena, index, stagedIndex } = this.#store;
+    const all = index.size + (stagedIndex === null ? 0 : stagedIndex.size);
     return Math.floor((arena.usedBytes - this.deadBytes) * (count / all));
   }
 
@@ -86,8 +86,8 @@ export class MemoryUse {
 
   /** Bytes of deleted data that is not freed yet. */
   get deadBytes(): number {
-    const { discards, undo, large } = this.#store;
-    return discards.deadBytes + undo.deadBytes + large.deadBytes;
+    const { lazyFree, undo, large } = this.#store;
+    return lazyFree.deadBytes + undo.deadBytes + large.deadBytes;
   }
 
   /** Bytes of live keys and values. */
@@ -101,24 +101,24 @@ export class MemoryUse {
    * the limit, it returns false if the arena is running out of addresses.
    */
   isWithin(limitBytes: number): boolean {
-    if (limitBytes < LEAST_LIMIT_BYTES) return false;
+    if (limitBytes < MIN_LIMIT_BYTES) return false;
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) {
-      this.#store.discards.freeSlice(MOST_FREED);
+      this.#store.lazyFree.freeSlice(MAX_FREED);
       if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
     }
     if (this.heldBytes <= limitBytes) return true;
-    const { discards } = this.#store;
-    const mostHeld = limitBytes * (1 + DEAD_SHARE);
-    for (let freed = 0; freed < MOST_FREED || this.heldBytes > mostHeld; freed += FREED_IN_A_STEP) {
-      if (!discards.freeSlice(FREED_IN_A_STEP) || this.heldBytes <= limitBytes) break;
+    const { lazyFree } = this.#store;
+    const maxHeld = limitBytes * (1 + DEAD_SHARE);
+    for (let freed = 0; freed < MAX_FREED || this.heldBytes > maxHeld; freed += FREED_IN_A_STEP) {
+      if (!lazyFree.freeSlice(FREED_IN_A_STEP) || this.heldBytes <= limitBytes) break;
     }
-    return this.usedBytes <= limitBytes && this.heldBytes <= mostHeld;
+    return this.usedBytes <= limitBytes && this.heldBytes <= maxHeld;
   }
 
   /** True if a command may allocate after evicting keys. The evicted data may be held until its batch is committed. */
-  mayGoOn(limitBytes: number): boolean {
+  canAllocateAfterEviction(limitBytes: number): boolean {
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
-    return this.heldBytes <= mostHeldBytes(limitBytes);
+    return this.heldBytes <= maxHeldBytes(limitBytes);
   }
 
   /** Bytes that a record takes, with its value. */

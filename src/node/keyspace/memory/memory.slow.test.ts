@@ -9,10 +9,10 @@ import { Watches } from '#node/keyspace/watches.ts';
 
 /** Commits all changes so far. */
 function commit({ keyspace }: Driver): void {
-  const index = keyspace.openBatch;
+  const batch = keyspace.openBatch;
   keyspace.effects.clear();
-  keyspace.openBatch = index + 1;
-  keyspace.committed(index);
+  keyspace.openBatch = batch + 1;
+  keyspace.committed(batch);
 }
 
 test('compaction releases fragmented memory and changes no data', () => {

@@ -12,7 +12,7 @@ import {
   type TypeName,
 } from '#node/keyspace/record.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
-import type { LargeValue, WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
+import type { LargeValue, ScanVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 import { describeRecord } from './driver.ts';
 import { describe, hashOf, type ModelValue } from './model.ts';
 import { streamOf } from './stream-model.ts';
@@ -26,7 +26,7 @@ interface Begun {
   readonly parts: Map<string | number, string | number>;
 }
 
-export class Collector implements WalkVisitor {
+export class Collector implements ScanVisitor {
   /** The number of emitted parts of large values, and the number of records that were emitted in one piece. */
   parts = 0;
   wholes = 0;

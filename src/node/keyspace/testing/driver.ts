@@ -27,7 +27,7 @@ export class Driver {
     if (type === 'none') return null;
     const { hashes, lists, sets, sortedSets } = keyspace;
     const stream = (visit: (part: ByteRange) => void): void => {
-      keyspace.giveFound({ ...NO_TAKER, addPart: visit });
+      keyspace.visitFound({ ...NO_VISITOR, addPart: visit });
     };
     const values = { hash: hashes, list: lists, set: sets, sortedSet: sortedSets, stream };
     const value = type === 'hash' ? this.#hash() : valueOf(type, keyspace.value, values, false);
@@ -55,9 +55,9 @@ export class Driver {
   /** Describes every unexpired key and its content. */
   describeAll(): Map<string, string> {
     const keys: string[] = [];
-    for (let place = 0; place < DATABASE_COUNT; place++) {
-      const before = place === 0 ? '' : latin1(prefixOf(place));
-      this.keyspace.forEachKey(place, (bytes, start, end) => {
+    for (let physicalDb = 0; physicalDb < DATABASE_COUNT; physicalDb++) {
+      const before = physicalDb === 0 ? '' : latin1(prefixOf(physicalDb));
+      this.keyspace.forEachKey(physicalDb, (bytes, start, end) => {
         keys.push(before + latin1(bytes, start, end));
       });
     }
@@ -179,7 +179,7 @@ export class Driver {
   }
 
   /** Returns the batch that a reader of `key` waits for. */
-  waitOf(key: string): number {
+  awaitedBatchOf(key: string): number {
     this.keyspace.beginCommand();
     this.find(key);
     return this.keyspace.awaitedBatch;
@@ -190,7 +190,7 @@ export class Driver {
 export function describeRecord(reader: RecordReader): [string, string] {
   const { values } = reader;
   const stream = (visit: (part: ByteRange) => void): void => {
-    new StreamPartWriter().give(values.stream, visit);
+    new StreamPartWriter().emit(values.stream, visit);
   };
   const { hash, list, set, sortedSet } = values;
   const readers = { hash, list, set, sortedSet, stream };
@@ -209,7 +209,7 @@ interface Readers {
 }
 
 const NOTHING = (): void => undefined;
-const NO_TAKER: ElementTaker = {
+const NO_VISITOR: ElementTaker = {
   addString: NOTHING,
   addSize: NOTHING,
   addField: NOTHING,

@@ -12,8 +12,8 @@ import { type CollectionType, TYPE_NAMES } from '#node/keyspace/record.ts';
 import type { Opening } from '#node/keyspace/transfer/open-value.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
-import { CopiedTable } from '#node/keyspace/types/table-copy.ts';
-import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+import { TableCopy } from '#node/keyspace/types/table-copy.ts';
+import { TableScan } from '#node/keyspace/types/table-scan.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { ValueBuilder } from '#node/keyspace/types/value-builder.ts';
 import type { Values } from '#node/keyspace/values.ts';
@@ -76,7 +76,7 @@ class LabelRecorder extends ElementRecorder {
   }
 }
 
-class LabelScan extends MarkedTable {
+class LabelScan extends TableScan {
   constructor(opening: Opening) {
     super(opening, labelsIn(opening.store.reader.values));
   }
@@ -85,7 +85,7 @@ class LabelScan extends MarkedTable {
     return labelsIn(this.store.reader.values).passMember(bytes, start, end);
   }
 
-  protected override handOut(): void {
+  protected override emit(): void {
     const { member } = labelsIn(this.store.reader.values);
     this.visitor?.part(this, member);
     this.count(member.length);
@@ -113,10 +113,10 @@ const labelsType: CollectionDeclaration<Labels> = {
 
   encodingName: () => 'labels',
 
-  give({ values }, taker) {
+  visitElements({ values }, visitor) {
     const labels = labelsIn(values);
-    taker.addSize(labels.size);
-    for (let more = labels.first(); more; more = labels.next()) taker.addPart(labels.member);
+    visitor.addSize(labels.size);
+    for (let more = labels.first(); more; more = labels.next()) visitor.addPart(labels.member);
   },
 
   read: (source, _index, sink) => sink.addPart(source.first()),
@@ -137,7 +137,7 @@ const labelsType: CollectionDeclaration<Labels> = {
 
   copyParts(copying) {
     const labels = labelsIn(copying.store.reader.values);
-    return new CopiedTable(copying, labels, { [ADD]: 0 }, () =>
+    return new TableCopy(copying, labels, { [ADD]: 0 }, () =>
       copying.elements.addPart(labels.member),
     );
   },

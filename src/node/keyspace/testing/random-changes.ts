@@ -47,7 +47,7 @@ export class RandomChanges {
     this.#driver.keyspace.beginCommand();
     const random = this.#random;
     const key = this.#name();
-    this.#look(key);
+    this.#lookUp(key);
     const held = this.model.get(key);
     const choice = random.below(100);
     if (choice < 8) this.#setString(key);
@@ -63,9 +63,9 @@ export class RandomChanges {
   }
 
   /** Looks up the key as a command would, which deletes it if it has expired. */
-  #look(key: string): void {
+  #lookUp(key: string): void {
     const held = this.model.get(key);
-    if (held !== undefined && this.#isPast(held)) this.model.delete(key);
+    if (held !== undefined && this.#isExpired(held)) this.model.delete(key);
     else if (held !== undefined && this.#dropFields(held)) this.expireAll();
     const { keyspace } = this.#driver;
     const type = keyspace.find(fromLatin1(key), 0, key.length);
@@ -73,7 +73,7 @@ export class RandomChanges {
     invariant(type === expected, `${key} is ${type}, not ${expected}`);
   }
 
-  #isPast({ expiresAtMs }: ModelKey): boolean {
+  #isExpired({ expiresAtMs }: ModelKey): boolean {
     return expiresAtMs !== 0 && expiresAtMs < this.#driver.keyspace.nowMs;
   }
 
@@ -83,7 +83,7 @@ export class RandomChanges {
     for (const [key, held] of this.model) {
       this.#dropFields(held);
       const isEmpty = held.value.type === 'hash' && held.value.fields.size === 0;
-      if (isEmpty || this.#isPast(held)) this.model.delete(key);
+      if (isEmpty || this.#isExpired(held)) this.model.delete(key);
     }
   }
 
@@ -137,7 +137,7 @@ export class RandomChanges {
       this.#same(this.#driver.setExpiry(key, expiresAtMs), held !== undefined);
       if (held !== undefined) held.expiresAtMs = expiresAtMs;
     } else if (held !== undefined && other !== key) {
-      this.#look(other);
+      this.#lookUp(other);
       if (choice < 10) this.#driver.rename(key, other);
       else this.#driver.copy(key, other);
       this.model.set(other, { value: copyOf(held.value), expiresAtMs: held.expiresAtMs });
@@ -152,14 +152,14 @@ export class RandomChanges {
       return;
     }
     const table = tableOfText(key);
-    const place = Math.max(0, table - SLOT_COUNT);
-    const dropsSlot = place === 0 && this.#random.chance(0.5);
+    const physicalDb = Math.max(0, table - SLOT_COUNT);
+    const dropsSlot = physicalDb === 0 && this.#random.chance(0.5);
     if (dropsSlot) this.#driver.keyspace.dropSlot(table);
-    else this.#driver.keyspace.flush(place);
+    else this.#driver.keyspace.flush(physicalDb);
     for (const name of this.model.keys()) {
       const other = tableOfText(name);
-      const isOfPlace = Math.max(0, other - SLOT_COUNT) === place;
-      if (dropsSlot ? other === table : isOfPlace) this.model.delete(name);
+      const isInDatabase = Math.max(0, other - SLOT_COUNT) === physicalDb;
+      if (dropsSlot ? other === table : isInDatabase) this.model.delete(name);
     }
   }
 

@@ -111,7 +111,7 @@ function read(): ModelStream {
     }
     const { pending } = groups;
     for (let is = pending.seek(lowest, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
-      groups.showOwner(groups.consumerName);
+      groups.readOwnerName(groups.consumerName);
       group.pending.set(numberOf(pending.id), {
         consumer: shown(groups.consumerName),
         atMs: pending.deliveredAtMs,
@@ -246,7 +246,7 @@ function changeGroup(keyspace: Keyspace, random: Prng, k: Uint8Array, model: Mod
   } else if (choice < 65) {
     const id = random.chance(0.9) ? some : random.below(model.lastId + 1);
     const held = { consumer, atMs: nowMs - 5, count: random.below(200) };
-    groups.give(k, 0, k.length, idAt(id), held.atMs, held.count);
+    groups.assignPending(k, 0, k.length, idAt(id), held.atMs, held.count);
     group.pending.set(id, held);
   } else {
     same(groups.acknowledge(k, 0, k.length, idAt(some)), group.pending.delete(some));

@@ -19,12 +19,12 @@ for (const [seed, keys, committing] of [
     const { keyspace } = driver;
     if (!committing) keyspace.recording = false;
     const changes = new RandomChanges(driver, random, { keys, elements: 500, drops: keys > 5 });
-    let index = 1;
+    let batch = 1;
     const commit = (): void => {
       if (!committing) return;
       driver.takeEffects();
-      keyspace.openBatch = ++index;
-      keyspace.committed(index - 1);
+      keyspace.openBatch = ++batch;
+      keyspace.committed(batch - 1);
     };
     for (let round = 0; round < 25; round++) {
       for (let i = 0; i < keys; i++) {
@@ -40,12 +40,12 @@ for (const [seed, keys, committing] of [
       changes.adopt();
       const expected = driver.describeAll();
       const collector = new Collector();
-      keyspace.walk.begin(collector);
+      keyspace.snapshotScan.begin(collector);
       const abandonedAt = random.chance(0.3) ? random.below(400) : -1;
       const steps = 1 + random.below(40);
-      for (let step = 0; keyspace.walk.active; step++) {
-        if (step === abandonedAt) keyspace.walk.abandon();
-        else keyspace.walk.step(1 + random.below(steps));
+      for (let step = 0; keyspace.snapshotScan.active; step++) {
+        if (step === abandonedAt) keyspace.snapshotScan.abandon();
+        else keyspace.snapshotScan.step(1 + random.below(steps));
         for (let i = random.below(8); i > 0; i--) changes.change();
         if (random.chance(0.1)) changes.expireAll();
         if (random.chance(0.3)) commit();
@@ -71,7 +71,7 @@ test('a change to a large value emits only a few of its elements', () => {
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, size);
   const expected = driver.describeAll();
   const collector = new Collector();
-  keyspace.walk.begin(collector);
+  keyspace.snapshotScan.begin(collector);
   let most = 0;
   const change = (what: () => void): void => {
     const before = collector.parts;
@@ -104,7 +104,7 @@ test('a change to a large value emits only a few of its elements', () => {
       keyspace.streams.trim(fromLatin1('stream'), 0, 6, { maxLength: size - i }, true, 0);
     });
     if (i % 10 === 0) change(() => driver.overwrite('string', 2_000_000 + i * 3000, 'at the end'));
-    if (i % 10 === 0) change(() => keyspace.walk.step(10));
+    if (i % 10 === 0) change(() => keyspace.snapshotScan.step(10));
   }
   expect(most).toBeLessThan(130);
   for (const type of LARGE_TYPES) change(() => driver.delete(type));
@@ -113,9 +113,9 @@ test('a change to a large value emits only a few of its elements', () => {
   while (keyspace.freeSlice(1000));
   expect(keyspace.memoryBytes).toBe(held);
   const step = (): void => {
-    keyspace.walk.step(50);
+    keyspace.snapshotScan.step(50);
   };
-  while (keyspace.walk.active) change(step);
+  while (keyspace.snapshotScan.active) change(step);
   expect(most).toBeLessThan(130);
   expect(collector.seen).toEqual(expected);
   while (keyspace.freeSlice(1000));
@@ -128,13 +128,13 @@ test('after a scan is abandoned within a large value, the next scan emits the va
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, 1000);
   for (let round = 0; round < 20; round++) {
     const abandoned = new Collector();
-    keyspace.walk.begin(abandoned);
-    keyspace.walk.step(100 + round * 150);
+    keyspace.snapshotScan.begin(abandoned);
+    keyspace.snapshotScan.step(100 + round * 150);
     for (const type of LARGE_TYPES) {
       driver.hashSet('hash', `new ${type} ${round}`, 'v');
       driver.setRemove('set', `e${round}`);
     }
-    keyspace.walk.abandon();
+    keyspace.snapshotScan.abandon();
     const { parts } = abandoned;
     if (round % 2 === 0) while (keyspace.freeSlice(100));
     if (round % 5 === 0) driver.delete(LARGE_TYPES[round / 5]);
@@ -142,18 +142,18 @@ test('after a scan is abandoned within a large value, the next scan emits the va
       makeLarge(driver, LARGE_TYPES[(round - 1) / 5], LARGE_TYPES[(round - 1) / 5], 1000);
     const expected = driver.describeAll();
     const collector = new Collector();
-    keyspace.walk.begin(collector);
-    while (!keyspace.walk.step(500));
+    keyspace.snapshotScan.begin(collector);
+    while (!keyspace.snapshotScan.step(500));
     expect({ round, seen: collector.seen }).toEqual({ round, seen: expected });
     expect(abandoned.parts).toBe(parts);
   }
 });
 
 /** Runs a snapshot scan, calling `meanwhile` after each step, and returns what it emitted. */
-function walked(driver: Driver, most: number, meanwhile: () => void = () => undefined): unknown {
+function scanned(driver: Driver, most: number, meanwhile: () => void = () => undefined): unknown {
   const collector = new Collector();
-  driver.keyspace.walk.begin(collector);
-  while (!driver.keyspace.walk.step(most)) meanwhile();
+  driver.keyspace.snapshotScan.begin(collector);
+  while (!driver.keyspace.snapshotScan.step(most)) meanwhile();
   return collector.seen;
 }
 
@@ -162,7 +162,7 @@ test('a large string that is overwritten, in place or not, is emitted with its o
   for (const length of [100_000, 100_001, 99_990, 90_000, 200_000, 3]) {
     driver.set('k', 'a'.repeat(100_000));
     const expected = driver.describeAll();
-    const seen = walked(driver, 40, () => driver.set('k', 'b'.repeat(length)));
+    const seen = scanned(driver, 40, () => driver.set('k', 'b'.repeat(length)));
     expect({ length, seen }).toEqual({ length, seen: expected });
     expect(driver.get('k')).toBe('b'.repeat(length));
   }
@@ -175,7 +175,7 @@ test('a large string that grows and is reallocated is emitted with its old value
     driver.set('k', 'a'.repeat(100_000));
     const expected = driver.describeAll();
     let length = 100_000;
-    const seen = walked(driver, 40, () => {
+    const seen = scanned(driver, 40, () => {
       length = driver.overwrite('k', length, 'b'.repeat(20_000));
       if (length > 150_000) driver.set('filler', 'c'.repeat(100_000));
     });
@@ -187,15 +187,15 @@ test('copies of large values, and values that grow and shrink between scans, are
   const driver = new Driver('replica');
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, 200);
   for (let round = 0; round < 3; round++) {
-    expect(walked(driver, 100)).toEqual(driver.describeAll());
+    expect(scanned(driver, 100)).toEqual(driver.describeAll());
     for (const type of LARGE_TYPES) driver.copy(type, `copy ${round} of ${type}`);
-    expect(walked(driver, 100)).toEqual(driver.describeAll());
+    expect(scanned(driver, 100)).toEqual(driver.describeAll());
     for (let i = 200; i < 5000; i++) {
       driver.hashSet('hash', `e${i}`, 'v'.repeat(i % 30));
       driver.setAdd('set', `e${i}`);
       driver.sortedSetAdd('zset', 1, `e${i}`);
     }
-    expect(walked(driver, 1000)).toEqual(driver.describeAll());
+    expect(scanned(driver, 1000)).toEqual(driver.describeAll());
     for (let i = 200; i < 5000; i++) {
       driver.hashDelete('hash', `e${i}`);
       driver.setRemove('set', `e${i}`);
@@ -209,14 +209,14 @@ test('FLUSHALL frees the values that an abandoned scan left open', () => {
   const { keyspace } = driver;
   for (const type of LARGE_TYPES) makeLarge(driver, type, type, 1000);
   for (let steps = 1; steps < 15; steps++) {
-    keyspace.walk.begin(new Collector());
-    for (let i = 0; i < steps; i++) keyspace.walk.step(300);
-    keyspace.walk.abandon();
+    keyspace.snapshotScan.begin(new Collector());
+    for (let i = 0; i < steps; i++) keyspace.snapshotScan.step(300);
+    keyspace.snapshotScan.abandon();
     keyspace.flushAll();
     for (let i = 0; i < 100; i++) keyspace.freeSlice(10);
     expect(keyspace.memoryBytes).toBe(0);
     for (const type of LARGE_TYPES) makeLarge(driver, type, type, 1000);
-    expect(walked(driver, 100)).toEqual(driver.describeAll());
+    expect(scanned(driver, 100)).toEqual(driver.describeAll());
   }
 });
 
@@ -237,7 +237,7 @@ test('compaction can run while large values are being emitted', () => {
   while (keyspace.freeSlice(1000));
   const expected = driver.describeAll();
   const collector = new Collector();
-  keyspace.walk.begin(collector);
+  keyspace.snapshotScan.begin(collector);
   for (let i = 0; i < 1500; i += 15) {
     driver.overwrite(`string ${i}`, 0, 'changed');
     driver.hashSet(`hash ${i}`, 'e1', 'changed');
@@ -253,7 +253,7 @@ test('compaction can run while large values are being emitted', () => {
     driver.hashSet(`filler hash ${i}`, 'e', text.slice(0, 300));
     for (let e = 0; e < 20; e++) driver.push(`filler list ${i}`, true, text.slice(0, 1000));
   }
-  while (!keyspace.walk.step(1000));
+  while (!keyspace.snapshotScan.step(1000));
   expect(collector.seen).toEqual(expected);
   const now = driver.describeAll();
   expect(new Map([...now].filter(([key]) => changed.has(key)))).toEqual(changed);

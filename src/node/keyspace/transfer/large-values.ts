@@ -20,12 +20,12 @@ import type { Records } from '#node/keyspace/records.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { MarkedValue, type OpenValue, type ScannedValues, type ValueSource } from './open-value.ts';
 import type { RecordReader } from './record-reader.ts';
-import type { WalkVisitor } from './scan-visitor.ts';
+import type { ScanVisitor } from './scan-visitor.ts';
 
 /** The part of the store that reads and frees large values. */
 interface LargeValueStore extends ValueSource {
   readonly records: Records;
-  readonly discards: {
+  readonly lazyFree: {
     releaseBlock(record: number): void;
     releaseCollection(type: CollectionType, root: number): void;
   };
@@ -37,7 +37,7 @@ export class LargeValues implements ScannedValues {
   readonly #store: LargeValueStore;
   readonly #values = new Map<number, OpenValue>();
   /** Null if the scan was abandoned. */
-  #visitor: WalkVisitor | null = null;
+  #visitor: ScanVisitor | null = null;
   #opened = 0;
 
   constructor(store: LargeValueStore) {
@@ -45,7 +45,7 @@ export class LargeValues implements ScannedValues {
   }
 
   /** Starts a scan. No value of the previous scan may still be open. */
-  beginWalk(visitor: WalkVisitor): void {
+  beginScan(visitor: ScanVisitor): void {
     invariant(!this.any, 'a snapshot scan starts only after the previous one has ended');
     this.#visitor = visitor;
     this.#opened = 0;
@@ -111,7 +111,7 @@ export class LargeValues implements ScannedValues {
   /**
    * Called before the value at `address` is freed. Returns true if this class will free it instead, after emitting it.
    */
-  takesOver(address: number): boolean {
+  defersFree(address: number): boolean {
     if (!this.any) return false;
     const value = this.#values.get(address);
     if (value === undefined) return false;
@@ -159,9 +159,9 @@ export class LargeValues implements ScannedValues {
   #close(value: OpenValue): void {
     this.#remove(value);
     if (!value.dropped) return;
-    const { discards } = this.#store;
-    if (value.type === TYPE_STRING) discards.releaseBlock(value.address);
-    else discards.releaseCollection(value.type, value.address);
+    const { lazyFree } = this.#store;
+    if (value.type === TYPE_STRING) lazyFree.releaseBlock(value.address);
+    else lazyFree.releaseCollection(value.type, value.address);
   }
 
   #remove(value: OpenValue): void {

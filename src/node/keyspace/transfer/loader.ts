@@ -13,7 +13,7 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { ownNameStart, tableOf } from '#node/keyspace/databases.ts';
+import { clientNameStart, tableOf } from '#node/keyspace/databases.ts';
 import {
   type CollectionType,
   HEADER_BYTES,
@@ -26,11 +26,11 @@ import type { Store } from '#node/keyspace/store.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import type { ValueBuilder } from '#node/keyspace/types/value-builder.ts';
-import type { PartTaker, RecordHead } from './record-visitor.ts';
+import type { RecordPartVisitor, RecordHead } from './record-visitor.ts';
 
 type LoaderStore = TypeStore & Pick<Store, 'conflicts' | 'digest' | 'forget' | 'hash' | 'slot'>;
 
-export class Loader implements PartTaker {
+export class Loader implements RecordPartVisitor {
   readonly #store: LoaderStore;
   /** Indexed by type number; created on first use. */
   readonly #builders: (ValueBuilder | undefined)[] = [];
@@ -122,23 +122,23 @@ export class Loader implements PartTaker {
     return this.#builder;
   }
 
-  beginAside(): number {
+  beginStagedList(): number {
     return this.#store.values.list.create();
   }
 
-  addAside(root: number, { bytes, start, end }: ByteRange): number {
+  addToStagedList(root: number, { bytes, start, end }: ByteRange): number {
     const { list } = this.#store.values;
     list.push(root, false, bytes, start, end);
     return list.root;
   }
 
-  takeAside(root: number): void {
+  appendStagedList(root: number): void {
     const store = this.#store;
     const { list } = store.reader.values;
     list.open(root);
     // Adding to one list does not move the blocks of another.
     for (let more = list.seek(0); more; more = list.next()) this.addElement(list.element);
-    store.discards.releaseCollection(TYPE_LIST, root);
+    store.lazyFree.releaseCollection(TYPE_LIST, root);
   }
 
   /** Locates the name under which the key is loaded and returns it; null if a duplicate is not tolerated. */
@@ -147,7 +147,7 @@ export class Loader implements PartTaker {
     const store = this.#store;
     if (store.locate(bytes, start, end) === 0) return key;
     if (store.conflicts.listener === null) return null;
-    const ownStart = ownNameStart(bytes, start, end);
+    const ownStart = clientNameStart(bytes, start, end);
     const own = latin1(bytes, ownStart, end);
     const table = store.slot;
     const stem = latin1(bytes, start, ownStart) + (/[{}]/.test(own) ? own : `{${own}}`);

@@ -3,10 +3,10 @@
  * type in `types` has its own subclass.
  */
 import type { Arena } from '#node/data/arena.ts';
-import { type DigestPlace, newPlace } from '#node/keyspace/digest/content-digest.ts';
+import { type DigestKeyState, newKeyState } from '#node/keyspace/digest/content-digest.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 import type { RecordReader } from './record-reader.ts';
-import type { LargeValue, WalkVisitor } from './scan-visitor.ts';
+import type { LargeValue, ScanVisitor } from './scan-visitor.ts';
 
 /** This many bytes cost about as much as one more record or element. */
 export const BYTES_PER_UNIT = 512;
@@ -19,7 +19,7 @@ export interface ValueSource {
 
 export interface Opening {
   readonly store: ValueSource;
-  readonly visitor: WalkVisitor | null;
+  readonly visitor: ScanVisitor | null;
   /** The value's sequence number among the large values of this scan, from 0. */
   readonly number: number;
   readonly type: ValueType;
@@ -33,11 +33,11 @@ export abstract class OpenValue implements LargeValue {
   readonly number: number;
   readonly type: ValueType;
   readonly size: number;
-  readonly place: DigestPlace = newPlace();
+  readonly digestState: DigestKeyState = newKeyState();
   /** The root of a collection, or the record of a string. */
   address: number;
   /** Null if the scan was abandoned. */
-  visitor: WalkVisitor | null;
+  visitor: ScanVisitor | null;
   /** Number of elements or chunks that are not emitted yet. */
   left: number;
   /** The cost of the emitted elements, in budget units. */

@@ -30,18 +30,18 @@ export abstract class PartCopy {
   }
 
   /**
-   * Copies more of the value that the store's reader is at, until `out` has `mostLength` bytes. Returns true when
+   * Copies more of the value that the store's reader is at, until `out` has `maxLength` bytes. Returns true when
    * everything except the key's expiry is copied.
    */
-  abstract step(mostLength: number): boolean;
+  abstract step(maxLength: number): boolean;
 
   /**
    * Forwards the part of an effect that concerns elements that are already copied. Returns false if that part cannot be
    * determined; the copy of the value then restarts.
    */
-  abstract pass(effect: EffectReader): boolean;
+  abstract forward(effect: EffectReader): boolean;
 
-  protected passWhole({ bytes, start, end }: EffectReader): void {
+  protected forwardWhole({ bytes, start, end }: EffectReader): void {
     this.copying.out.raw(bytes, start, end);
   }
 }

@@ -47,13 +47,13 @@ export class RecordReader {
     const chunk = record >>> CHUNK_SHIFT;
     const at = (record & UNIT_MASK) << 1;
     const head = words[chunk][at];
-    const place = words[chunk][at + 1];
+    const heapPosition = words[chunk][at + 1];
     const start = (at << 2) + HEADER_BYTES;
     const keyEnd = start + words[chunk][at + 2];
     this.type = typeOfRecord(this.#arena, record, head);
     this.encoding = (head >>> ENCODING_SHIFT) & ENCODING_MASK;
     this.accessedAt24 = head >>> TIME_SHIFT;
-    this.expiresAtMs = place === 0 ? 0 : heap.timeAt(place - 1);
+    this.expiresAtMs = heapPosition === 0 ? 0 : heap.timeAt(heapPosition - 1);
     if ((head & TIMED_HASH_MASK) === TIMED_HASH) {
       this.expiresAtMs = views[chunk].getFloat64(keyEnd + KEY_TIME_AT, true);
     }

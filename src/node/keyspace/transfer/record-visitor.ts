@@ -20,7 +20,7 @@ export interface RecordHead {
 }
 
 /** Receives records one at a time. A collection is filled element by element between `begin` and `end`. */
-export interface RecordTaker {
+export interface RecordVisitor {
   /** Adds a string. */
   addString(head: RecordHead, key: ByteRange, value: ByteRange): boolean;
   /** Starts a collection of `size` elements, which follow. Returns its record, or 0 for a duplicate key. */
@@ -38,7 +38,7 @@ export interface RecordTaker {
 }
 
 /** Also receives interleaved parts of values: a collection may be closed half filled and resumed later. */
-export interface PartTaker extends RecordTaker {
+export interface RecordPartVisitor extends RecordVisitor {
   /**
    * Adds a string of `length` bytes, all of which {@link writeString} must write. Returns its record, or 0 for a
    * duplicate key.
@@ -48,10 +48,12 @@ export interface PartTaker extends RecordTaker {
   writeString(record: number, offset: number, part: ByteRange): void;
   /** Continues filling the collection of this record. */
   resume(record: number): void;
-  /** Creates a staged list, which belongs to no key, and returns its root. {@link addAside} adds elements to it. */
-  beginAside(): number;
+  /**
+   * Creates a staged list, which belongs to no key, and returns its root. {@link addToStagedList} adds elements to it.
+   */
+  beginStagedList(): number;
   /** Appends an element to a staged list and returns the list's new root. */
-  addAside(root: number, element: ByteRange): number;
+  addToStagedList(root: number, element: ByteRange): number;
   /** Moves the elements of a staged list to the end of the list that is being filled. */
-  takeAside(root: number): void;
+  appendStagedList(root: number): void;
 }

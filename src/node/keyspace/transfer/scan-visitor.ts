@@ -1,6 +1,6 @@
 /** The visitor interface through which a snapshot scan emits records and the parts of large values. */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { DigestPlace } from '#node/keyspace/digest/content-digest.ts';
+import type { DigestKeyState } from '#node/keyspace/digest/content-digest.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 import type { RecordReader } from './record-reader.ts';
 
@@ -12,7 +12,7 @@ export interface LargeValue {
   /** The number of elements, or the byte length of a string, when the scan started. */
   readonly size: number;
   /** Digest state for the visitor, which may digest interleaved parts of several values. */
-  readonly place: DigestPlace;
+  readonly digestState: DigestKeyState;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface LargeValue {
  * After `begin`, each part of the value follows exactly once, in any order. String chunks (content-digest.ts) and list
  * elements come with their index. Other records and parts of other values may be interleaved.
  */
-export interface WalkVisitor {
+export interface ScanVisitor {
   /** Receives a record with its complete value. */
   whole(record: RecordReader): void;
   begin(record: RecordReader, value: LargeValue): void;

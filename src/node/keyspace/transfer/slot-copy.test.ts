@@ -20,14 +20,14 @@ function contentOf(driver: Driver, first: number, last: number): Map<string, str
 }
 
 /** Two shards. The source copies slots to the target while both keep changing. */
-class Move {
+class Migration {
   readonly source = new Driver('primary', [1, 2]);
   readonly target = new Driver('primary', [77, 88]);
   readonly random: Prng;
   readonly sourceChanges: RandomChanges;
   readonly out = new ByteWriter();
-  #sourceIndex = 1;
-  #targetIndex = 1;
+  #sourceBatch = 1;
+  #targetBatch = 1;
   #targetCommitted = 0;
 
   constructor(seed: number, options: ChangeOptions) {
@@ -44,14 +44,14 @@ class Move {
     if (random.chance(0.05)) {
       keyspace.setSavepoint();
       for (let i = random.below(most); i > 0; i--) changes.change();
-      if (keyspace.mayGoBack) keyspace.goBack();
+      if (keyspace.canRollBack) keyspace.rollBack();
       keyspace.forgetSavepoint();
       changes.adopt();
     }
     if (random.chance(0.3)) keyspace.nowMs += random.below(40);
     const effects = source.takeEffects();
-    keyspace.openBatch = ++this.#sourceIndex;
-    keyspace.committed(this.#sourceIndex - 1);
+    keyspace.openBatch = ++this.#sourceBatch;
+    keyspace.committed(this.#sourceBatch - 1);
     keyspace.freeSlice(20);
     return effects;
   }
@@ -70,16 +70,16 @@ class Move {
       else target.rename(name, `${name} {${name}}`);
     }
     target.takeEffects();
-    keyspace.openBatch = ++this.#targetIndex;
+    keyspace.openBatch = ++this.#targetBatch;
     if (random.chance(0.2) && keyspace.undo(this.#targetCommitted)) {
-      this.#targetIndex = this.#targetCommitted + 1;
-      keyspace.openBatch = this.#targetIndex;
+      this.#targetBatch = this.#targetCommitted + 1;
+      keyspace.openBatch = this.#targetBatch;
     }
     if (random.chance(0.4)) {
-      this.#targetCommitted = this.#targetIndex - 1;
+      this.#targetCommitted = this.#targetBatch - 1;
       keyspace.committed(this.#targetCommitted);
     }
-    if (keyspace.walk.active) keyspace.walk.step(1 + random.below(20));
+    if (keyspace.snapshotScan.active) keyspace.snapshotScan.step(1 + random.below(20));
     keyspace.freeSlice(20);
     keyspace.compactSlice(20);
   }
@@ -101,15 +101,15 @@ class Move {
       this.changeTarget(others, 10);
       if (copy.needsWritePause && !isDone) continue;
       const effects = this.changeSource(12);
-      copy.pass(effects, 0, effects.length);
+      copy.forward(effects, 0, effects.length);
     }
     if (random.chance(0.2)) target.keyspace.flushAll();
     deliver();
   }
 
   commitTarget(): void {
-    this.#targetCommitted = this.#targetIndex;
-    this.target.keyspace.openBatch = ++this.#targetIndex;
+    this.#targetCommitted = this.#targetBatch;
+    this.target.keyspace.openBatch = ++this.#targetBatch;
     this.target.keyspace.committed(this.#targetCommitted);
   }
 
@@ -131,40 +131,40 @@ for (const [seed, keys, elements] of [
   [3, 300, 20],
 ]) {
   test(`copied slots match the final state of the source, despite concurrent changes (seed ${seed})`, () => {
-    const move = new Move(seed, { keys, elements, drops: true });
-    const { random, source, target } = move;
+    const migration = new Migration(seed, { keys, elements, drops: true });
+    const { random, source, target } = migration;
     for (let round = 0; round < 8; round++) {
-      move.changeSource(keys * 3);
+      migration.changeSource(keys * 3);
       const first = random.below(random.chance(0.5) ? 1 : SLOT_COUNT);
       const last = random.chance(0.3) ? SLOT_COUNT - 1 : first + random.below(SLOT_COUNT - first);
       target.keyspace.dropSlots(first, last);
-      const walked = target.describeAll();
+      const scanned = target.describeAll();
       const collector = new Collector();
-      target.keyspace.walk.begin(collector);
-      move.copy(first, last, keys * 30);
+      target.keyspace.snapshotScan.begin(collector);
+      migration.copy(first, last, keys * 30);
       const expected = contentOf(source, first, last);
       const digest = source.keyspace.digestOf(first, last);
       const { staged } = target.keyspace;
       expect({ round, digest: staged.digest(first, last) }).toEqual({ round, digest });
       expect(staged.count(first, last)).toBe(source.keyspace.countOf(first, last));
-      move.commitTarget();
+      migration.commitTarget();
       const before = target.describeAll();
       target.keyspace.nowMs = source.keyspace.nowMs;
-      staged.take(first, last);
+      staged.adopt(first, last);
       expect(staged.size).toBe(0);
       expect(target.describeAll()).toEqual(new Map([...before, ...expected]));
       expect(target.keyspace.digestOf(first, last)).toBe(digest);
-      while (!target.keyspace.walk.step(100));
+      while (!target.keyspace.snapshotScan.step(100));
       // An undo may have abandoned the scan before it was complete.
       const { seen } = collector;
-      expect(seen).toEqual(new Map([...walked].filter(([key]) => seen.has(key))));
+      expect(seen).toEqual(new Map([...scanned].filter(([key]) => seen.has(key))));
       source.keyspace.dropSlots(first, last);
       expect(contentOf(source, first, last).size).toBe(0);
-      move.sourceChanges.adopt();
+      migration.sourceChanges.adopt();
       target.keyspace.dropSlots(first, last);
       expect(target.describeAll()).toEqual(before);
     }
-    expect(move.left()).toEqual([0, 0, 0, 0]);
+    expect(migration.left()).toEqual([0, 0, 0, 0]);
   });
 }
 
@@ -173,22 +173,22 @@ for (const [seed, keys, elements] of [
   [5, 3, 2000],
 ]) {
   test(`large values that change while they are copied in parts match the source (seed ${seed})`, () => {
-    const move = new Move(seed, { keys, elements, drops: false });
-    const { random, source, target } = move;
+    const migration = new Migration(seed, { keys, elements, drops: false });
+    const { random, source, target } = migration;
     for (let round = 0; round < 10; round++) {
       for (let i = 0; i < keys; i++) {
         const type = LARGE_TYPES[random.below(LARGE_TYPES.length)];
         makeLarge(source, `k${i}`, type, (type === 'list' ? 900 : 65) + random.below(700));
       }
-      move.sourceChanges.adopt();
-      move.changeSource(1);
-      move.copy(0, SLOT_COUNT - 1, 600);
+      migration.sourceChanges.adopt();
+      migration.changeSource(1);
+      migration.copy(0, SLOT_COUNT - 1, 600);
       const digest = source.keyspace.digestOf(0, SLOT_COUNT - 1);
       const { staged } = target.keyspace;
       expect({ round, digest: staged.digest(0, SLOT_COUNT - 1) }).toEqual({ round, digest });
       staged.drop(0, SLOT_COUNT - 1);
     }
-    expect(move.left()).toEqual([0, 0, 0, 0]);
+    expect(migration.left()).toEqual([0, 0, 0, 0]);
   });
 }
 

@@ -27,7 +27,7 @@ import type { RecordReader } from './record-reader.ts';
 /** Number of records that one table scan call visits. */
 const FOUND_AT_ONCE = 64;
 /** After this many restarts, a value is assumed to change too fast to be copied. */
-const MOST_BEGINNINGS = 3;
+const MAX_RESTARTS = 3;
 const NOTHING = new Uint8Array(0);
 
 /** A large value whose copy is in progress. */
@@ -58,7 +58,7 @@ export class SlotCopy {
   readonly #missing = new Set<string>();
   #begun: Begun | null = null;
   /** Number of restarts since a value was last completed. */
-  #beginnings = 0;
+  #restarts = 0;
   #isDone = false;
   readonly #found: number[] = [];
   readonly #collect = (record: number): void => {
@@ -83,25 +83,25 @@ export class SlotCopy {
 
   /** True if writes to the current {@link slot} must pause for a while, or the copy may never finish. */
   get needsWritePause(): boolean {
-    return this.#beginnings >= MOST_BEGINNINGS;
+    return this.#restarts >= MAX_RESTARTS;
   }
 
   /**
    * Forwards those effects in bytes[start, end) that concern data that is already copied. The range must contain all
    * effects since the last call. Once {@link step} has returned true, this call alone keeps the copy current.
    */
-  pass(bytes: Uint8Array, start: number, end: number): void {
+  forward(bytes: Uint8Array, start: number, end: number): void {
     const effects = this.#effects;
     effects.open(bytes, start, end);
     while (effects.next()) {
       const { op, keyStart, keyEnd } = effects;
       if (op === EFFECT.flushAll) this.#dropAll();
       else if (op === EFFECT.dropSlot) this.#drop(effects.slot);
-      else if (op === EFFECT.rename || op === EFFECT.copy) this.#passToNewKey();
+      else if (op === EFFECT.rename || op === EFFECT.copy) this.#forwardToNewKey();
       else if (op === EFFECT.libraryPut || op === EFFECT.libraryDelete) continue;
       else if (!this.#hasPassed(bytes, keyStart, keyEnd)) continue;
-      else if (!this.#isMissing(bytes, keyStart, keyEnd)) this.#passWhole();
-      else this.#passToMissing();
+      else if (!this.#isMissing(bytes, keyStart, keyEnd)) this.#forwardWhole();
+      else this.#forwardToMissing();
     }
     // A script may have renamed a key into the range from a slot that is not copied.
     while (this.#isDone && this.#missing.size > 0) this.#copyMissing(Infinity);
@@ -113,12 +113,12 @@ export class SlotCopy {
    */
   step(maxBytes: number): boolean {
     const out = this.#out;
-    const most = out.length + maxBytes;
-    while (!this.#isDone && out.length < most) {
-      if (this.#begun !== null || this.#missing.size > 0) this.#copyMissing(most);
+    const maxLength = out.length + maxBytes;
+    while (!this.#isDone && out.length < maxLength) {
+      if (this.#begun !== null || this.#missing.size > 0) this.#copyMissing(maxLength);
       else if (this.#slot > this.#last) this.#isDone = true;
       else if (this.#store.index.counts[this.#slot] === 0) this.#goTo(this.#slot + 1, 0);
-      else this.#copySome(most);
+      else this.#copySome(maxLength);
     }
     return this.#isDone;
   }
@@ -127,7 +127,7 @@ export class SlotCopy {
    * Copies some keys of the slot, never stopping between keys with the same hash. Large values are only marked as
    * missing.
    */
-  #copySome(most: number): void {
+  #copySome(maxLength: number): void {
     const { table, index, reader } = this.#store;
     const found = this.#found;
     found.length = 0;
@@ -135,7 +135,7 @@ export class SlotCopy {
     let last = -1;
     for (const record of found) {
       const hash = table.entryHash(record) >>> 0;
-      if (this.#out.length >= most && hash !== last) {
+      if (this.#out.length >= maxLength && hash !== last) {
         this.#goTo(this.#slot, hash);
         return;
       }
@@ -155,7 +155,7 @@ export class SlotCopy {
 
   #copyWhole(reader: RecordReader): void {
     const elements = this.#beginElements(reader);
-    DECLARATIONS[reader.type].give(reader, elements);
+    DECLARATIONS[reader.type].visitElements(reader, elements);
     elements.end();
     this.keys++;
   }
@@ -168,7 +168,7 @@ export class SlotCopy {
   }
 
   /** Continues the value in progress, or else starts on the first missing key. */
-  #copyMissing(most: number): void {
+  #copyMissing(maxLength: number): void {
     const { reader, index } = this.#store;
     const name = this.#begun?.name ?? this.#missing.values().next().value ?? '';
     const key = this.#begun?.key ?? fromLatin1(name);
@@ -177,15 +177,15 @@ export class SlotCopy {
       reader.read(record, index.heap);
       // If the value is now small or has another type, it was recreated in the meantime.
       const isOther = !isLarge(reader) || this.#begun?.type !== reader.type;
-      if (isOther) this.#beginAnew();
+      if (isOther) this.#restartValue();
       if (!isLarge(reader)) this.#copyWhole(reader);
-      else if (!this.#copyParts(key, name, most)) return;
+      else if (!this.#copyParts(key, name, maxLength)) return;
     }
-    this.#through(name);
+    this.#markCopied(name);
   }
 
   /** Copies more of the value that the reader is at. Returns true when it is complete. */
-  #copyParts(key: Uint8Array, name: string, most: number): boolean {
+  #copyParts(key: Uint8Array, name: string, maxLength: number): boolean {
     const { reader } = this.#store;
     const { type } = reader;
     const elements = this.#beginElements(reader);
@@ -200,27 +200,27 @@ export class SlotCopy {
       this.#begun = { key, name, type, parts: DECLARATIONS[type].copyParts(copying) };
     }
 
-    if (!this.#begun.parts.step(most)) return false;
+    if (!this.#begun.parts.step(maxLength)) return false;
     this.keys++;
     elements.end();
     return true;
   }
 
   /** Marks the key as completely copied. */
-  #through(name: string): void {
+  #markCopied(name: string): void {
     this.#missing.delete(name);
     if (this.#begun !== null && this.#begun.name !== name) return;
     this.#begun = null;
-    this.#beginnings = 0;
+    this.#restarts = 0;
   }
 
   /** Deletes the partial copy of the value in progress, so that its copy restarts. */
-  #beginAnew(): void {
+  #restartValue(): void {
     const begun = this.#begun;
     if (begun === null) return;
     this.#erase(begun.key, 0, begun.key.length);
     this.#begun = null;
-    this.#beginnings++;
+    this.#restarts++;
   }
 
   /** True if the cursor has passed this key. */
@@ -239,33 +239,33 @@ export class SlotCopy {
     return begun !== null && equalBytes(begun.key, 0, begun.key.length, bytes, start, end);
   }
 
-  #passWhole(): void {
+  #forwardWhole(): void {
     const { bytes, start, end } = this.#effects;
     this.#out.raw(bytes, start, end);
   }
 
   /** Handles an effect on a missing key. */
-  #passToMissing(): void {
+  #forwardToMissing(): void {
     const effects = this.#effects;
     const { op, bytes, keyStart, keyEnd } = effects;
     if (op === EFFECT.set) {
       // The effect contains the whole value.
-      this.#passWhole();
-      this.#through(latin1(bytes, keyStart, keyEnd));
+      this.#forwardWhole();
+      this.#markCopied(latin1(bytes, keyStart, keyEnd));
       return;
     }
     if (op === EFFECT.setExpiry || !this.#isBegun(bytes, keyStart, keyEnd)) return;
     if (
       op === EFFECT.delete ||
       op === EFFECT.expired ||
-      this.#begun?.parts.pass(effects) === false
+      this.#begun?.parts.forward(effects) === false
     ) {
-      this.#beginAnew();
+      this.#restartValue();
     }
   }
 
   /** Handles RENAME and COPY. In a script, their two keys may be in different slots. */
-  #passToNewKey(): void {
+  #forwardToNewKey(): void {
     const effects = this.#effects;
     const { op, bytes, keyStart, keyEnd } = effects;
     effects.openOperands();
@@ -273,7 +273,7 @@ export class SlotCopy {
     const { valueStart: start, valueEnd: end } = effects;
     const isCopied =
       this.#hasPassed(bytes, keyStart, keyEnd) && !this.#isMissing(bytes, keyStart, keyEnd);
-    if (op === EFFECT.rename && this.#isBegun(bytes, keyStart, keyEnd)) this.#beginAnew();
+    if (op === EFFECT.rename && this.#isBegun(bytes, keyStart, keyEnd)) this.#restartValue();
     if (!this.#hasPassed(bytes, start, end)) {
       if (isCopied && op === EFFECT.rename) {
         this.#recorder.begin(EFFECT.delete, bytes, keyStart, keyEnd);
@@ -282,11 +282,11 @@ export class SlotCopy {
     }
     const name = latin1(bytes, start, end);
     if (isCopied) {
-      this.#passWhole();
-      this.#through(name);
+      this.#forwardWhole();
+      this.#markCopied(name);
       return;
     }
-    if (this.#isBegun(bytes, start, end)) this.#beginAnew();
+    if (this.#isBegun(bytes, start, end)) this.#restartValue();
     else if (!this.#missing.has(name)) this.#erase(bytes, start, end);
     this.#missing.add(name);
   }

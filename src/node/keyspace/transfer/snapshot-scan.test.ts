@@ -16,22 +16,22 @@ for (const [seed, keys, elements] of [
     const driver = new Driver('primary');
     const { keyspace } = driver;
     const changes = new RandomChanges(driver, random, { keys, elements, drops: true });
-    let index = 1;
+    let batch = 1;
     for (let round = 0; round < 40; round++) {
       for (let i = random.below(keys * 2); i > 0; i--) changes.change();
       const expected = driver.describeAll();
       const collector = new Collector();
       const abandoned = random.chance(0.3) ? random.below(10) : -1;
-      keyspace.walk.begin(collector);
-      for (let step = 0; keyspace.walk.active; step++) {
-        if (step === abandoned) keyspace.walk.abandon();
-        else keyspace.walk.step(1 + random.below(8));
+      keyspace.snapshotScan.begin(collector);
+      for (let step = 0; keyspace.snapshotScan.active; step++) {
+        if (step === abandoned) keyspace.snapshotScan.abandon();
+        else keyspace.snapshotScan.step(1 + random.below(8));
         for (let i = random.below(10); i > 0; i--) changes.change();
         if (random.chance(0.2)) changes.expireAll();
         if (random.chance(0.2)) {
           driver.takeEffects();
-          keyspace.openBatch = ++index;
-          keyspace.committed(index - 1);
+          keyspace.openBatch = ++batch;
+          keyspace.committed(batch - 1);
         }
         keyspace.freeSlice(5);
         keyspace.compactSlice(5);
@@ -46,18 +46,18 @@ for (const [seed, keys, elements] of [
 
 test('scans can be abandoned any number of times in a row', () => {
   const driver = new Driver('primary');
-  const { walk } = driver.keyspace;
+  const { snapshotScan } = driver.keyspace;
   for (let i = 0; i < 500; i++) driver.set(`k${i}`, String(i));
   for (let round = 0; round < 40; round++) {
-    walk.begin(new Collector());
-    walk.step(20 * (round % 12));
+    snapshotScan.begin(new Collector());
+    snapshotScan.step(20 * (round % 12));
     driver.set(`new ${round}`, 'v');
-    walk.abandon();
+    snapshotScan.abandon();
   }
   const expected = driver.describeAll();
   const collector = new Collector();
-  walk.begin(collector);
-  while (!walk.step(50)) driver.delete(`k${collector.seen.size}`);
+  snapshotScan.begin(collector);
+  while (!snapshotScan.step(50)) driver.delete(`k${collector.seen.size}`);
   expect(collector.seen).toEqual(expected);
 });
 
@@ -68,14 +68,14 @@ test('a scan continues over flushed keys, which are not freed until it ends', ()
   driver.hashSet('h', 'f', 'v');
   const expected = driver.describeAll();
   const collector = new Collector();
-  keyspace.walk.begin(collector);
-  keyspace.walk.step(100);
+  keyspace.snapshotScan.begin(collector);
+  keyspace.snapshotScan.step(100);
   keyspace.flushAll();
   keyspace.openBatch = 2;
   keyspace.committed(1);
   driver.set('k1', 'another');
   keyspace.freeSlice(10_000);
-  while (!keyspace.walk.step(100));
+  while (!keyspace.snapshotScan.step(100));
   expect(collector.seen).toEqual(expected);
   while (keyspace.freeSlice(100));
   driver.delete('k1');
@@ -89,10 +89,10 @@ test('a step emits fewer records if they are larger', () => {
   const driver = new Driver('replica');
   for (let i = 0; i < 3000; i++) driver.set(`k${i}`, 'v'.repeat(16_000));
   const collector = new Collector();
-  const { walk } = driver.keyspace;
-  walk.begin(collector);
+  const { snapshotScan } = driver.keyspace;
+  snapshotScan.begin(collector);
   let before = 0;
-  for (let step = 0; !walk.step(256); step++) {
+  for (let step = 0; !snapshotScan.step(256); step++) {
     const { wholes } = collector;
     // The budget is 256 empty records, or 128 KiB.
     expect(wholes - before).toBeLessThan(step === 0 ? 40 : 15);
@@ -111,12 +111,12 @@ test('if keys expire in dropped slots, a scan emits only those that existed at i
   driver.set('{a}again', 'at its beginning', dueMs);
   const expected = driver.describeAll();
   const collector = new Collector();
-  keyspace.walk.begin(collector);
+  keyspace.snapshotScan.begin(collector);
   keyspace.dropSlot(slot);
   driver.set('{a}again', 'later', dueMs);
   keyspace.dropSlot(slot);
   keyspace.nowMs = dueMs + 1;
   keyspace.expireSlice(100);
-  while (!keyspace.walk.step(1000));
+  while (!keyspace.snapshotScan.step(1000));
   expect(collector.seen).toEqual(expected);
 });

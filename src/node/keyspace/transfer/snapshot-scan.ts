@@ -18,10 +18,10 @@ import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { LargeValues } from './large-values.ts';
 import { BYTES_PER_UNIT } from './open-value.ts';
 import type { RecordReader } from './record-reader.ts';
-import type { WalkVisitor } from './scan-visitor.ts';
+import type { ScanVisitor } from './scan-visitor.ts';
 
 /** An epoch may be reused only when no record can still have it. */
-const MOST_ABANDONED = EPOCH_MASK - 1;
+const MAX_ABANDONED = EPOCH_MASK - 1;
 /** Skipping this many empty slots costs as much as one record. */
 const EMPTY_SLOTS_PER_RECORD = 32;
 /** The assumed cost of a record before any is measured, which keeps the first step short too. */
@@ -35,15 +35,15 @@ interface ScanStore {
   readonly table: Table;
   readonly reader: RecordReader;
   readonly index: SlotIndex;
-  readonly beside: SlotIndex | null;
+  readonly stagedIndex: SlotIndex | null;
   readonly large: LargeValues;
-  readonly discards: { walking: boolean };
+  readonly lazyFree: { scanning: boolean };
   /** Slot and hash of the key located last. */
   readonly slot: number;
   readonly hash: number;
 }
 
-export class Walk {
+export class SnapshotScan {
   active = false;
   /** The current epoch. The scan does not emit records that have it. */
   epoch = 0;
@@ -53,7 +53,7 @@ export class Walk {
   completed = 0;
   readonly #store: ScanStore;
   /** Null if the scan was abandoned but continues to its end to update the epochs. */
-  #visitor: WalkVisitor | null = null;
+  #visitor: ScanVisitor | null = null;
   #index: SlotIndex | null = null;
   #slot = 0;
   #cursor = 0;
@@ -77,13 +77,13 @@ export class Walk {
   }
 
   /** Starts a scan that emits each current key to `visitor` exactly once. */
-  begin(visitor: WalkVisitor): void {
+  begin(visitor: ScanVisitor): void {
     invariant(!this.active || this.#visitor === null, 'only one snapshot scan runs at a time');
     // Staged keys would wrongly become part of this scan when their import completes.
-    invariant(this.#store.beside === null, 'no snapshot scan starts while keys are staged');
+    invariant(this.#store.stagedIndex === null, 'no snapshot scan starts while keys are staged');
     while (this.active) this.step(1_000_000);
     while (this.settle(1_000_000));
-    this.#store.large.beginWalk(visitor);
+    this.#store.large.beginScan(visitor);
     this.epoch = (this.epoch + 1) & EPOCH_MASK;
     this.begun++;
     this.active = true;
@@ -91,7 +91,7 @@ export class Walk {
     this.#index = this.#store.index;
     this.#slot = 0;
     this.#cursor = 0;
-    this.#store.discards.walking = true;
+    this.#store.lazyFree.scanning = true;
   }
 
   /**
@@ -118,7 +118,7 @@ export class Walk {
   abandon(): void {
     if (!this.active) return;
     this.#store.large.abandon();
-    if (this.#abandoned >= MOST_ABANDONED - 1) {
+    if (this.#abandoned >= MAX_ABANDONED - 1) {
       this.#visitor = null;
       return;
     }
@@ -171,7 +171,7 @@ export class Walk {
     if (table.find(root, key.bytes, key.start, key.end, hash) === record) this.beforeChange(record);
   }
 
-  #stepTable(most: number): number {
+  #stepTable(budget: number): number {
     const { table } = this.#store;
     const index = this.#index;
     const inIndex = this.#slot < TABLE_COUNT && index !== null;
@@ -184,7 +184,7 @@ export class Walk {
     const root = inIndex ? index.rootOf(this.#slot) : this.#dropped[0];
     this.#seen = 0;
     this.#cost = 0;
-    const count = Math.max(1, Math.floor(most / this.#costEach));
+    const count = Math.max(1, Math.floor(budget / this.#costEach));
     this.#cursor = table.scan(root, this.#cursor, count, this.#visit);
     if (this.#seen > 0) this.#costEach = (this.#costEach + this.#cost / this.#seen) / 2;
     if (this.#cursor === 0) {
@@ -200,6 +200,6 @@ export class Walk {
     this.#index = null;
     this.#dropped.length = 0;
     this.#firstDropped.clear();
-    this.#store.discards.walking = false;
+    this.#store.lazyFree.scanning = false;
   }
 }

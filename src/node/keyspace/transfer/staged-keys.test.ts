@@ -10,7 +10,7 @@ function slotOf(key: string): number {
 }
 
 /** Fills another shard and stages its keys on each of the targets. */
-function handOver(fill: (source: Driver) => void, ...targets: readonly Driver[]): void {
+function stageKeys(fill: (source: Driver) => void, ...targets: readonly Driver[]): void {
   const source = new Driver('primary', [5, 6]);
   fill(source);
   const out = new ByteWriter();
@@ -27,17 +27,17 @@ test('staged keys are invisible until the import completes', () => {
   const { keyspace } = driver;
   driver.set('own', '1');
   const before = [keyspace.digest(), keyspace.size, keyspace.expiringCount];
-  handOver((source) => {
+  stageKeys((source) => {
     source.set('a', '1', 999_000);
     source.set('b', '2');
     source.hashSetUntil('h', 'f', 999_000, 'v');
   }, driver);
   expect([keyspace.digest(), keyspace.size, keyspace.expiringCount]).toEqual(before);
-  expect([driver.find('a'), driver.waitOf('b')]).toEqual([null, 0]);
+  expect([driver.find('a'), driver.awaitedBatchOf('b')]).toEqual([null, 0]);
   expect(keyspace.expireSlice(100)).toBe(0);
   expect([keyspace.staged.size, keyspace.staged.count(slotOf('a'), slotOf('a'))]).toEqual([3, 1]);
   expect(driver.takeEffects().length).toBeGreaterThan(0);
-  keyspace.staged.take(0, LAST);
+  keyspace.staged.adopt(0, LAST);
   expect([keyspace.staged.size, keyspace.size, keyspace.expiringCount]).toEqual([0, 4, 1]);
   expect(driver.get('b')).toBe('2');
   expect(driver.takeEffects().length).toBe(0);
@@ -50,7 +50,7 @@ test('staged keys survive FLUSHALL and are freed when they are dropped', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('own', '1');
-  handOver((source) => {
+  stageKeys((source) => {
     for (let i = 0; i < 1000; i++) source.set(`k${i}`, 'v'.repeat(100), i % 2);
   }, driver);
   const digest = keyspace.staged.digest(0, LAST);
@@ -74,10 +74,10 @@ test('staged keys survive FLUSHALL and are freed when they are dropped', () => {
 
 test('clearing the keyspace discards staged keys', () => {
   const driver = new Driver('replica');
-  handOver((source) => source.set('a', '1'), driver);
+  stageKeys((source) => source.set('a', '1'), driver);
   driver.keyspace.clear();
   expect([driver.keyspace.staged.size, driver.keyspace.heldBytes]).toEqual([0, 0]);
-  driver.keyspace.staged.take(0, LAST);
+  driver.keyspace.staged.adopt(0, LAST);
   expect(driver.keyspace.size).toBe(0);
 });
 
@@ -92,7 +92,7 @@ for (const own of [0, 3]) {
         for (let i = 0; i < own; i++) primary.set(`own ${i}`, 'v');
         if (!isKept) primary.hashSet('h', 'f', 'x'.repeat(5000));
         applyTo(replica, primary.takeEffects());
-        handOver((source) => source.set('a', '1', 2_000_000), primary, replica);
+        stageKeys((source) => source.set('a', '1', 2_000_000), primary, replica);
         // Batch 1 completes the import. The primary continues before it is committed.
         keyspace.openBatch = 2;
         keyspace.committed(0);
@@ -104,8 +104,8 @@ for (const own of [0, 3]) {
         primary.set('b', '1');
         keyspace.flushAll();
         primary.set('c', '1');
-        keyspace.staged.take(0, LAST, 1);
-        replica.keyspace.staged.take(0, LAST);
+        keyspace.staged.adopt(0, LAST, 1);
+        replica.keyspace.staged.adopt(0, LAST);
         const effects = primary.takeEffects();
         const wasUndone = isUndone && keyspace.undo(1);
         expect(wasUndone).toBe(isKept && isUndone);
@@ -126,17 +126,17 @@ test('a FLUSHALL before the import in the log does not delete the imported keys'
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.set('own', '1');
-  handOver((source) => source.set('a', '1'), driver);
+  stageKeys((source) => source.set('a', '1'), driver);
   for (const committed of [1, undefined]) {
     keyspace.flushAll();
     keyspace.openBatch++;
     // The keyspace has not been notified yet that the FLUSHALL is committed.
-    keyspace.staged.take(0, LAST, committed);
+    keyspace.staged.adopt(0, LAST, committed);
     expect(driver.get('a')).toBe('1');
     keyspace.committed(keyspace.openBatch - 1);
     while (keyspace.freeSlice(100));
     expect(driver.get('a')).toBe('1');
-    handOver((source) => source.set('a', '1'), driver);
+    stageKeys((source) => source.set('a', '1'), driver);
     driver.delete('a');
   }
 });
@@ -168,6 +168,6 @@ test('importing or exporting a slot modifies its watched keys, present or absent
   keyspace.dropSlots(slot, slot);
   expect(tokens.map((token) => keyspace.changedSince(token))).toEqual([true, true, false]);
   const next = ['{s}a', '{s}none', 'other'].map(watch);
-  keyspace.staged.take(slot, slot);
+  keyspace.staged.adopt(slot, slot);
   expect(next.map((token) => keyspace.changedSince(token))).toEqual([true, true, false]);
 });

@@ -14,13 +14,13 @@
 import { invariant } from '#base/invariant.ts';
 import { Digest } from '#node/keyspace/digest/digest.ts';
 import { DigestPass } from '#node/keyspace/digest/digest-pass.ts';
-import { countOf, dropStrays, letTablesGo, takeIn } from '#node/keyspace/memory/flush.ts';
+import { countOf, dropStrays, discardTables, adoptStaged } from '#node/keyspace/memory/flush.ts';
 import type { EffectApplier } from '#node/keyspace/effects/applier.ts';
 import { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { Watches } from '#node/keyspace/watches.ts';
 
-export class Aside {
+export class StagedKeys {
   readonly #store: Store;
   readonly #applier: EffectApplier;
   /** Created on first use. While the indexes are swapped, these fields hold those of the main keyspace. */
@@ -34,37 +34,38 @@ export class Aside {
 
   /** Number of staged keys in all slots. */
   get size(): number {
-    return this.#store.beside?.size ?? 0;
+    return this.#store.stagedIndex?.size ?? 0;
   }
 
   /** Returns the number of staged keys in the slots from `first` to `last`. */
   count(first: number, last: number): number {
-    const { beside } = this.#store;
-    return beside === null ? 0 : countOf(beside, first, last + 1);
+    const { stagedIndex } = this.#store;
+    return stagedIndex === null ? 0 : countOf(stagedIndex, first, last + 1);
   }
 
   /** Returns the digest of the staged keys in these slots. It equals `KeyspaceCore.digestOf` for the same content. */
   digest(first: number, last: number): string {
-    if (this.#store.beside === null) return '0'.repeat(32);
-    return this.#within(() => this.#store.digest.textOf(first, last));
+    if (this.#store.stagedIndex === null) return '0'.repeat(32);
+    return this.#withStagedIndex(() => this.#store.digest.textOf(first, last));
   }
 
-  /** Like `KeyspaceCore.digestAhead`, for staged keys. */
-  digestAhead(first: number, last: number): Pick<DigestPass, 'step'> {
+  /** Like `KeyspaceCore.startDigestPass`, for staged keys. */
+  startDigestPass(first: number, last: number): Pick<DigestPass, 'step'> {
     const pass = new DigestPass(this.#store, first, last);
     return {
-      step: (maxBytes) => this.#store.beside === null || this.#within(() => pass.step(maxBytes)),
+      step: (maxBytes) =>
+        this.#store.stagedIndex === null || this.#withStagedIndex(() => pass.step(maxBytes)),
     };
   }
 
   /** Applies another shard's effects in bytes[start, end) to the staged keys. Creates the staged index if needed. */
   apply(bytes: Uint8Array, start: number, end: number): void {
     const store = this.#store;
-    if (store.beside === null) {
-      store.beside = new SlotIndex(store.arena, store.table);
+    if (store.stagedIndex === null) {
+      store.stagedIndex = new SlotIndex(store.arena, store.table);
       this.#digest?.forget();
     }
-    this.#within(() => this.#applier.apply(bytes, start, end));
+    this.#withStagedIndex(() => this.#applier.apply(bytes, start, end));
     this.#settle();
   }
 
@@ -73,12 +74,12 @@ export class Aside {
    * @param committed the last batch before this point in the log. A FLUSHALL in a later batch deletes these keys too.
    *   Omit it only if no later FLUSHALL can have run.
    */
-  take(first: number, last: number, committed = Infinity): void {
+  adopt(first: number, last: number, committed = Infinity): void {
     const store = this.#store;
-    const { beside } = store;
-    if (beside !== null) {
-      dropStrays(store, beside, first, last);
-      takeIn(store, beside, first, last, committed);
+    const { stagedIndex } = store;
+    if (stagedIndex !== null) {
+      dropStrays(store, stagedIndex, first, last);
+      adoptStaged(store, stagedIndex, first, last, committed);
       this.#gone(first, last);
     }
     store.watches.tablesWritten(first, last);
@@ -87,9 +88,9 @@ export class Aside {
   /** Discards the staged keys of these slots. They are freed in slices. */
   drop(first: number, last: number): void {
     const store = this.#store;
-    const { beside } = store;
-    if (beside === null) return;
-    letTablesGo(store, beside, first, last + 1, store.memory.ofKeys(beside.size));
+    const { stagedIndex } = store;
+    if (stagedIndex === null) return;
+    discardTables(store, stagedIndex, first, last + 1, store.memory.ofKeys(stagedIndex.size));
     this.#gone(first, last);
   }
 
@@ -102,35 +103,35 @@ export class Aside {
   /** Frees the staged index if it is empty, and updates the memory accounting. */
   #settle(): void {
     const store = this.#store;
-    if (store.beside?.size === 0) {
-      store.arena.free(store.beside.roots);
-      store.beside = null;
+    if (store.stagedIndex?.size === 0) {
+      store.arena.free(store.stagedIndex.roots);
+      store.stagedIndex = null;
     }
-    store.memory.besideChanged();
+    store.memory.stagedChanged();
   }
 
   /** Runs `act` with the store switched to the staged keys. */
-  #within<T>(act: () => T): T {
+  #withStagedIndex<T>(act: () => T): T {
     const { recording, accessTimes } = this.#store;
-    const { kept } = accessTimes;
-    this.#changePlaces();
+    const { noTouch } = accessTimes;
+    this.#swapIndexes();
     this.#store.recording = false;
-    accessTimes.kept = false;
+    accessTimes.noTouch = false;
     try {
       return act();
     } finally {
-      this.#changePlaces();
+      this.#swapIndexes();
       this.#store.recording = recording;
-      accessTimes.kept = kept;
+      accessTimes.noTouch = noTouch;
     }
   }
 
-  #changePlaces(): void {
+  #swapIndexes(): void {
     const store = this.#store;
-    const { index, beside, digest, watches } = store;
-    invariant(beside !== null, 'the staged index exists');
-    store.index = beside;
-    store.beside = index;
+    const { index, stagedIndex, digest, watches } = store;
+    invariant(stagedIndex !== null, 'the staged index exists');
+    store.index = stagedIndex;
+    store.stagedIndex = index;
     store.digest = this.#digest ?? new Digest(store);
     this.#digest = digest;
     store.watches = this.#watches ?? new Watches();

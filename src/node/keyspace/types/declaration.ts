@@ -12,7 +12,7 @@ import type { Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import type { Collection, Values } from '#node/keyspace/values.ts';
 import type { EffectHandler, EffectKinds } from './effect-handler.ts';
-import type { ElementSink, ElementTaker } from './element-visitor.ts';
+import type { ElementSink, ElementVisitor } from './element-visitor.ts';
 import type { TypeStore } from './type-store.ts';
 import type { ValueBuilder } from './value-builder.ts';
 
@@ -53,8 +53,8 @@ interface CommonDeclaration<Api> {
   /** The reply of OBJECT ENCODING. `value` is set only for strings. */
   encodingName(encoding: number, value: ByteRange): string;
   /** Passes the whole content of a value to the visitor. */
-  give(held: HeldValue, taker: ElementTaker): void;
-  /** Starts the digest of a large value. The steps together must add the elements that {@link give} passes. */
+  visitElements(held: HeldValue, visitor: ElementVisitor): void;
+  /** Starts the digest of a large value. The steps together must add the elements that {@link visitElements} passes. */
   digestInSteps(progress: DigestProgress): DigestStep<HeldValue>;
   /** Starts the point-in-time scan of a large value. */
   open(opening: Opening): OpenValue;

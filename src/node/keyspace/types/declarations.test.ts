@@ -97,7 +97,7 @@ describe.each([3, 2000])('an extended type with %i elements', (size) => {
 
   test('has the same digest in steps and at once', () => {
     const { keyspace } = primaryWithLabels();
-    const pass = keyspace.digestAhead(0, LAST_SLOT);
+    const pass = keyspace.startDigestPass(0, LAST_SLOT);
     while (!pass.step(1000));
     expect(keyspace.digest()).toBe(primaryWithLabels().keyspace.digest());
   });
@@ -111,7 +111,7 @@ describe.each([3, 2000])('an extended type with %i elements', (size) => {
       isDone = copy.step(500);
       addLabels(source.keyspace, 'k', `step ${step} `, 2);
       const effects = source.takeEffects();
-      copy.pass(effects, 0, effects.length);
+      copy.forward(effects, 0, effects.length);
     }
     expect(replicaOf(out.copy()).keyspace.digest()).toBe(source.keyspace.digest());
   });

@@ -6,7 +6,7 @@ import type { ByteRange } from '#base/byte-range.ts';
  * followed by each element. The element forms are a fixed set. A new type uses an existing form, usually `addPart` or
  * `addElement`.
  */
-export interface ElementTaker {
+export interface ElementVisitor {
   addString(value: ByteRange): void;
   addSize(size: number): void;
   addField(field: ByteRange, value: ByteRange): void;
@@ -19,4 +19,4 @@ export interface ElementTaker {
 }
 
 /** The methods that receive one element of a collection. */
-export type ElementSink = Omit<ElementTaker, 'addString' | 'addSize'>;
+export type ElementSink = Omit<ElementVisitor, 'addString' | 'addSize'>;

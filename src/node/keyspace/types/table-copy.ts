@@ -6,7 +6,7 @@ import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { type Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
 const FIRST_COUNT = 8;
-const MOST_AT_ONCE = 256;
+const MAX_AT_ONCE = 256;
 
 /** The part of {@link Hash}, {@link SetValue} and {@link SortedSet} that the copy uses. */
 interface ScannedTable {
@@ -16,7 +16,7 @@ interface ScannedTable {
 /** For each effect of the type, the number of operand bytes between the key and the element's name. */
 export type ElementOffsets = Readonly<Partial<Record<number, number>>>;
 
-export class CopiedTable extends PartCopy {
+export class TableCopy extends PartCopy {
   /** All elements below this hash were copied. */
   #cursor = 0;
   #copied = 0;
@@ -36,19 +36,19 @@ export class CopiedTable extends PartCopy {
     };
   }
 
-  override step(mostLength: number): boolean {
+  override step(maxLength: number): boolean {
     const { out } = this.copying;
     do {
       const { length } = out;
-      const wanted = Math.floor(((mostLength - length) * this.#copied) / (this.#bytes + 1));
-      const count = this.#copied === 0 ? FIRST_COUNT : Math.min(Math.max(1, wanted), MOST_AT_ONCE);
+      const wanted = Math.floor(((maxLength - length) * this.#copied) / (this.#bytes + 1));
+      const count = this.#copied === 0 ? FIRST_COUNT : Math.min(Math.max(1, wanted), MAX_AT_ONCE);
       this.#cursor = this.#table.scan(this.#cursor, count, this.#visit);
       this.#bytes += out.length - length;
-    } while (this.#cursor !== 0 && out.length < mostLength);
+    } while (this.#cursor !== 0 && out.length < maxLength);
     return this.#cursor === 0;
   }
 
-  override pass(effect: EffectReader): boolean {
+  override forward(effect: EffectReader): boolean {
     const offset = this.#offsets[effect.op];
     if (offset === undefined) return false;
     effect.openOperands();
@@ -57,7 +57,7 @@ export class CopiedTable extends PartCopy {
     const { bytes, valueStart, valueEnd } = effect;
     // Key tables and element tables use the same hash function.
     const hash = this.copying.store.table.hashOf(bytes, valueStart, valueEnd) >>> 0;
-    if (hash < this.#cursor) this.passWhole(effect);
+    if (hash < this.#cursor) this.forwardWhole(effect);
     return true;
   }
 }

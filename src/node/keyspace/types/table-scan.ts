@@ -2,7 +2,7 @@
 import { invariant } from '#base/invariant.ts';
 import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
 
-const MOST_ENTRIES_AT_ONCE = 256;
+const MAX_ENTRIES_AT_ONCE = 256;
 
 /** The part of {@link Hash} and {@link SetValue} that a pass uses. */
 interface PassedTable {
@@ -11,11 +11,11 @@ interface PassedTable {
   passSlice(cursor: number, count: number, visit: () => void): number;
 }
 
-export abstract class MarkedTable extends MarkedValue {
+export abstract class TableScan extends MarkedValue {
   readonly #table: PassedTable;
   /** All entries before this hash have been emitted. */
   #cursor = 0;
-  readonly #visit = (): void => this.handOut();
+  readonly #visit = (): void => this.emit();
 
   constructor(opening: Opening, table: PassedTable) {
     super(opening, opening.size);
@@ -29,7 +29,7 @@ export abstract class MarkedTable extends MarkedValue {
     const limit = this.cost + budget;
     while (this.left > 0 && this.cost < limit) {
       const each = (this.cost + 1) / (this.size - this.left + 1);
-      const most = Math.min(MOST_ENTRIES_AT_ONCE, 1 + Math.floor((limit - this.cost) / each));
+      const most = Math.min(MAX_ENTRIES_AT_ONCE, 1 + Math.floor((limit - this.cost) / each));
       const count = this.cost === 0 ? 1 : most;
       const before = this.cost;
       this.#cursor = table.passSlice(this.#cursor, count, this.#visit);
@@ -40,12 +40,12 @@ export abstract class MarkedTable extends MarkedValue {
 
   override beforeElement(bytes: Uint8Array, start: number, end: number): void {
     this.#table.open(this.address);
-    if (this.pass(bytes, start, end)) this.handOut();
+    if (this.pass(bytes, start, end)) this.emit();
   }
 
   /** Moves to the named entry of the open table and marks it. Returns false if it does not need to be emitted. */
   protected abstract pass(bytes: Uint8Array, start: number, end: number): boolean;
 
   /** Emits the entry that the reader is at. */
-  protected abstract handOut(): void;
+  protected abstract emit(): void;
 }

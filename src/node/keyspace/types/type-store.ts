@@ -21,7 +21,7 @@ export interface TypeStore {
   readonly undo: UndoLog;
   readonly recorder: EffectWriter;
   readonly memory: { ofRecord(record: number): number };
-  readonly discards: {
+  readonly lazyFree: {
     releaseRecord(record: number): void;
     releaseBlock(record: number): void;
     releaseCollection(type: CollectionType, root: number): void;
@@ -52,7 +52,7 @@ export interface TypeStore {
     type: ValueType,
     encoding: number,
     valueLength: number,
-    room: number,
+    minCapacity: number,
   ): number;
   makeCollectionRecord(
     key: Uint8Array,
@@ -70,7 +70,7 @@ export interface TypeStore {
 
   // Completing a change. Each returns true if the caller must record the effect.
   changed(root: number): boolean;
-  changedAside(root: number): boolean;
+  changedSilently(root: number): boolean;
   changedKey(): boolean;
   removeLocated(): boolean;
 }

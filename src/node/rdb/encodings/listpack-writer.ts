@@ -7,7 +7,7 @@ const END = 0xff;
 /** The count in the header of a listpack that has at least this many entries. */
 const UNCOUNTED = 0xffff;
 /** The maximum entry length for each size of the trailing length field, in bytes. */
-const MOST_IN = [0, 127, 16382, 2097150, 268435454];
+const MAX_ENTRY_LENGTHS = [0, 127, 16382, 2097150, 268435454];
 const INT64 = 0xf4;
 
 export class ListpackWriter {
@@ -72,7 +72,7 @@ export class ListpackWriter {
   /** Ends an entry with its length, encoded with seven bits per byte so that it can be read backward. */
   #end(length: number): void {
     let count = 1;
-    while (count < 5 && length > MOST_IN[count]) count++;
+    while (count < 5 && length > MAX_ENTRY_LENGTHS[count]) count++;
     for (let i = count - 1; i >= 0; i--) {
       this.#out.uint8(((length >>> (7 * i)) & 0x7f) | (i === count - 1 ? 0 : 0x80));
     }

@@ -48,13 +48,13 @@ export class Listpack implements Row {
     const view = this.#view;
     const first = this.#bytes[at];
     // The number of bytes before the end marker.
-    const room = this.#last - at;
+    const bytesLeft = this.#last - at;
     if (first < 0x80) {
       piece.integer(first);
       return at + 1;
     }
     if (first < 0xc0) return this.#string(at + 1, first & 0x3f, piece);
-    ensure(room >= 2, 'truncated listpack entry');
+    ensure(bytesLeft >= 2, 'truncated listpack entry');
     if (first < 0xe0) {
       const value = ((first & 0x1f) << 8) | this.#bytes[at + 1];
       piece.integer(value < 4096 ? value : value - 8192);
@@ -65,7 +65,7 @@ export class Listpack implements Row {
     }
     const width = WIDTHS[first & 0x0f];
     ensure(
-      width !== undefined && room > width,
+      width !== undefined && bytesLeft > width,
       'a listpack entry is truncated or has an unknown encoding',
     );
     if (first === 0xf0) return this.#string(at + 5, view.getUint32(at + 1, true), piece);
@@ -88,7 +88,7 @@ export class Listpack implements Row {
    */
   #skipLength(at: number, length: number): number {
     let count = 1;
-    while (count < 5 && length > MOST_IN[count]) count++;
+    while (count < 5 && length > MAX_ENTRY_LENGTHS[count]) count++;
     ensure(at + count <= this.#last, 'truncated length field in a listpack entry');
     let rest = length;
     for (let i = count - 1; i >= 0; i--) {
@@ -104,7 +104,7 @@ export class Listpack implements Row {
  * The maximum entry length for each size of the length field. Some sizes could hold one more, but these limits match
  * Redis.
  */
-const MOST_IN = [0, 127, 16382, 2097150, 268435454];
+const MAX_ENTRY_LENGTHS = [0, 127, 16382, 2097150, 268435454];
 
 /**
  * The size of the string length or integer that follows an entry's first byte, indexed by that byte's low four bits.

@@ -65,16 +65,16 @@ export class Ziplist implements Row {
   #read(at: number, piece: Piece): number {
     const bytes = this.#bytes;
     const view = this.#view;
-    const room = this.#last - at;
-    ensure(room > 0, 'truncated ziplist entry');
+    const bytesLeft = this.#last - at;
+    ensure(bytesLeft > 0, 'truncated ziplist entry');
     const first = bytes[at];
     if (first < 0x40) return this.#string(at + 1, first, piece);
     if (first < 0x80) {
-      ensure(room >= 2, 'truncated ziplist entry');
+      ensure(bytesLeft >= 2, 'truncated ziplist entry');
       return this.#string(at + 2, ((first & 0x3f) << 8) | bytes[at + 1], piece);
     }
     if (first === 0x80) {
-      ensure(room >= 5, 'truncated ziplist entry');
+      ensure(bytesLeft >= 5, 'truncated ziplist entry');
       return this.#string(at + 5, view.getUint32(at + 1), piece);
     }
     if (first > 0xf0 && first < 0xfe) {
@@ -83,7 +83,7 @@ export class Ziplist implements Row {
     }
     const width = WIDTHS.get(first);
     ensure(
-      width !== undefined && room > width,
+      width !== undefined && bytesLeft > width,
       'a ziplist entry is truncated or has an unknown encoding',
     );
     if (width === 1) piece.integer(view.getInt8(at + 1));

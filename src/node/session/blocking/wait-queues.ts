@@ -87,7 +87,7 @@ export class WaitQueues {
       if (waiting.wakeOnDelete) queue.wakeOnDelete--;
       if (queue.waiting.size > 0) continue;
       this.#queues.delete(key);
-      this.#keyspace.awaitNoMore(key);
+      this.#keyspace.stopAwaiting(key);
     }
   }
 
@@ -105,7 +105,7 @@ export class WaitQueues {
       if (queue !== undefined) left = this.#serveQueue(queue, key, left, typeOf, retry);
       if (left === 0) return;
       // This also clears changes made by the key's own queue, because the remaining waiters have seen them.
-      keyspace.passChanged();
+      keyspace.acknowledgeChanged();
     }
   }
 

@@ -82,7 +82,11 @@ export class Waker {
 
   /** Returns the arguments of a blocked command, with keys named as they are stored in the keyspace. */
   #storedArgs({ blockedArgs, database }: Session, entry: CommandEntry): Arguments {
-    return withStoredNames(entry, blockedArgs, this.#host.keyspace.places.of(database));
+    return withStoredNames(
+      entry,
+      blockedArgs,
+      this.#host.keyspace.databaseMap.physicalDbOf(database),
+    );
   }
 
   /** Unregisters the blocked command of a session. */

@@ -17,7 +17,7 @@ import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode, TrackingState } from '#node/commands/connection/tracking-mode.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
-import { ownNameOf } from '#node/keyspace/databases.ts';
+import { clientNameOf } from '#node/keyspace/databases.ts';
 import type { ChangeListener } from '#node/keyspace/watches.ts';
 import type { Subscribed } from '#node/pubsub/subscriptions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -175,7 +175,7 @@ export class ClientTracking implements ChangeListener {
   changed(storedName: string): void {
     const { runner, sessions } = this.#host;
     // As in Redis, a tracked name covers that key in all databases.
-    const key = ownNameOf(storedName);
+    const key = clientNameOf(storedName);
     if (key === null) return;
     const readers = this.keys.take(key);
     if (readers !== null) {

@@ -3,7 +3,7 @@
  * receive them. A notification is sent after its change is committed (W10).
  */
 import { fromLatin1 } from '#base/bytes.ts';
-import { DATABASE_COUNT, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ShardState } from '#node/session/host.ts';
@@ -22,15 +22,15 @@ export function publishKeyEvents(host: NotificationsHost): void {
   const { keyspace, publisher, runner } = host;
   const { events } = keyspace;
   const { subscriptions } = publisher;
-  events.taker = (event: KeyEvent, bytes: Uint8Array, start: number, end: number) => {
+  events.listener = (event: KeyEvent, bytes: Uint8Array, start: number, end: number) => {
     if (subscriptions.count('channel') + subscriptions.count('pattern') === 0) return;
     // Wait for everything that the command has read and changed so far, which includes the event's cause. A script's
     // events wait for the end of its unit, because the script may still be rolled back.
     const reason = host.waitsForCommit ? keyspace.awaitedBatch : WAITS_FOR_LEASE;
     const awaited = runner.scripts.running ? undefined : reason;
-    const key = bytes.slice(ownNameStart(bytes, start, end), end);
+    const key = bytes.slice(clientNameStart(bytes, start, end), end);
     const name = fromLatin1(event);
-    const database = keyspace.places.databaseIn(placeOf(bytes, start, end));
+    const database = keyspace.databaseMap.logicalDbOf(physicalDbOfKey(bytes, start, end));
     if (events.byKey) publisher.deliver(joined(BY_KEY[database], key), name, false, awaited);
     if (events.byEvent) publisher.deliver(joined(BY_EVENT[database], name), key, false, awaited);
   };

@@ -19,7 +19,7 @@ import {
   bytesOf,
   type Library,
   type LibraryMap,
-  MOST_LIBRARY_BYTES,
+  MAX_LIBRARY_BYTES,
   NO_LIBRARIES,
 } from '#node/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
@@ -177,7 +177,7 @@ export class FunctionTable implements FunctionsPort {
       totalMs += loaded.loadingMs;
     }
     if (totalMs > ALL_LOADING_MS) return ERRORS.librariesTooSlow(ALL_LOADING_MS);
-    return bytes > MOST_LIBRARY_BYTES ? ERRORS.librariesTooLarge(MOST_LIBRARY_BYTES) : null;
+    return bytes > MAX_LIBRARY_BYTES ? ERRORS.librariesTooLarge(MAX_LIBRARY_BYTES) : null;
   }
 
   /** Brings the interpreter up to date with the libraries in the keyspace. */

@@ -9,7 +9,7 @@
  * deletes. `writeBytes` and `overshootBytes` bound that memory, regardless of the script's flags.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import type { ShardState } from '#node/session/host.ts';
 
 type BudgetHost = Pick<ShardState, 'clock' | 'keyspace' | 'limits' | 'node'>;
@@ -110,8 +110,8 @@ export class ScriptBudget {
     const atStart = this.#heldBytesAtStart;
     const { maxmemoryBytes } = node.settings;
     if (maxmemoryBytes === 0 || heldBytes <= atStart || heldBytes <= maxmemoryBytes) return true;
-    // `mostHeldBytes` keeps a series of allow-oom scripts from each adding its full share.
-    const baseBytes = Math.min(Math.max(atStart, maxmemoryBytes), mostHeldBytes(maxmemoryBytes));
+    // `maxHeldBytes` keeps a series of allow-oom scripts from each adding its full share.
+    const baseBytes = Math.min(Math.max(atStart, maxmemoryBytes), maxHeldBytes(maxmemoryBytes));
     // The other half is for the interpreter.
     return heldBytes <= baseBytes + limits.overshootBytes / 2;
   }

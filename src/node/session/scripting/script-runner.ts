@@ -349,7 +349,7 @@ export class ScriptRunner implements LuaHost {
   /** Rolls the script back and replies with the error. */
   #fail(error: string): void {
     const { keyspace, pushes } = this.#host;
-    if (keyspace.mayGoBack) keyspace.goBack();
+    if (keyspace.canRollBack) keyspace.rollBack();
     else this.failedRollback ??= error;
     pushes.cancel(this.#pushesBefore);
     this.#cleanUp();

@@ -7,7 +7,7 @@
  * The primary's data is authoritative, because clients have seen it.
  */
 import type { Conflict } from '#node/keyspace/effects/conflicts.ts';
-import { ownNameStart } from '#node/keyspace/databases.ts';
+import { clientNameStart } from '#node/keyspace/databases.ts';
 import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
@@ -60,7 +60,11 @@ export class Convergence {
     this.conflicts++;
     this.#uncheckedIndex = index;
     if (this.#logged++ >= MOST_LOGGED) return;
-    this.#events.conflict(index, key?.subarray(ownNameStart(key, 0, key.length)) ?? null, reason);
+    this.#events.conflict(
+      index,
+      key?.subarray(clientNameStart(key, 0, key.length)) ?? null,
+      reason,
+    );
   }
 
   /** This member's digest at the checkpoint `index` was compared with the committed one. */

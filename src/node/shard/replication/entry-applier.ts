@@ -202,7 +202,7 @@ export class EntryApplier {
     this.configIndex = configIndex;
     if (settings.length > 0) this.#events.settings(decodeSettings(settings));
     if (ownership.length > 0) this.#events.ownership(decodeOwnership(ownership));
-    this.#events.migrationState(head.moves);
+    this.#events.migrationState(head.migrations);
     this.#events.formatLevel(formatLevel);
   }
 

@@ -303,7 +303,7 @@ export class Checkpoints {
       settings: settings === null ? NO_PAYLOAD : encodeSettings(settings),
       ownership: ownership.logged ? encodeOwnership(ownership.ranges) : NO_PAYLOAD,
       formatLevel,
-      moves: migrationState,
+      migrations: migrationState,
     });
   }
 

@@ -18,7 +18,7 @@ export const HEAD: SnapshotHead = {
   settings: utf8('{"revision":1}'),
   ownership: new Uint8Array(0),
   formatLevel: 0,
-  moves: new Uint8Array(0),
+  migrations: new Uint8Array(0),
   libraries: NO_LIBRARIES,
 };
 

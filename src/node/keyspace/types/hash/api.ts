@@ -26,14 +26,14 @@ import type { Records } from '#node/keyspace/records.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
 /** Limit on random draws when searching for an unexpired field. */
-const MOST_TRIES = 100;
+const MAX_TRIES = 100;
 /** Number of fields that one step checks for expiry. */
-const MOST_LOOKED_AT = 256;
+const MAX_FIELDS_PER_STEP = 256;
 /** For a hash with more fields than this, full expiry scans are at least 1 ms apart for every 100 fields. */
 const MANY_FIELDS = 10_000;
 const FIELDS_PER_MS = 100;
 /** Bytes of key names in the effects of one step that expires fields. */
-const MOST_KEY_BYTES_IN_STEP = 256 * 1024;
+const MAX_KEY_BYTES_PER_STEP = 256 * 1024;
 
 export class Hashes {
   /** The name of the current field. */
@@ -110,7 +110,7 @@ export class Hashes {
 
   /** Moves to a random field, chosen almost uniformly. */
   random(random: Prng): boolean {
-    for (let tries = MOST_TRIES; tries > 0; tries--) {
+    for (let tries = MAX_TRIES; tries > 0; tries--) {
       if (!this.#hash.random(random)) return false;
       if (this.#timed === 0 || this.#readTime()) return true;
     }
@@ -181,8 +181,8 @@ export class Hashes {
   #setEncoding(fieldLength: number, valueLength: number): void {
     const store = this.#store;
     if ((store.encoding & ENCODING_LARGE) !== 0) return;
-    const { hashMaxListpackValue: most, hashMaxListpackEntries } = store.limits;
-    if (fieldLength > most || valueLength > most || this.#hash.size > hashMaxListpackEntries) {
+    const { hashMaxListpackValue: limit, hashMaxListpackEntries } = store.limits;
+    if (fieldLength > limit || valueLength > limit || this.#hash.size > hashMaxListpackEntries) {
       store.setEncoding(store.encoding | ENCODING_LARGE);
     }
   }
@@ -286,7 +286,7 @@ export class Hashes {
     const expiresAtMs = store.expiryOf(old);
     store.replace(record);
     if (store.keeping) store.undo.keepRecord(old, expiresAtMs, store.memory.ofRecord(old));
-    else store.discards.releaseRecord(old);
+    else store.lazyFree.releaseRecord(old);
     store.changedKey();
   }
 
@@ -307,7 +307,7 @@ export class Hashes {
         ({ root } = hash);
       }
     } catch (error) {
-      this.#store.discards.releaseCollection(TYPE_HASH, root);
+      this.#store.lazyFree.releaseCollection(TYPE_HASH, root);
       throw error;
     }
     return root;
@@ -337,7 +337,7 @@ export class Hashes {
     const due = new ByteWriter();
     const ends: number[] = [];
     hash.open(records.rootOf(record));
-    const next = hash.scan(cursor, MOST_LOOKED_AT, () => {
+    const next = hash.scan(cursor, MAX_FIELDS_PER_STEP, () => {
       const { field, value } = hash;
       const time = value.view.getFloat64(value.start, true);
       if (time === 0) return;
@@ -349,9 +349,9 @@ export class Hashes {
       ends.push(due.length);
     });
     // Each effect repeats the key, so limit their number. The next step finds the remaining fields at the same cursor.
-    const most = Math.ceil(MOST_KEY_BYTES_IN_STEP / (key.length + 1));
-    const isCut = ends.length > most;
-    if (isCut) ends.length = most;
+    const limit = Math.ceil(MAX_KEY_BYTES_PER_STEP / (key.length + 1));
+    const isCut = ends.length > limit;
+    if (isCut) ends.length = limit;
     else records.setCursorOf(record, next);
     const { size } = hash;
     for (const [i, end] of ends.entries()) {

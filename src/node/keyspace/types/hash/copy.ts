@@ -4,7 +4,7 @@ import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import { ENCODING_TIMED, FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
 import type { Copying } from '#node/keyspace/transfer/part-copy.ts';
-import { CopiedTable, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
+import { TableCopy, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
 
 const OFFSETS: ElementOffsets = {
   [EFFECT.hashSet]: 0,
@@ -13,14 +13,14 @@ const OFFSETS: ElementOffsets = {
   [EFFECT.hashDelete]: 0,
 };
 
-export class CopiedHash extends CopiedTable {
+export class HashCopy extends TableCopy {
   constructor(copying: Copying) {
     const { hash } = copying.store.reader.values;
     super(copying, hash, OFFSETS, () => copying.elements.addField(hash.field, hash.value));
   }
 
-  override step(mostLength: number): boolean {
-    if (!super.step(mostLength)) return false;
+  override step(maxLength: number): boolean {
+    if (!super.step(maxLength)) return false;
     const { store, elements } = this.copying;
     if ((store.reader.encoding & ENCODING_TIMED) !== 0) {
       // The field that enabled expiry may be gone. Repeating one field enables expiry in the copy too.

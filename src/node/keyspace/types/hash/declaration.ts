@@ -4,9 +4,9 @@ import { ENCODING_LARGE, ENCODING_TIMED } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
 import { Hashes } from './api.ts';
 import { HashBuilder } from './builder.ts';
-import { CopiedHash, HashRecorder } from './copy.ts';
+import { HashCopy, HashRecorder } from './copy.ts';
 import { HASH_EFFECTS, HashEffects } from './effects.ts';
-import { OpenHash } from './scan.ts';
+import { HashScan } from './scan.ts';
 
 export const hashType: CollectionDeclaration<Hashes> = {
   isIndexed: false,
@@ -24,9 +24,10 @@ export const hashType: CollectionDeclaration<Hashes> = {
     return (encoding & ENCODING_TIMED) === 0 ? 'listpack' : 'listpackex';
   },
 
-  give({ values: { hash } }, taker) {
-    taker.addSize(hash.size);
-    for (let more = hash.first(); more; more = hash.next()) taker.addField(hash.field, hash.value);
+  visitElements({ values: { hash } }, visitor) {
+    visitor.addSize(hash.size);
+    for (let more = hash.first(); more; more = hash.next())
+      visitor.addField(hash.field, hash.value);
   },
 
   read(source, _index, sink) {
@@ -42,8 +43,8 @@ export const hashType: CollectionDeclaration<Hashes> = {
       });
   },
 
-  open: (opening) => new OpenHash(opening),
+  open: (opening) => new HashScan(opening),
   createRecorder: (writer) => new HashRecorder(writer),
   isCopiedInParts: ({ isLarge }) => isLarge,
-  copyParts: (copying) => new CopiedHash(copying),
+  copyParts: (copying) => new HashCopy(copying),
 };

@@ -1,9 +1,9 @@
 /** The point-in-time scan of a large hash. */
 import type { Hash } from '#node/data/hash/hash.ts';
 import type { Opening } from '#node/keyspace/transfer/open-value.ts';
-import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+import { TableScan } from '#node/keyspace/types/table-scan.ts';
 
-export class OpenHash extends MarkedTable {
+export class HashScan extends TableScan {
   readonly #hash: Hash;
 
   constructor(opening: Opening) {
@@ -16,7 +16,7 @@ export class OpenHash extends MarkedTable {
     return this.#hash.passField(bytes, start, end);
   }
 
-  protected override handOut(): void {
+  protected override emit(): void {
     const { field, value } = this.#hash;
     this.visitor?.field(this, field, value);
     this.count(field.length + value.length);

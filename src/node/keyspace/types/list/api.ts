@@ -14,7 +14,7 @@ import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { beforeChange, beforeInsert, beforeRemove } from './scan.ts';
 
 /** A change that removes more elements than this makes its batch not undoable. */
-const MOST_KEPT_ELEMENTS = 256;
+const MAX_KEPT_ELEMENTS = 256;
 const NOTHING_WANTED = -1;
 
 export class Lists {
@@ -23,7 +23,7 @@ export class Lists {
   readonly #store: TypeStore;
   readonly #list: List;
   /** Indexes of the matching elements, in the order in which they were found. */
-  readonly #found = new Int32Array(MOST_KEPT_ELEMENTS);
+  readonly #found = new Int32Array(MAX_KEPT_ELEMENTS);
 
   constructor(store: TypeStore) {
     this.#store = store;
@@ -239,7 +239,7 @@ export class Lists {
     } else {
       const kept = store.keeping ? removed : 0;
       this.#keepEqual(key, keyStart, keyEnd, element, elementStart, elementEnd, kept, fromTail);
-      if (store.large.any) this.#handOutEqual(root, removed, fromTail);
+      if (store.large.any) this.#emitEqual(root, removed, fromTail);
       list.removeEqual(root, element, elementStart, elementEnd, removed, fromTail);
       const bytes = removed * listpackEntryBytes(element, elementStart, elementEnd);
       if (!this.#changed(-bytes, NOTHING_WANTED)) return removed;
@@ -303,7 +303,7 @@ export class Lists {
   }
 
   /**
-   * Counts the matching elements, up to `maxCount`, and stores the indexes of the first `MOST_KEPT_ELEMENTS` matches.
+   * Counts the matching elements, up to `maxCount`, and stores the indexes of the first `MAX_KEPT_ELEMENTS` matches.
    */
   #findEqual(
     bytes: Uint8Array,
@@ -320,7 +320,7 @@ export class Lists {
     let more = list.seek(index);
     while (more && count < maxCount) {
       if (equalBytes(element.bytes, element.start, element.end, bytes, start, end)) {
-        if (count < MOST_KEPT_ELEMENTS) found[count] = index;
+        if (count < MAX_KEPT_ELEMENTS) found[count] = index;
         count++;
       }
       more = fromTail ? list.previous() : list.next();
@@ -330,9 +330,9 @@ export class Lists {
   }
 
   /** Notifies the snapshot scan that the elements that #findEqual found will be removed. */
-  #handOutEqual(root: number, count: number, fromTail: boolean): void {
+  #emitEqual(root: number, count: number, fromTail: boolean): void {
     const { large } = this.#store;
-    if (count > MOST_KEPT_ELEMENTS) {
+    if (count > MAX_KEPT_ELEMENTS) {
       beforeChange(large, root, 0, Infinity);
       return;
     }
@@ -349,8 +349,8 @@ export class Lists {
   #keepRange(key: Uint8Array, keyStart: number, keyEnd: number, from: number, count: number): void {
     const { undo } = this.#store;
     const list = this.#list;
-    if (count > MOST_KEPT_ELEMENTS) {
-      undo.giveUp();
+    if (count > MAX_KEPT_ELEMENTS) {
+      undo.markNotUndoable();
       return;
     }
     let more = list.seek(from + count - 1);
@@ -375,8 +375,8 @@ export class Lists {
     fromTail: boolean,
   ): void {
     const { undo } = this.#store;
-    if (count > MOST_KEPT_ELEMENTS) {
-      undo.giveUp();
+    if (count > MAX_KEPT_ELEMENTS) {
+      undo.markNotUndoable();
       return;
     }
     const found = this.#found;

@@ -8,17 +8,17 @@ import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
-export class CopiedList extends PartCopy {
+export class ListCopy extends PartCopy {
   /** Number of elements that are copied, counted from the head. */
   #copied = 0;
   /** The size of the list after the effects that were processed so far. */
   #size = 0;
 
-  override step(mostLength: number): boolean {
+  override step(maxLength: number): boolean {
     const { store, out, elements } = this.copying;
     const { list } = store.reader.values;
     let more = list.seek(this.#copied);
-    while (more && out.length < mostLength) {
+    while (more && out.length < maxLength) {
       elements.addElement(this.#copied++, list.element);
       more = list.next();
     }
@@ -26,7 +26,7 @@ export class CopiedList extends PartCopy {
     return this.#copied === this.#size;
   }
 
-  override pass(effect: EffectReader): boolean {
+  override forward(effect: EffectReader): boolean {
     effect.openOperands();
     switch (effect.op) {
       case EFFECT.listPush:
@@ -38,14 +38,14 @@ export class CopiedList extends PartCopy {
       case EFFECT.listPop: {
         const isCopied = effect.uint8() === 1 ? this.#copied > 0 : this.#copied === this.#size;
         if (isCopied) {
-          this.passWhole(effect);
+          this.forwardWhole(effect);
           this.#copied--;
         }
         this.#size--;
         return true;
       }
       case EFFECT.listReplace:
-        if (effect.integer() < this.#copied) this.passWhole(effect);
+        if (effect.integer() < this.#copied) this.forwardWhole(effect);
         return true;
       case EFFECT.listRemoveRange:
         this.#removeRange(effect.integer(), effect.integer());
@@ -58,7 +58,7 @@ export class CopiedList extends PartCopy {
 
   #insert(effect: EffectReader, isAmongCopied: boolean): void {
     if (isAmongCopied) {
-      this.passWhole(effect);
+      this.forwardWhole(effect);
       this.#copied++;
     }
     this.#size++;

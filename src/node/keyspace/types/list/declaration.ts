@@ -6,9 +6,9 @@ import { LONG_KEY_BYTES } from '#node/keyspace/transfer/part-copy.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
 import { Lists } from './api.ts';
 import { ListBuilder } from './builder.ts';
-import { CopiedList, ListRecorder } from './copy.ts';
+import { ListCopy, ListRecorder } from './copy.ts';
 import { LIST_EFFECTS, ListEffects } from './effects.ts';
-import { OpenList } from './scan.ts';
+import { ListScan } from './scan.ts';
 
 export const listType: CollectionDeclaration<Lists> = {
   isIndexed: true,
@@ -23,10 +23,11 @@ export const listType: CollectionDeclaration<Lists> = {
 
   encodingName: (encoding) => (encoding === ENCODING_LARGE ? 'quicklist' : 'listpack'),
 
-  give({ values: { list } }, taker) {
-    taker.addSize(list.size);
+  visitElements({ values: { list } }, visitor) {
+    visitor.addSize(list.size);
     let index = 0;
-    for (let more = list.seek(0); more; more = list.next()) taker.addElement(index++, list.element);
+    for (let more = list.seek(0); more; more = list.next())
+      visitor.addElement(index++, list.element);
   },
 
   read: (source, index, sink) => sink.addElement(index, source.first()),
@@ -42,8 +43,8 @@ export const listType: CollectionDeclaration<Lists> = {
     };
   },
 
-  open: (opening) => new OpenList(opening),
+  open: (opening) => new ListScan(opening),
   createRecorder: (writer) => new ListRecorder(writer),
   isCopiedInParts: ({ isLarge, key }) => isLarge || key.length > LONG_KEY_BYTES,
-  copyParts: (copying) => new CopiedList(copying),
+  copyParts: (copying) => new ListCopy(copying),
 };

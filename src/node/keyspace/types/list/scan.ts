@@ -1,7 +1,7 @@
 /** The point-in-time scan of a large list. */
 import { invariant } from '#base/invariant.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
-import { ListRegions, type Stretch } from './regions.ts';
+import { ListRegions, type ListRange } from './regions.ts';
 
 /**
  * Budget for also emitting the neighbors of an element that is about to change, because they will probably change next.
@@ -9,7 +9,7 @@ import { ListRegions, type Stretch } from './regions.ts';
 const AHEAD = 64;
 
 /** Emits a list by its remaining ranges. */
-export class OpenList extends OpenValue {
+export class ListScan extends OpenValue {
   readonly #regions: ListRegions;
 
   constructor(opening: Opening) {
@@ -20,8 +20,8 @@ export class OpenList extends OpenValue {
   override slice(budget: number): void {
     const limit = this.cost + budget;
     while (this.left > 0 && this.cost < limit) {
-      const stretch = this.#regions.stretches[0];
-      this.#handOut(stretch, stretch.at, stretch.at + stretch.count, limit);
+      const range = this.#regions.ranges[0];
+      this.#emit(range, range.at, range.at + range.count, limit);
     }
   }
 
@@ -40,19 +40,19 @@ export class OpenList extends OpenValue {
   beforeChange(from: number, to: number): void {
     // The average element cost is unknown until some elements have been emitted.
     const ahead = Math.floor((AHEAD * (this.size - this.left)) / (this.cost + 1));
-    for (const stretch of this.#regions.stretches.slice()) {
-      const end = stretch.at + stretch.count;
-      let low = Math.max(from, stretch.at);
+    for (const range of this.#regions.ranges.slice()) {
+      const end = range.at + range.count;
+      let low = Math.max(from, range.at);
       let high = Math.min(to, end);
       if (low >= high) continue;
-      if (high === end) low = Math.max(stretch.at, Math.min(low, high - ahead));
+      if (high === end) low = Math.max(range.at, Math.min(low, high - ahead));
       else high = Math.min(end, Math.max(high, low + ahead));
-      this.#handOut(stretch, low, high, Infinity);
+      this.#emit(range, low, high, Infinity);
     }
   }
 
   /** Emits the elements [from, to) of a range, but stops when the value's total cost reaches `limit`. */
-  #handOut(stretch: Stretch, from: number, to: number, limit: number): void {
+  #emit(range: ListRange, from: number, to: number, limit: number): void {
     const { list } = this.store.reader.values;
     const { element } = list;
     list.open(this.address);
@@ -60,25 +60,25 @@ export class OpenList extends OpenValue {
     let more = list.seek(from);
     while (at < to && this.cost < limit) {
       invariant(more, 'a list contains the elements that remain to be emitted');
-      this.visitor?.element(this, stretch.first + at - stretch.at, element);
+      this.visitor?.element(this, range.first + at - range.at, element);
       this.count(element.length);
       at++;
       more = list.next();
     }
-    this.#regions.handedOut(stretch, from, at);
+    this.#regions.markEmitted(range, from, at);
   }
 }
 
 /** Notifies the scan that an element will be inserted before the one at `index`, or at the end. */
 export function beforeInsert(large: ScannedValues, root: number, index: number): void {
   const list = large.at(root);
-  if (list instanceof OpenList) list.beforeInsert(index);
+  if (list instanceof ListScan) list.beforeInsert(index);
 }
 
 /** Notifies the scan that the elements [from, to) will change. */
 export function beforeChange(large: ScannedValues, root: number, from: number, to: number): void {
   const list = large.at(root);
-  if (!(list instanceof OpenList)) return;
+  if (!(list instanceof ListScan)) return;
   list.beforeChange(from, to);
   large.closeIfDone(list);
 }
@@ -91,7 +91,7 @@ export function beforeRemove(
   count: number,
 ): void {
   const list = large.at(root);
-  if (!(list instanceof OpenList)) return;
+  if (!(list instanceof ListScan)) return;
   list.beforeRemove(index, count);
   large.closeIfDone(list);
 }

@@ -3,11 +3,11 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import type { Copying } from '#node/keyspace/transfer/part-copy.ts';
-import { CopiedTable, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
+import { TableCopy, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
 
 const OFFSETS: ElementOffsets = { [EFFECT.setAdd]: 0, [EFFECT.setRemove]: 0 };
 
-export class CopiedSet extends CopiedTable {
+export class SetCopy extends TableCopy {
   constructor(copying: Copying) {
     const { set } = copying.store.reader.values;
     super(copying, set, OFFSETS, () => copying.elements.addMember(set.member));

@@ -4,9 +4,9 @@ import { ENCODING_LARGE, ENCODING_LISTPACK_SET } from '#node/keyspace/record.ts'
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
 import { Sets } from './api.ts';
 import { SetBuilder } from './builder.ts';
-import { CopiedSet, SetRecorder } from './copy.ts';
+import { SetCopy, SetRecorder } from './copy.ts';
 import { SET_EFFECTS, SetEffects } from './effects.ts';
-import { OpenSet } from './scan.ts';
+import { SetScan } from './scan.ts';
 
 export const setType: CollectionDeclaration<Sets> = {
   isIndexed: false,
@@ -24,9 +24,9 @@ export const setType: CollectionDeclaration<Sets> = {
     return encoding === ENCODING_LISTPACK_SET ? 'listpack' : 'intset';
   },
 
-  give({ values: { set } }, taker) {
-    taker.addSize(set.size);
-    for (let more = set.first(); more; more = set.next()) taker.addMember(set.member);
+  visitElements({ values: { set } }, visitor) {
+    visitor.addSize(set.size);
+    for (let more = set.first(); more; more = set.next()) visitor.addMember(set.member);
   },
 
   read: (source, _index, sink) => sink.addMember(source.first()),
@@ -39,8 +39,8 @@ export const setType: CollectionDeclaration<Sets> = {
       });
   },
 
-  open: (opening) => new OpenSet(opening),
+  open: (opening) => new SetScan(opening),
   createRecorder: (writer) => new SetRecorder(writer),
   isCopiedInParts: ({ isLarge }) => isLarge,
-  copyParts: (copying) => new CopiedSet(copying),
+  copyParts: (copying) => new SetCopy(copying),
 };

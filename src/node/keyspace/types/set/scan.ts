@@ -1,9 +1,9 @@
 /** The point-in-time scan of a large set. */
 import type { SetValue } from '#node/data/hash/set.ts';
 import type { Opening } from '#node/keyspace/transfer/open-value.ts';
-import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+import { TableScan } from '#node/keyspace/types/table-scan.ts';
 
-export class OpenSet extends MarkedTable {
+export class SetScan extends TableScan {
   readonly #set: SetValue;
 
   constructor(opening: Opening) {
@@ -16,7 +16,7 @@ export class OpenSet extends MarkedTable {
     return this.#set.passMember(bytes, start, end);
   }
 
-  protected override handOut(): void {
+  protected override emit(): void {
     const { member } = this.#set;
     this.visitor?.member(this, member);
     this.count(member.length);

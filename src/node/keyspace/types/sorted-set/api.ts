@@ -59,8 +59,8 @@ export class SortedSets {
   }
 
   /** Prefetches the next `count` members, in ascending or reverse order. Changes nothing. */
-  expect(count: number, reverse: boolean): void {
-    this.#set.expect(count, reverse);
+  prefetch(count: number, reverse: boolean): void {
+    this.#set.prefetch(count, reverse);
   }
 
   /** Moves to the next higher member. */

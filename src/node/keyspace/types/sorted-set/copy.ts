@@ -3,12 +3,12 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import type { Copying } from '#node/keyspace/transfer/part-copy.ts';
-import { CopiedTable, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
+import { TableCopy, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
 
 const SCORE_BYTES = 8;
 const OFFSETS: ElementOffsets = { [EFFECT.sortedSetAdd]: SCORE_BYTES, [EFFECT.sortedSetRemove]: 0 };
 
-export class CopiedSortedSet extends CopiedTable {
+export class SortedSetCopy extends TableCopy {
   constructor(copying: Copying) {
     const { sortedSet: set } = copying.store.reader.values;
     super(copying, set, OFFSETS, () => copying.elements.addScored(set.score, set.member));

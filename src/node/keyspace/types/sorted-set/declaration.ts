@@ -4,9 +4,9 @@ import { ENCODING_LARGE } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
 import { SortedSets } from './api.ts';
 import { SortedSetBuilder } from './builder.ts';
-import { CopiedSortedSet, SortedSetRecorder } from './copy.ts';
+import { SortedSetCopy, SortedSetRecorder } from './copy.ts';
 import { SORTED_SET_EFFECTS, SortedSetEffects } from './effects.ts';
-import { OpenSortedSet } from './scan.ts';
+import { SortedSetScan } from './scan.ts';
 
 export const sortedSetType: CollectionDeclaration<SortedSets> = {
   isIndexed: false,
@@ -21,10 +21,10 @@ export const sortedSetType: CollectionDeclaration<SortedSets> = {
 
   encodingName: (encoding) => (encoding === ENCODING_LARGE ? 'skiplist' : 'listpack'),
 
-  give({ values: { sortedSet } }, taker) {
-    taker.addSize(sortedSet.size);
+  visitElements({ values: { sortedSet } }, visitor) {
+    visitor.addSize(sortedSet.size);
     for (let more = sortedSet.seek(0); more; more = sortedSet.next()) {
-      taker.addScored(sortedSet.score, sortedSet.member);
+      visitor.addScored(sortedSet.score, sortedSet.member);
     }
   },
 
@@ -45,8 +45,8 @@ export const sortedSetType: CollectionDeclaration<SortedSets> = {
     };
   },
 
-  open: (opening) => new OpenSortedSet(opening),
+  open: (opening) => new SortedSetScan(opening),
   createRecorder: (writer) => new SortedSetRecorder(writer),
   isCopiedInParts: ({ isLarge }) => isLarge,
-  copyParts: (copying) => new CopiedSortedSet(copying),
+  copyParts: (copying) => new SortedSetCopy(copying),
 };

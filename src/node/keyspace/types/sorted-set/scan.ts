@@ -4,7 +4,7 @@ import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
 
 /** Emits a sorted set in rank order. */
-export class OpenSortedSet extends MarkedValue {
+export class SortedSetScan extends MarkedValue {
   readonly #set: SortedSet;
   /** All members with a lower rank have been emitted. */
   #rank = 0;
@@ -21,7 +21,7 @@ export class OpenSortedSet extends MarkedValue {
     const limit = this.cost + budget;
     let more = set.seek(this.#rank);
     while (more && this.left > 0 && this.cost < limit) {
-      if (set.passHere()) this.#handOut();
+      if (set.passCurrent()) this.#emit();
       else this.cost++;
       this.#rank++;
       more = set.next();
@@ -31,13 +31,13 @@ export class OpenSortedSet extends MarkedValue {
 
   override beforeElement(bytes: Uint8Array, start: number, end: number): void {
     this.#set.open(this.address);
-    const toHandOut = this.#set.passMember(bytes, start, end);
+    const mustEmit = this.#set.passMember(bytes, start, end);
     // If the member is removed, the ranks of all later members decrease by one.
     if (this.#rank > 0) this.#rank--;
-    if (toHandOut) this.#handOut();
+    if (mustEmit) this.#emit();
   }
 
-  #handOut(): void {
+  #emit(): void {
     const { score, member } = this.#set;
     this.visitor?.scored(this, score, member);
     this.count(member.length);

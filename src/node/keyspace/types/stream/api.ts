@@ -33,7 +33,7 @@ const ID_BYTES = 16;
 /** Offset of a new entry's fields in the buffer. The variable-length field count is written directly before it. */
 const CONTENT = 8;
 /** Removing more entries at once makes the batch not undoable. */
-const MOST_KEPT_ENTRIES = 1000;
+const MAX_KEPT_ENTRIES = 1000;
 
 export class Streams {
   /** The highest ID that was ever added to the open stream, or the one that XSETID set. */
@@ -129,12 +129,12 @@ export class Streams {
     return this.#entries.nextField();
   }
 
-  /** Counts the entries from `from` to `to` inclusive, up to `most`. This moves the cursor. */
-  countBetween(from: StreamId, to: StreamId, most: number): number {
+  /** Counts the entries from `from` to `to` inclusive, up to `maxCount`. This moves the cursor. */
+  countBetween(from: StreamId, to: StreamId, maxCount: number): number {
     const entries = this.#entries;
     let count = 0;
     let more = entries.seek(from);
-    while (more && count < most && entries.id.compare(to) <= 0) {
+    while (more && count < maxCount && entries.id.compare(to) <= 0) {
       count++;
       more = entries.next();
     }
@@ -230,7 +230,7 @@ export class Streams {
   /**
    * Deletes the entries with the lowest IDs from a stream, and returns their number.
    * @param exactly if false, deletes only whole nodes, as Redis does for `~`.
-   * @param mostDeleted the maximum number of entries to delete, in whole nodes (LIMIT); 0 for no limit.
+   * @param maxDeleted the maximum number of entries to delete, in whole nodes (LIMIT); 0 for no limit.
    */
   trim(
     key: Uint8Array,
@@ -238,7 +238,7 @@ export class Streams {
     keyEnd: number,
     limit: TrimLimit,
     exactly: boolean,
-    mostDeleted: number,
+    maxDeleted: number,
   ): number {
     const root = this.#store.locateRoot(key, keyStart, keyEnd);
     if (root === 0) return 0;
@@ -247,7 +247,7 @@ export class Streams {
     const maxLength = 'maxLength' in limit ? limit.maxLength : 0;
     const minId = 'minId' in limit ? limit.minId : null;
     const { length } = stream;
-    const count = this.#entries.countToTrim(root, length, maxLength, minId, exactly, mostDeleted);
+    const count = this.#entries.countToTrim(root, length, maxLength, minId, exactly, maxDeleted);
     if (count > 0) this.removeFirst(key, keyStart, keyEnd, count);
     return count;
   }
@@ -347,8 +347,8 @@ export class Streams {
    * lowest first.
    */
   #keepFirst(key: Uint8Array, keyStart: number, keyEnd: number, count: number): void {
-    if (count > MOST_KEPT_ENTRIES) {
-      this.#store.undo.giveUp();
+    if (count > MAX_KEPT_ENTRIES) {
+      this.#store.undo.markNotUndoable();
       return;
     }
     const entries = this.#entries;

@@ -14,20 +14,20 @@ import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 import { STREAM_EFFECTS } from './effects.ts';
 import { recordPart } from './part-effects.ts';
 
-export class CopiedStream extends PartCopy {
+export class StreamCopy extends PartCopy {
   readonly #parts = new StreamPartWriter();
   /** Number of entries in the copy. All entries below `#next` were copied, including any that were deleted since. */
   #count = 0;
   readonly #next = new StreamId();
   readonly #id = new StreamId();
 
-  override step(mostLength: number): boolean {
+  override step(maxLength: number): boolean {
     const { store, out, elements } = this.copying;
     const { stream } = store.reader.values;
     const { entries } = stream;
     let more = entries.seek(this.#next);
     while (more) {
-      if (out.length >= mostLength) return false;
+      if (out.length >= maxLength) return false;
       this.#next.copyFrom(entries.id);
       elements.addPart(this.#parts.entry(stream));
       this.#count++;
@@ -44,7 +44,7 @@ export class CopiedStream extends PartCopy {
     const { groups } = stream;
     const { pending } = groups;
     const parts = this.#parts;
-    parts.giveHead(stream, (part) => elements.addPart(part));
+    parts.emitHead(stream, (part) => elements.addPart(part));
     for (let more = groups.goTo(0); more; more = groups.next()) {
       for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
         elements.addPart(parts.pending(stream));
@@ -52,7 +52,7 @@ export class CopiedStream extends PartCopy {
     }
   }
 
-  override pass(effect: EffectReader): boolean {
+  override forward(effect: EffectReader): boolean {
     if (effect.op === EFFECT.streamTrim) {
       this.#trim(effect);
     } else if (effect.op === EFFECT.streamDelete) {
@@ -60,7 +60,7 @@ export class CopiedStream extends PartCopy {
       effect.readBytes();
       this.#id.readFrom(viewOf(effect.bytes), effect.valueStart);
       if (this.#id.compare(this.#next) < 0) {
-        this.passWhole(effect);
+        this.forwardWhole(effect);
         this.#count--;
       }
     }

@@ -8,14 +8,14 @@ import { LONG_KEY_BYTES } from '#node/keyspace/transfer/part-copy.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
 import { Streams } from './api.ts';
 import { StreamBuilder } from './builder.ts';
-import { CopiedStream, StreamRecorder } from './copy.ts';
-import { STREAM_EFFECTS, type StreamChangers, StreamEffects } from './effects.ts';
+import { StreamCopy, StreamRecorder } from './copy.ts';
+import { STREAM_EFFECTS, type StreamApis, StreamEffects } from './effects.ts';
 import { StreamGroups } from './groups.ts';
-import { OpenStream } from './scan.ts';
+import { StreamScan } from './scan.ts';
 
 const parts = new StreamPartWriter();
 
-export const streamType: CollectionDeclaration<StreamChangers> = {
+export const streamType: CollectionDeclaration<StreamApis> = {
   isIndexed: false,
   largestEncoding: ENCODING_LARGE,
   rdbForm: 'stream',
@@ -28,9 +28,9 @@ export const streamType: CollectionDeclaration<StreamChangers> = {
 
   encodingName: () => 'stream',
 
-  give({ values: { stream } }, taker) {
-    taker.addSize(stream.size);
-    parts.give(stream, (part) => taker.addPart(part));
+  visitElements({ values: { stream } }, visitor) {
+    visitor.addSize(stream.size);
+    parts.emit(stream, (part) => visitor.addPart(part));
   },
 
   read: (source, _index, sink) => sink.addPart(source.first()),
@@ -47,7 +47,7 @@ export const streamType: CollectionDeclaration<StreamChangers> = {
         if (!progress.affords(part.length)) return null;
         content.addPart(part);
       }
-      parts.giveHead(stream, (part) => content.addPart(part));
+      parts.emitHead(stream, (part) => content.addPart(part));
       const { pending } = groups;
       for (let more = groups.goTo(0); more; more = groups.next()) {
         for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
@@ -59,8 +59,8 @@ export const streamType: CollectionDeclaration<StreamChangers> = {
     };
   },
 
-  open: (opening) => new OpenStream(opening),
+  open: (opening) => new StreamScan(opening),
   createRecorder: (writer) => new StreamRecorder(writer),
   isCopiedInParts: ({ isLarge, key }) => isLarge || key.length > LONG_KEY_BYTES,
-  copyParts: (copying) => new CopiedStream(copying),
+  copyParts: (copying) => new StreamCopy(copying),
 };

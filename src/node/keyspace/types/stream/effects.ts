@@ -30,7 +30,7 @@ export const STREAM_EFFECTS: EffectKinds = {
   [UNDO.streamUndeliver]: 'undo',
 };
 
-export interface StreamChangers {
+export interface StreamApis {
   readonly streams: Streams;
   readonly groups: StreamGroups;
 }
@@ -49,7 +49,7 @@ export class StreamEffects implements EffectHandler {
   readonly #id = new StreamId();
   readonly #otherId = new StreamId();
 
-  constructor(store: TypeStore, { streams, groups }: StreamChangers) {
+  constructor(store: TypeStore, { streams, groups }: StreamApis) {
     this.#store = store;
     this.#streams = streams;
     this.#groups = groups;
@@ -185,7 +185,7 @@ export class StreamEffects implements EffectHandler {
         if (!this.#readConsumer()) return false;
         this.#readId(id);
         const atMs = reader.float64();
-        groups.give(bytes, keyStart, keyEnd, id, atMs, reader.leb128());
+        groups.assignPending(bytes, keyStart, keyEnd, id, atMs, reader.leb128());
         return true;
       }
       case EFFECT.streamAcknowledge:

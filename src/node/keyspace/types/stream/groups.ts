@@ -26,7 +26,7 @@ import { streamScanAt } from './scan.ts';
 
 const ID_BYTES = 16;
 /** Removing more pending entries at once makes the batch not undoable. */
-const MOST_KEPT_PENDING = 1000;
+const MAX_KEPT_PENDING = 1000;
 
 export class StreamGroups {
   // The current group.
@@ -130,7 +130,10 @@ export class StreamGroups {
     this.#groups.setSeen(nowMs);
   }
 
-  /** Updates the consumer's active time. Nothing is logged. {@link deliver} and {@link give} update it themselves. */
+  /**
+   * Updates the consumer's active time. Nothing is logged. {@link deliver} and {@link assignPending} update it
+   * themselves.
+   */
   servedConsumer(nowMs: number): void {
     this.#groups.setActive(nowMs);
   }
@@ -159,7 +162,7 @@ export class StreamGroups {
 
   /** The name of the consumer that owns the current pending entry. This does not change the current consumer. */
   get ownerName(): ByteRange {
-    this.#groups.showOwner(this.#owner);
+    this.#groups.readOwnerName(this.#owner);
     return this.#owner;
   }
 
@@ -203,7 +206,7 @@ export class StreamGroups {
       this.#keep(EFFECT.streamGroupDelete, key, keyStart, keyEnd);
       store.undo.end();
     }
-    const isRecorded = old === 0 ? store.changed(root) : store.changedAside(root);
+    const isRecorded = old === 0 ? store.changed(root) : store.changedSilently(root);
     this.#recordGroup(key, keyStart, keyEnd, isRecorded);
     return true;
   }
@@ -232,7 +235,7 @@ export class StreamGroups {
     const root = this.#begin(key, keyStart, keyEnd);
     if (store.keeping) this.#keepGroup(key, keyStart, keyEnd);
     this.#groups.setId(lastDeliveredId, entriesRead);
-    this.#recordGroup(key, keyStart, keyEnd, store.changedAside(root));
+    this.#recordGroup(key, keyStart, keyEnd, store.changedSilently(root));
   }
 
   /** Moves to the consumer with this name, creating it if needed. Returns false if it already existed. */
@@ -255,7 +258,7 @@ export class StreamGroups {
       store.undo.range(groups.consumerName);
       store.undo.end();
     }
-    if (store.changedAside(root)) {
+    if (store.changedSilently(root)) {
       this.#recordConsumer(EFFECT.streamConsumer, key, keyStart, keyEnd);
     }
     return true;
@@ -278,7 +281,7 @@ export class StreamGroups {
       this.#keepPending(key, keyStart, keyEnd, number, count);
       this.#keepConsumer(key, keyStart, keyEnd);
     }
-    if (store.changedAside(root)) {
+    if (store.changedSilently(root)) {
       this.#recordConsumer(EFFECT.streamConsumerDelete, key, keyStart, keyEnd);
     }
     groups.deleteConsumer();
@@ -328,7 +331,7 @@ export class StreamGroups {
       id.copyFrom(entries.id);
       if (!acknowledged) {
         stream?.beforePending(groups.name, id);
-        this.#give(key, keyStart, keyEnd, id, nowMs, 1);
+        this.#assignPending(key, keyStart, keyEnd, id, nowMs, 1);
       }
       more = i + 1 < count && entries.next();
     }
@@ -341,7 +344,7 @@ export class StreamGroups {
     }
     groups.setId(id, entriesRead);
     if (!acknowledged) groups.setActive(nowMs);
-    if (!store.changedAside(root)) return;
+    if (!store.changedSilently(root)) return;
     const { recorder } = store;
     this.#recordConsumer(EFFECT.streamDeliver, key, keyStart, keyEnd);
     recorder.float64(nowMs);
@@ -354,7 +357,7 @@ export class StreamGroups {
    * Makes the entry `id` pending for the current consumer, with this delivery time and count, replacing any previous
    * owner. Used by XCLAIM, and by XREADGROUP when a consumer rereads its own pending entries.
    */
-  give(
+  assignPending(
     key: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -369,14 +372,14 @@ export class StreamGroups {
     const given = this.#id;
     const root = this.#begin(key, keyStart, keyEnd);
     streamScanAt(store.large, root)?.beforePending(groups.name, given);
-    const isNew = this.#give(key, keyStart, keyEnd, given, deliveredAtMs, deliveryCount);
+    const isNew = this.#assignPending(key, keyStart, keyEnd, given, deliveredAtMs, deliveryCount);
     if (isNew && store.keeping) {
       this.#keep(EFFECT.streamAcknowledge, key, keyStart, keyEnd);
       store.undo.view(given.view, 0, ID_BYTES);
       store.undo.end();
     }
     if (deliveredAtMs > groups.activeAtMs) groups.setActive(deliveredAtMs);
-    if (!store.changedAside(root)) return;
+    if (!store.changedSilently(root)) return;
     const { recorder } = store;
     this.#recordConsumer(EFFECT.streamGive, key, keyStart, keyEnd);
     recorder.view(given.view, 0, ID_BYTES);
@@ -394,7 +397,7 @@ export class StreamGroups {
     streamScanAt(store.large, root)?.beforePending(groups.name, this.#id);
     if (store.keeping) this.#keepGiven(key, keyStart, keyEnd);
     groups.removePending();
-    if (!store.changedAside(root)) return true;
+    if (!store.changedSilently(root)) return true;
     this.#record(EFFECT.streamAcknowledge, key, keyStart, keyEnd);
     store.recorder.view(this.#id.view, 0, ID_BYTES);
     return true;
@@ -426,7 +429,7 @@ export class StreamGroups {
    * Makes an entry pending for the current consumer. Returns true if it was not pending; otherwise writes an undo row
    * for its old state.
    */
-  #give(
+  #assignPending(
     key: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -440,7 +443,7 @@ export class StreamGroups {
       return true;
     }
     if (this.#store.keeping) this.#keepGiven(key, keyStart, keyEnd);
-    groups.takeOver(deliveredAtMs, deliveryCount);
+    groups.claimPending(deliveredAtMs, deliveryCount);
     return false;
   }
 
@@ -511,8 +514,8 @@ export class StreamGroups {
     consumer: number,
     count: number,
   ): void {
-    if (count > MOST_KEPT_PENDING) {
-      this.#store.undo.giveUp();
+    if (count > MAX_KEPT_PENDING) {
+      this.#store.undo.markNotUndoable();
       return;
     }
     const pending = this.#pending;

@@ -10,7 +10,7 @@ import type { Stream } from '#node/data/stream/stream.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
 
 /** The range of IDs that remain to be emitted, for entries or for a group's pending entries. */
-class Stretch {
+class IdRange {
   readonly from = new StreamId();
   readonly to = new StreamId();
   isDone = false;
@@ -24,7 +24,7 @@ class Stretch {
   }
 
   /** Marks all IDs up to this one as emitted. */
-  handedOutTo(id: StreamId): void {
+  markEmittedTo(id: StreamId): void {
     this.from.copyFrom(id);
     if (!this.from.increment()) this.isDone = true;
   }
@@ -32,19 +32,19 @@ class Stretch {
 
 interface OpenGroup {
   readonly name: Uint8Array;
-  readonly pending: Stretch;
+  readonly pending: IdRange;
 }
 
 /**
  * Emits a stream in ID order: the pending entries of each group, and then the entries. Metadata, groups and consumers
  * are copied at the start, because they are small and change constantly.
  */
-export class OpenStream extends OpenValue {
+export class StreamScan extends OpenValue {
   readonly #stream: Stream;
   readonly #parts = new StreamPartWriter();
   #head: Uint8Array[] = [];
   readonly #groups: OpenGroup[] = [];
-  readonly #entries = new Stretch();
+  readonly #entries = new IdRange();
   readonly #range = new ByteRange();
 
   constructor(opening: Opening) {
@@ -53,13 +53,13 @@ export class OpenStream extends OpenValue {
     this.#stream = stream;
     const { groups, entries } = stream;
     stream.open(this.address);
-    this.#parts.giveHead(stream, ({ bytes, start, end }) => {
+    this.#parts.emitHead(stream, ({ bytes, start, end }) => {
       this.#head.push(bytes.slice(start, end));
     });
     for (let more = groups.goTo(0); more; more = groups.next()) {
       if (groups.pendingCount === 0) continue;
       const { bytes, start, end } = groups.name;
-      const pending = new Stretch();
+      const pending = new IdRange();
       groups.pending.seekLast();
       pending.to.copyFrom(groups.pending.id);
       this.#groups.push({ name: bytes.slice(start, end), pending });
@@ -70,7 +70,7 @@ export class OpenStream extends OpenValue {
 
   override slice(budget: number): void {
     const limit = this.cost + budget;
-    this.#giveHead();
+    this.#emitHead();
     this.#stream.open(this.address);
     for (const group of this.#groups) if (this.cost < limit) this.#slicePending(group, limit);
     if (this.cost < limit) this.#sliceEntries(limit);
@@ -80,26 +80,26 @@ export class OpenStream extends OpenValue {
 
   /** Called before the entry with this ID is deleted or added. */
   beforeEntry(id: StreamId): void {
-    const stretch = this.#entries;
-    if (!stretch.covers(id)) return;
-    this.#giveHead();
+    const range = this.#entries;
+    if (!range.covers(id)) return;
+    this.#emitHead();
     const { entries } = this.#stream;
     this.#stream.open(this.address);
-    if (entries.find(id)) this.#give(this.#parts.entry(this.#stream));
-    stretch.others.add(id.toString());
+    if (entries.find(id)) this.#emit(this.#parts.entry(this.#stream));
+    range.others.add(id.toString());
   }
 
   /** Called before the first `count` entries are deleted. */
   beforeFirst(count: number): void {
-    const stretch = this.#entries;
+    const range = this.#entries;
     const { entries } = this.#stream;
-    this.#giveHead();
+    this.#emitHead();
     this.#stream.open(this.address);
     let more = entries.seek(LOWEST);
     for (let i = 0; i < count && more; i++) {
-      if (stretch.covers(entries.id)) {
-        this.#give(this.#parts.entry(this.#stream));
-        stretch.handedOutTo(entries.id);
+      if (range.covers(entries.id)) {
+        this.#emit(this.#parts.entry(this.#stream));
+        range.markEmittedTo(entries.id);
       }
       more = entries.next();
     }
@@ -109,11 +109,11 @@ export class OpenStream extends OpenValue {
   beforePending(name: ByteRange, id: StreamId): void {
     const group = this.#groupOf(name);
     if (group === undefined || !group.pending.covers(id)) return;
-    this.#giveHead();
+    this.#emitHead();
     const { groups } = this.#stream;
     this.#stream.open(this.address);
     groups.find(group.name, 0, group.name.length);
-    if (groups.pending.find(id)) this.#give(this.#parts.pending(this.#stream));
+    if (groups.pending.find(id)) this.#emit(this.#parts.pending(this.#stream));
     group.pending.others.add(id.toString());
   }
 
@@ -121,7 +121,7 @@ export class OpenStream extends OpenValue {
   beforeGroup(name: ByteRange): void {
     const group = this.#groupOf(name);
     if (group === undefined) return;
-    this.#giveHead();
+    this.#emitHead();
     this.#stream.open(this.address);
     this.#slicePending(group, Infinity);
   }
@@ -130,56 +130,56 @@ export class OpenStream extends OpenValue {
     return this.#groups.find(({ name }) => equalBytes(name, 0, name.length, bytes, start, end));
   }
 
-  #slicePending({ name, pending: stretch }: OpenGroup, limit: number): void {
-    if (stretch.isDone) return;
+  #slicePending({ name, pending: range }: OpenGroup, limit: number): void {
+    if (range.isDone) return;
     const { groups } = this.#stream;
     const { pending } = groups;
     const isThere = groups.find(name, 0, name.length);
-    let more = isThere && pending.seek(stretch.from, ANY_CONSUMER);
-    while (more && pending.id.compare(stretch.to) <= 0) {
+    let more = isThere && pending.seek(range.from, ANY_CONSUMER);
+    while (more && pending.id.compare(range.to) <= 0) {
       if (this.cost >= limit) return;
-      if (stretch.covers(pending.id)) this.#give(this.#parts.pending(this.#stream));
+      if (range.covers(pending.id)) this.#emit(this.#parts.pending(this.#stream));
       else this.cost++;
-      stretch.handedOutTo(pending.id);
+      range.markEmittedTo(pending.id);
       more = pending.next(ANY_CONSUMER);
     }
-    stretch.isDone = true;
+    range.isDone = true;
   }
 
   #sliceEntries(limit: number): void {
-    const stretch = this.#entries;
-    if (stretch.isDone) return;
+    const range = this.#entries;
+    if (range.isDone) return;
     const { entries } = this.#stream;
-    let more = entries.seek(stretch.from);
-    while (more && entries.id.compare(stretch.to) <= 0) {
+    let more = entries.seek(range.from);
+    while (more && entries.id.compare(range.to) <= 0) {
       if (this.cost >= limit) return;
-      if (stretch.covers(entries.id)) this.#give(this.#parts.entry(this.#stream));
+      if (range.covers(entries.id)) this.#emit(this.#parts.entry(this.#stream));
       else this.cost++;
-      stretch.handedOutTo(entries.id);
+      range.markEmittedTo(entries.id);
       more = entries.next();
     }
-    stretch.isDone = true;
+    range.isDone = true;
   }
 
-  #giveHead(): void {
+  #emitHead(): void {
     const head = this.#head;
     if (head.length === 0) return;
     this.#head = [];
     for (const bytes of head) {
       this.#range.set(bytes, viewOf(bytes), 0, bytes.length);
-      this.#give(this.#range);
+      this.#emit(this.#range);
     }
   }
 
-  #give(part: ByteRange): void {
+  #emit(part: ByteRange): void {
     this.visitor?.part(this, part);
     this.count(part.length);
   }
 }
 
 /** Returns the scan of the stream at this root, or null if the stream is not being emitted. */
-export function streamScanAt(large: ScannedValues, root: number): OpenStream | null {
+export function streamScanAt(large: ScannedValues, root: number): StreamScan | null {
   if (!large.any) return null;
   const value = large.at(root);
-  return value instanceof OpenStream ? value : null;
+  return value instanceof StreamScan ? value : null;
 }

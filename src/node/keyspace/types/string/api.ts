@@ -22,7 +22,7 @@ import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { beforeBytes } from './scan.ts';
 
 /** A longer value is not copied into an undo row; its record is kept instead. */
-const MOST_COPIED_VALUE = 256;
+const MAX_COPIED_VALUE = 256;
 /** A block is reused if it exceeds the needed size by at most this many bytes, or by an eighth. */
 const SPARE_BYTES = 16;
 
@@ -52,7 +52,7 @@ export class Strings {
     const length = valueEnd - valueStart;
     const old = store.locate(key, keyStart, keyEnd);
     if (old !== 0) store.beforeChange();
-    if (old !== 0 && this.#mayStay(old, keyEnd - keyStart, length)) {
+    if (old !== 0 && this.#canOverwriteInPlace(old, keyEnd - keyStart, length)) {
       if (store.keeping) this.#keepValue(key, keyStart, keyEnd);
       const words = arena.words[old >>> CHUNK_SHIFT];
       const at = (old & UNIT_MASK) << 1;
@@ -156,12 +156,12 @@ export class Strings {
    * True if a string of this length can overwrite the record's value in place, given the needs of undo and the snapshot
    * scan.
    */
-  #mayStay(record: number, keyLength: number, length: number): boolean {
+  #canOverwriteInPlace(record: number, keyLength: number, length: number): boolean {
     const store = this.#store;
     if (store.records.typeOf(record) !== TYPE_STRING) return false;
     const oldLength = this.#lengthOf(record);
-    if (store.keeping && oldLength > MOST_COPIED_VALUE) return false;
-    if (oldLength === length && length <= MOST_COPIED_VALUE) return true;
+    if (store.keeping && oldLength > MAX_COPIED_VALUE) return false;
+    if (oldLength === length && length <= MAX_COPIED_VALUE) return true;
     if (store.large.holds(record)) return false;
     const wanted = HEADER_BYTES + keyLength + length;
     const spare = store.arena.capacity(record) - wanted;
@@ -176,7 +176,7 @@ export class Strings {
     store.replace(record);
     store.accessTimes.replacedWhole(old, record);
     if (store.keeping) store.undo.keepRecord(old, expiresAtMs, store.memory.ofRecord(old));
-    else store.discards.releaseRecord(old);
+    else store.lazyFree.releaseRecord(old);
   }
 
   /** Sets the value length of the record located last, reallocating the record if it is too small. */
@@ -198,9 +198,17 @@ export class Strings {
       words[at + 3] = length;
       return;
     }
-    const room = length + (length >>> 1);
+    const minCapacity = length + (length >>> 1);
     const { encoding } = store;
-    const record = store.makeRecord(key, keyStart, keyEnd, TYPE_STRING, encoding, length, room);
+    const record = store.makeRecord(
+      key,
+      keyStart,
+      keyEnd,
+      TYPE_STRING,
+      encoding,
+      length,
+      minCapacity,
+    );
     copyBytes(
       arena.views[record >>> CHUNK_SHIFT],
       ((record & UNIT_MASK) << 3) + start,
@@ -210,7 +218,7 @@ export class Strings {
     );
     store.accessTimes.replaced(old, record);
     store.replace(record);
-    store.discards.releaseBlock(old);
+    store.lazyFree.releaseBlock(old);
   }
 
   #keepValue(key: Uint8Array, keyStart: number, keyEnd: number): void {

@@ -9,14 +9,14 @@ import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
 const PART_BYTES = 64 * 1024;
 
-export class CopiedString extends PartCopy {
+export class StringCopy extends PartCopy {
   #copied = 0;
 
-  override step(mostLength: number): boolean {
+  override step(maxLength: number): boolean {
     const { store, out } = this.copying;
     const { length } = store.reader.value;
     if (this.#copied === 0) this.#write(length - 1, length);
-    while (this.#copied < length && out.length < mostLength) {
+    while (this.#copied < length && out.length < maxLength) {
       const end = Math.min(this.#copied + PART_BYTES, length);
       this.#write(this.#copied, end);
       this.#copied = end;
@@ -24,9 +24,9 @@ export class CopiedString extends PartCopy {
     return this.#copied >= length;
   }
 
-  override pass(effect: EffectReader): boolean {
+  override forward(effect: EffectReader): boolean {
     if (effect.op !== EFFECT.overwrite) return false;
-    this.passWhole(effect);
+    this.forwardWhole(effect);
     return true;
   }
 

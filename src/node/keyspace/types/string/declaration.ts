@@ -3,9 +3,9 @@ import { isInt64 } from '#node/data/int64.ts';
 import { CHUNK_BYTES, STRING_AUTO, STRING_RAW } from '#node/keyspace/record.ts';
 import type { StringDeclaration } from '#node/keyspace/types/declaration.ts';
 import { Strings } from './api.ts';
-import { CopiedString, StringRecorder } from './copy.ts';
+import { StringCopy, StringRecorder } from './copy.ts';
 import { STRING_EFFECTS, StringEffects } from './effects.ts';
-import { OpenString } from './scan.ts';
+import { StringScan } from './scan.ts';
 
 /** The longest string that Redis encodes as `embstr`. */
 const EMBEDDED_BYTES = 44;
@@ -26,7 +26,7 @@ export const stringType: StringDeclaration<Strings> = {
     return encoding === STRING_RAW || end - start > EMBEDDED_BYTES ? 'raw' : 'embstr';
   },
 
-  give: ({ value }, taker) => taker.addString(value),
+  visitElements: ({ value }, visitor) => visitor.addString(value),
 
   digestInSteps(progress) {
     let index = 0;
@@ -39,8 +39,8 @@ export const stringType: StringDeclaration<Strings> = {
     };
   },
 
-  open: (opening) => new OpenString(opening),
+  open: (opening) => new StringScan(opening),
   createRecorder: (writer) => new StringRecorder(writer),
   isCopiedInParts: ({ value }) => value.length > LONG_STRING_BYTES,
-  copyParts: (copying) => new CopiedString(copying),
+  copyParts: (copying) => new StringCopy(copying),
 };

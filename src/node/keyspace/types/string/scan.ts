@@ -4,7 +4,7 @@ import { CHUNK_BYTES, HEADER_BYTES } from '#node/keyspace/record.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
 
 /** Emits a string in chunks. */
-export class OpenString extends OpenValue {
+export class StringScan extends OpenValue {
   /** 1 for each chunk that has been emitted. */
   readonly #chunks: Uint8Array;
   /** All chunks before this one have been emitted. */
@@ -18,18 +18,18 @@ export class OpenString extends OpenValue {
 
   override slice(budget: number): void {
     const limit = this.cost + budget;
-    while (this.left > 0 && this.cost < limit) this.#handOut(this.#next++);
+    while (this.left > 0 && this.cost < limit) this.#emit(this.#next++);
   }
 
   /** The bytes from `start` to `end` are about to change. */
   beforeBytes(start: number, end: number): void {
     const to = Math.min(end, this.size);
     for (let index = Math.floor(start / CHUNK_BYTES); index * CHUNK_BYTES < to; index++) {
-      this.#handOut(index);
+      this.#emit(index);
     }
   }
 
-  #handOut(index: number): void {
+  #emit(index: number): void {
     if (this.#chunks[index] === 1) return;
     this.#chunks[index] = 1;
     const { address, size } = this;
@@ -52,7 +52,7 @@ export function beforeBytes(
   end: number,
 ): void {
   const value = large.at(record);
-  if (!(value instanceof OpenString)) return;
+  if (!(value instanceof StringScan)) return;
   value.beforeBytes(start, end);
   large.closeIfDone(value);
 }
