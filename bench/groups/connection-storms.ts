@@ -27,7 +27,7 @@ const HEAD = [
   'until all are closed, s',
 ];
 
-export const connectionStorms: Group = { name: 'crowds', usual: [], all: NAMES, run };
+export const connectionStorms: Group = { name: 'connection-storms', usual: [], all: NAMES, run };
 
 async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
   const maxConnections = scaled(Math.max(...SIZES), settings) + SPARE_CONNECTIONS;
@@ -46,7 +46,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
         for (const [at, server] of servers.entries()) {
           rounds[at].push(await measure(server, settings.seconds, clients));
           progress(
-            `crowds: ${name}, ${server.title}: ${rounds[at][round].map(formatNumber).join('; ')}`,
+            `connection-storms: ${name}, ${server.title}: ${rounds[at][round].map(formatNumber).join('; ')}`,
           );
         }
       }

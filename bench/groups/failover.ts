@@ -11,7 +11,7 @@ import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const REPEATS = 100;
 const SHARD = '0001';
-const NAMES = ['kill', 'hand-over'];
+const NAMES = ['kill', 'switchover'];
 
 export const failover: Group = { name: 'failover', usual: [], all: NAMES, run };
 

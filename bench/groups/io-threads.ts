@@ -29,7 +29,7 @@ interface Cost {
   readonly allThreadsUs: number;
 }
 
-export const ioThreadsGroup: Group = { name: 'porters', usual: [], all: NAMES, run };
+export const ioThreadsGroup: Group = { name: 'io-threads', usual: [], all: NAMES, run };
 
 async function run({ settings, cases, directory }: GroupContext): Promise<string> {
   const rows: string[][] = [];

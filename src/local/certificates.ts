@@ -55,7 +55,7 @@ export async function ensureCertificates(
   });
   await ensureLeaf(files.backupJobTls, 'tls', {
     ca: peerCa,
-    commonName: 'holdfast courier',
+    commonName: 'holdfast backup job',
     uris: [backupJobUri(clusterId)],
     usages: ['client'],
     nowMs,

@@ -395,7 +395,7 @@ export class Reconciler {
         onEvent({ type: 'membership', member, change: done, memberId });
         return `${member || memberId} ${done}`;
       }
-      case 'hand-over': {
+      case 'switchover': {
         const { leader, member, memberId: target, configIndex, term } = next;
         await this.#client(leader).switchover({ configIndex, term, target });
         return `${leader} is switching over to ${member} before it is removed`;

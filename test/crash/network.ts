@@ -18,7 +18,7 @@ interface Flow {
   readonly what: Traffic;
 }
 
-type Traffic = 'links' | 'pulses' | 'clients';
+type Traffic = 'links' | 'heartbeats' | 'clients';
 
 export class Network {
   readonly #numbers = new Map<string, number>();
@@ -38,7 +38,7 @@ export class Network {
         if (from === to) continue;
         const host = this.hostFor(from.name, to.name);
         await this.#forward(host, to.ports.peer, from.name, to.name, 'links');
-        await this.#forward(host, to.ports.pulse, from.name, to.name, 'pulses');
+        await this.#forward(host, to.ports.pulse, from.name, to.name, 'heartbeats');
         // Clients may be redirected to this address. Their traffic is never cut.
         if (to.ports.client !== 0) {
           await this.#forward(host, to.ports.client, 'client', to.name, 'clients');

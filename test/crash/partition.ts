@@ -83,7 +83,7 @@ async function routeThroughProxies(cluster: LocalCluster, network: Network): Pro
 async function linked(network: Network, from: string, to: string): Promise<void> {
   const deadlineMs = performance.now() + LINKED_WITHIN_MS;
   const isLinked = (): boolean =>
-    network.connects(from, to, 'links') && network.connects(from, to, 'pulses');
+    network.connects(from, to, 'links') && network.connects(from, to, 'heartbeats');
   while (!isLinked()) {
     if (performance.now() > deadlineMs) {
       throw new Error(`${from} and ${to} are not linked through the network`);

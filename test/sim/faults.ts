@@ -429,7 +429,7 @@ export function mayCut({ shard, operator }: Scene, node: SimMember): boolean {
 /** Operator actions at inconvenient times. */
 const OPERATOR_FAULTS: readonly Fault[] = [
   {
-    name: 'hand-over',
+    name: 'switchover',
     weight: 5,
     run: (scene) => {
       const leader = leaderOf(scene);

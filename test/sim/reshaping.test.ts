@@ -58,7 +58,7 @@ function settle(
     const leader = named.find(({ member }) => member.member?.raft.role === 'leader')?.member.member;
     least = Math.min(least, leader?.raft.membership.voters.length ?? least);
     if (step.step === 'settled' && !named.some(({ leaving }) => leaving)) return least;
-    if (step.step !== 'change' && step.step !== 'hand-over') continue;
+    if (step.step !== 'change' && step.step !== 'switchover') continue;
     const asked = named.find(({ name }) => name === step.leader)?.member.member;
     const { configIndex, term, memberId } = step;
     if (step.step === 'change') {

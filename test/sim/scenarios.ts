@@ -131,7 +131,7 @@ export const SCENARIOS: readonly Fault[] = [
   },
   {
     // Command threads stall while their heartbeat threads keep renewing promises.
-    name: 'pulses of held-up threads',
+    name: 'heartbeats of stalled threads',
     weight: 3,
     calm: 7,
     run: toLonely(4, (scene, leader, lonely) => {

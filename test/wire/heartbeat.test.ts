@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 async function startCluster(nodeOptions: Partial<Options>): Promise<LocalCluster> {
-  const directory = mkdtempSync(join(tmpdir(), 'holdfast-pulse-'));
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-heartbeat-'));
   cleanups.push(() => rmSync(directory, { recursive: true, force: true }));
   const [definition] = defineClusters(parseManifests('busy', MANIFEST));
   const cluster = new LocalCluster({

@@ -17,7 +17,7 @@ export type BackupJobErrorCode =
   | 'WrongMember';
 
 export class BackupJobError extends Error {
-  override readonly name = 'CourierError';
+  override readonly name = 'BackupJobError';
   readonly code: BackupJobErrorCode;
 
   constructor(code: BackupJobErrorCode, message: string) {

@@ -30,7 +30,7 @@ async function names(prefix = ''): Promise<string[]> {
 
 test('an object can be written, read, listed and removed', async () => {
   expect(await names()).toEqual([]);
-  await store.create('shop/b.json', 5, pieces('he', 'llo'));
+  await store.create('shop/b.json', 5, pieces('hel', 'lo'));
   await store.create('shop/b/1.snapshot', 0, pieces());
   await store.create('other/c.json', 1, pieces('x'));
   expect(await textOf(store.read('shop/b.json'))).toBe('hello');

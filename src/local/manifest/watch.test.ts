@@ -68,7 +68,7 @@ test.for([
 
 test("new files in a folder are loaded, and an editor's lock file is ignored", () => {
   const watch = watching(folder);
-  symlinkSync('somebody@somewhere.1', join(folder, '.#shop.yaml'));
+  symlinkSync('user@host.1', join(folder, '.#shop.yaml'));
   rmSync(file);
   writeFileSync(join(folder, 'other.yaml'), manifest(3));
   expect(news(watch)).toEqual([3]);

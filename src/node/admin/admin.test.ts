@@ -72,7 +72,7 @@ class Recorder implements AdminHandler {
   putPeers = (peers: unknown) => this.#call('putPeers', peers, {});
   putSettings = (settings: unknown) =>
     this.#call('putSettings', settings, { revision: 3, index: 17 });
-  switchover = (request: unknown) => this.#call('handOver', request, { refusedWriteMs: 61 });
+  switchover = (request: unknown) => this.#call('switchover', request, { refusedWriteMs: 61 });
   digest = () => this.#call('digest', null, { index: 9, digest: 'ab' });
   checkpoint = () => this.#call('checkpoint', null, { index: 21 });
   snapshots = () => this.#call('snapshots', null, { files: [] });
@@ -174,8 +174,8 @@ test("every request reaches the handler with its body, and the handler's answer 
     status: 200,
     json: { revision: 3, index: 17 },
   });
-  const handOver = { configIndex: 7, term: 4, target: '00000000000000a2' };
-  expect((await ask('POST', '/v1/hand-over', handOver)).json).toEqual({ refusedWriteMs: 61 });
+  const switchover = { configIndex: 7, term: 4, target: '00000000000000a2' };
+  expect((await ask('POST', '/v1/hand-over', switchover)).json).toEqual({ refusedWriteMs: 61 });
   expect((await ask('POST', '/v1/hand-over', { configIndex: 7, term: 4 })).status).toBe(200);
   expect((await ask('POST', '/v1/join', RECORD)).json).toEqual({});
   const change = {
@@ -196,8 +196,8 @@ test("every request reaches the handler with its body, and the handler's answer 
     ['bootstrap', RECORD],
     ['putPeers', [PEER]],
     ['putSettings', SETTINGS],
-    ['handOver', handOver],
-    ['handOver', { configIndex: 7, term: 4 }],
+    ['switchover', switchover],
+    ['switchover', { configIndex: 7, term: 4 }],
     ['join', RECORD],
     ['changeMembership', change],
     ['setAside', archive],
@@ -264,7 +264,7 @@ test('fields that this version does not know are ignored', async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   await ask('POST', '/v1/hand-over', { configIndex: 1, term: 1, target: null, later: true });
-  expect(handler.calls).toEqual([['handOver', { configIndex: 1, term: 1 }]]);
+  expect(handler.calls).toEqual([['switchover', { configIndex: 1, term: 1 }]]);
 });
 
 test('a malformed body is rejected with the field and the rule, and does not reach the handler', async () => {

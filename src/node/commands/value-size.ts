@@ -1,8 +1,8 @@
 /** Estimates the memory that a copy of a value needs. */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { ElementTaker, Keyspace } from '#node/keyspace/keyspace.ts';
+import type { ElementVisitor, Keyspace } from '#node/keyspace/keyspace.ts';
 
-class ContentSize implements ElementTaker {
+class ContentSize implements ElementVisitor {
   bytes = 0;
 
   addString(value: ByteRange): void {

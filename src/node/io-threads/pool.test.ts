@@ -28,7 +28,7 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
   const tls = new Unchecked({ directory, reloadMs: 1000, onError: () => undefined });
   const { promise: died, resolve: onDied } = Promise.withResolvers<string>();
   const events: string[] = [];
-  const takers = new IoThreadPool({
+  const ioThreads = new IoThreadPool({
     count: 1,
     afterClients: 0,
     tls,
@@ -49,7 +49,7 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
       clientAuth: 'none',
       maxConnections: 10,
       keepAliveSeconds: () => 0,
-      ioThreads: takers,
+      ioThreads,
     },
     { open },
   );

@@ -45,7 +45,7 @@ import type { WatchToken } from './watches.ts';
 
 export type { EncodingLimits } from './encodings.ts';
 export type { KeyType, StringEncoding } from './record.ts';
-export type { ElementVisitor as ElementTaker } from './types/element-visitor.ts';
+export type { ElementVisitor } from './types/element-visitor.ts';
 export type { WatchToken } from './watches.ts';
 
 /** Called for each key of a scan. Its client-visible name is bytes[start, end). */

@@ -61,7 +61,7 @@ export const INDEX = {
   /** ACLs by user, MemoryClusters by ACL, and Snapshots by cluster. The key is the referenced `namespace/name`. */
   refers: 'refers',
   /** Pods of backup jobs, by the Job's `namespace/name`. */
-  backupJob: 'courier',
+  backupJob: 'backupJob',
 } as const;
 
 /**

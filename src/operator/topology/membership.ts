@@ -81,7 +81,7 @@ export type MembershipStep =
   | MembershipChangeStep
   /** The leader is to be removed, so first switch over to `member`. */
   | {
-      readonly step: 'hand-over';
+      readonly step: 'switchover';
       readonly leader: string;
       readonly member: string;
       readonly memberId: string;
@@ -264,7 +264,7 @@ class Planner {
     const { configIndex, term } = this.#leader.status;
     const { memberId } = target.status;
     const leader = this.#leader.name;
-    return { step: 'hand-over', leader, member: target.name, memberId, configIndex, term };
+    return { step: 'switchover', leader, member: target.name, memberId, configIndex, term };
   }
 
   /** Explains why a leaving member still votes, if nothing can be done about it now. */

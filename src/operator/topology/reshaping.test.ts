@@ -68,7 +68,7 @@ class Shard {
       case 'join':
         this.#named(next.member).formed = true;
         return true;
-      case 'hand-over':
+      case 'switchover':
         invariant(this.voters.includes(next.memberId), 'only a voter can lead');
         this.leader = next.memberId;
         this.steps.push(`${next.member} leads`);

@@ -49,7 +49,7 @@ const KINDS_OF_FAULTS = [
   'isolate',
   'estrange',
   'part',
-  'hand-over',
+  'switchover',
 ] as const;
 
 interface Profile {
@@ -305,7 +305,7 @@ class MigrationRun {
         world.after(random.below(1500), () => network.heal());
         break;
       }
-      case 'hand-over':
+      case 'switchover':
         shard.ask(node, (member) => {
           const { term, configIndex } = member.raft;
           void member.switchover({ term, configIndex, target: '', timeoutMs: 1000 });

@@ -5,7 +5,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { halfSipHash } from '#node/data/half-sip-hash.ts';
-import type { ElementTaker, Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
+import type { ElementVisitor, Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
 import { formatDouble } from '#node/resp/number.ts';
 
 const LANES = 5;
@@ -29,7 +29,7 @@ export function valueDigest(keyspace: Keyspace, type: KeyType): string {
   return out;
 }
 
-const MIXER: ElementTaker = {
+const MIXER: ElementVisitor = {
   addString: (value) => mix(value, 0),
   addSize: () => undefined,
   addField: (field, value) => mix(field, textHash(value)),

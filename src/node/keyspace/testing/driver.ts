@@ -3,7 +3,7 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { StreamPartWriter } from '#node/data/stream/parts.ts';
 import { DATABASE_COUNT, prefixOf } from '#node/keyspace/databases.ts';
-import { type ElementTaker, Keyspace } from '#node/keyspace/keyspace.ts';
+import { type ElementVisitor, Keyspace } from '#node/keyspace/keyspace.ts';
 import { ENCODING_TIMED, TYPE_NAMES, type TypeName } from '#node/keyspace/record.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import type { Values } from '#node/keyspace/values.ts';
@@ -209,7 +209,7 @@ interface Readers {
 }
 
 const NOTHING = (): void => undefined;
-const NO_VISITOR: ElementTaker = {
+const NO_VISITOR: ElementVisitor = {
   addString: NOTHING,
   addSize: NOTHING,
   addField: NOTHING,

@@ -68,7 +68,7 @@ type MemberActionType =
   | 'put-settings'
   | 'put-moves'
   | 'retire-shard'
-  | 'hand-over'
+  | 'switchover'
   | 'recover';
 
 /** The result of a command that was requested by annotation. */
@@ -207,10 +207,10 @@ class Run implements Outcome {
           labels: { [LABELS.role]: action.role },
         });
         return;
-      case 'send-courier':
+      case 'start-backup-job':
         await this.#startBackupJob(action.jobRequest);
         return;
-      case 'dismiss-courier':
+      case 'delete-backup-job':
         await this.#tools.backupJobs.delete(namespace, restoreJobName(this.#context));
         return;
       case 'delete-snapshot':
@@ -297,7 +297,7 @@ class Run implements Outcome {
         this.#progress(member, `${command.name}: ${result}`);
         return;
       }
-      case 'hand-over': {
+      case 'switchover': {
         const { configIndex, term, target, command } = action;
         const { refusedWriteMs } = await client.switchover({
           configIndex,
@@ -354,7 +354,7 @@ class Run implements Outcome {
   }
 
   async #startBackupJob(
-    jobRequest: Extract<Action, { type: 'send-courier' }>['jobRequest'],
+    jobRequest: Extract<Action, { type: 'start-backup-job' }>['jobRequest'],
   ): Promise<void> {
     const { certificates, backupJobs } = this.#tools;
     const { name, namespace, uid, spec, userId } = this.#context;

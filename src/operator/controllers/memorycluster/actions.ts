@@ -47,7 +47,7 @@ export type Action =
       readonly role: string;
     }
   | {
-      readonly type: 'hand-over';
+      readonly type: 'switchover';
       readonly member: string;
       readonly configIndex: number;
       readonly term: number;
@@ -111,10 +111,10 @@ export type Action =
     }
   /** Start the backup job that uploads the initial snapshots to the first members. */
   | {
-      readonly type: 'send-courier';
+      readonly type: 'start-backup-job';
       readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups'>;
     }
-  | { readonly type: 'dismiss-courier' }
+  | { readonly type: 'delete-backup-job' }
   | { readonly type: 'delete-snapshot'; readonly name: string; readonly uid: string }
   /** Request verification of the backup. */
   | { readonly type: 'verify-snapshot'; readonly name: string; readonly uid: string }
@@ -158,15 +158,15 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   bootstrap: 4,
   join: 4,
   'label-pod': 4,
-  'send-courier': 4,
-  'dismiss-courier': 4,
+  'start-backup-job': 4,
+  'delete-backup-job': 4,
   'delete-snapshot': 4,
   'verify-snapshot': 4,
   'put-settings': 5,
   // Membership changes must follow the disruption budget update.
   'change-membership': 5,
   'set-aside': 5,
-  'hand-over': 6,
+  switchover: 6,
   recover: 6,
   'put-moves': 6,
   'divide-slots': 6,

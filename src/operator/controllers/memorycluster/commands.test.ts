@@ -9,7 +9,7 @@ import { NOW, serving } from './testing/observations.ts';
 test('a command runs once, even if the cached status does not record it yet', () => {
   const observed = serving({ annotations: { 'holdfast.dev/failover': '0001@1' } });
   const switchovers = (of: Observed) =>
-    plan(of, NOW).actions.filter((one) => one.type === 'hand-over');
+    plan(of, NOW).actions.filter((one) => one.type === 'switchover');
   expect(switchovers(observed)).toHaveLength(1);
   const { previous } = observed;
   invariant(previous !== undefined, 'a serving cluster has a status');

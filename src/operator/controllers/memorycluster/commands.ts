@@ -145,6 +145,6 @@ function failovers(view: ClusterView): readonly (Action | EndedCommand)[] {
     if (ids.length === 0) return refused(`no response from ${candidates[0].name}`);
     const target = argument === shard.name ? '' : ids[0];
     const { configIndex, term } = primary.status;
-    return [{ type: 'hand-over', member: primary.name, configIndex, term, target, command }];
+    return [{ type: 'switchover', member: primary.name, configIndex, term, target, command }];
   });
 }

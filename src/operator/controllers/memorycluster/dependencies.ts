@@ -43,8 +43,8 @@ export function objectOf(action: Action, cluster: string): string {
       return `ConfigMap/${slotsConfigMapName(cluster)}`;
     case 'label-pod':
       return `Pod/${action.pod}`;
-    case 'send-courier':
-      return `Courier/${cluster}`;
+    case 'start-backup-job':
+      return `BackupJob/${cluster}`;
     case 'mark-retired':
     case 'remove-object':
       return `${action.kind}/${action.name}`;

@@ -272,7 +272,7 @@ test('more memory restarts replicas first, then the primary after a switchover, 
     ...observedMember,
     pod: observedMember.pod && { ...observedMember.pod, specHash },
   });
-  expect(plannedChanges(plan(back, NOW))).toEqual(['hand-over shop-0001-001']);
+  expect(plannedChanges(plan(back, NOW))).toEqual(['switchover shop-0001-001']);
   const just = {
     ...observedMember,
     pod: observedMember.pod && { ...observedMember.pod, specHash, readySince: NOW },
@@ -297,7 +297,7 @@ test('a switchover does not wait for DNS if the target advertises its Service', 
     );
   };
   expect(after('shop-0001-002-0.shop-nodes.app.svc.cluster.local')).toEqual([]);
-  expect(after('shop-0001-002.app.svc.cluster.local')).toEqual(['hand-over shop-0001-001']);
+  expect(after('shop-0001-002.app.svc.cluster.local')).toEqual(['switchover shop-0001-001']);
 });
 
 function pick(observed: ReturnType<typeof serving>) {
@@ -378,7 +378,7 @@ test('suspended: StatefulSets are scaled to zero, regardless of their template',
 test('the failover annotation causes one switchover for each token', () => {
   const annotations = { 'holdfast.dev/failover': '0001@42' };
   const base = serving({ annotations });
-  expect(plannedChanges(plan(base, NOW))).toEqual(['hand-over shop-0001-001']);
+  expect(plannedChanges(plan(base, NOW))).toEqual(['switchover shop-0001-001']);
   const run = { name: 'failover', token: '42', result: 'Done', refusedWriteMs: 61, time: NOW };
   const previous = { ...plan(base, NOW).status, commands: [run] };
   expect(plannedChanges(plan({ ...base, previous }, NOW))).toEqual([]);

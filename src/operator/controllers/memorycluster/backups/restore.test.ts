@@ -77,9 +77,9 @@ function member({ members }: Observed, name: string): ObservedMember {
 function requestedJob(
   observed: Observed,
   now = NOW,
-): Extract<Action, { type: 'send-courier' }>['jobRequest'] {
-  const action = plan(observed, now).actions.find(({ type }) => type === 'send-courier');
-  if (action?.type !== 'send-courier') throw new Error('no backup job is started');
+): Extract<Action, { type: 'start-backup-job' }>['jobRequest'] {
+  const action = plan(observed, now).actions.find(({ type }) => type === 'start-backup-job');
+  if (action?.type !== 'start-backup-job') throw new Error('no backup job is started');
   return action.jobRequest;
 }
 
@@ -174,7 +174,7 @@ test('once one shard is formed, the others are formed without a report from the 
   const [record] = serving({ spec: SPEC }).records;
   const half = { ...observed, records: new Map([record]) };
   expect(records(half)).toMatchObject([{ shard: '0002', seed: { digest: 'digest-0002' } }]);
-  expect(plannedChanges(plan(half, NOW))).not.toContain('send-courier');
+  expect(plannedChanges(plan(half, NOW))).not.toContain('start-backup-job');
 });
 
 test('a failed restore reports its cause and is retried after a delay or a spec change', () => {
@@ -183,10 +183,10 @@ test('a failed restore reports its cause and is retried after a delay or a spec 
   const planned = plan(waiting(failed), NOW);
   expect(planned.status.phase).toBe('restore-failed');
   expect(condition(planned, 'Stalled')).toBe(`True RestoreFailed: ${message}`);
-  expect(plannedChanges(planned)).not.toContain('dismiss-courier');
-  expect(plannedChanges(plan(waiting(failed), LATER))).toContain('dismiss-courier');
+  expect(plannedChanges(planned)).not.toContain('delete-backup-job');
+  expect(plannedChanges(plan(waiting(failed), LATER))).toContain('delete-backup-job');
   const other = plan(waiting({ ...failed, taskHash: 'with less memory' }), NOW);
-  expect(plannedChanges(other)).toContain('dismiss-courier');
+  expect(plannedChanges(other)).toContain('delete-backup-job');
   expect(other.status.phase).toBe('creating');
 });
 
@@ -196,7 +196,7 @@ test('a member whose image cannot load an initial snapshot is named in the statu
     NOW,
   );
   expect(condition(planned, 'Stalled')).toContain('the image of shop-0001-001 is too old');
-  expect(plannedChanges(planned)).not.toContain('send-courier');
+  expect(plannedChanges(planned)).not.toContain('start-backup-job');
 });
 
 test('nothing is created while the Snapshot is incomplete', () => {
@@ -229,7 +229,7 @@ test('a restored cluster no longer needs its Snapshot and keeps status.restore',
   };
   const previous = { ...plan(observed, NOW).status, restore: { place: 'p', manifest: 'm' } };
   const planned = plan({ ...observed, restore, previous }, NOW);
-  expect(plannedChanges(planned)).toEqual(['dismiss-courier']);
+  expect(plannedChanges(planned)).toEqual(['delete-backup-job']);
   expect(planned.status).toMatchObject({ phase: 'available', restore: { place: 'p' } });
   expect(condition(planned, 'Accepted')).toContain('True');
 });

@@ -17,7 +17,7 @@ import type { SlotRange } from '#operator/topology/slots.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 
-export type RestoreRequest = Extract<Action, { readonly type: 'send-courier' }>['jobRequest'];
+export type RestoreRequest = Extract<Action, { readonly type: 'start-backup-job' }>['jobRequest'];
 
 export interface Restoration {
   /** The backup job to run; null if no job is needed yet, or any longer. */
@@ -156,15 +156,15 @@ export function restoreActions(
   now: string,
 ): readonly Action[] {
   if (restore === null) return [];
-  const dismiss: Action = { type: 'dismiss-courier' };
+  const dismiss: Action = { type: 'delete-backup-job' };
   // All shards are formed.
   if (restoration === null) return restore.hasBackupJob ? [dismiss] : [];
   const { jobRequest } = restoration;
   if (jobRequest === null) return [];
-  const { job, taskHash: errand } = restore.backupJob;
-  if (job.state === 'absent') return [{ type: 'send-courier', jobRequest }];
+  const { job, taskHash: runningHash } = restore.backupJob;
+  if (job.state === 'absent') return [{ type: 'start-backup-job', jobRequest }];
   const isOver = job.state === 'failed' && Date.parse(now) - Date.parse(job.endedAt) >= RETRY_MS;
-  const isOther = errand !== taskHash(jobRequest.task);
+  const isOther = runningHash !== taskHash(jobRequest.task);
   return isOver || isOther || job.state === 'speechless' ? [dismiss] : [];
 }
 

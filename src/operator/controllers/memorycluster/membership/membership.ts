@@ -24,11 +24,11 @@ export function membershipActions(view: ClusterView, now: string): readonly Acti
       const { member, memberId, reason, configIndex, term } = step;
       return [{ type: 'set-aside', member, memberId, reason, configIndex, term }];
     }
-    if (step.step === 'hand-over') {
+    if (step.step === 'switchover') {
       if (isAddressPropagating(view, step.member, now)) return [];
       const { leader, memberId, configIndex, term } = step;
       const command = null;
-      return [{ type: 'hand-over', member: leader, configIndex, term, target: memberId, command }];
+      return [{ type: 'switchover', member: leader, configIndex, term, target: memberId, command }];
     }
     if (step.step !== 'change') return [];
     const { leader, change, memberId, configIndex, term } = step;
@@ -96,7 +96,7 @@ function describe(step: MembershipStep, { members, newcomers }: ShardView): stri
         ? `${name} is new and is receiving the log`
         : CHANGES[step.change](name);
     }
-    case 'hand-over':
+    case 'switchover':
       return `${step.leader} is switching over to ${step.member} before it leaves its shard`;
     case 'wait':
       return step.why;

@@ -173,7 +173,7 @@ test('when replicas are removed, a leaving primary switches over first, and recl
     changed(desired, 'shop-0001-002', { ...second, ...config, followers }),
   );
   const result = plan(leads, NOW);
-  expect(result.actions.find(({ type }) => type === 'hand-over')).toMatchObject({
+  expect(result.actions.find(({ type }) => type === 'switchover')).toMatchObject({
     member: 'shop-0001-002',
     target: ids[0],
   });

@@ -15,7 +15,7 @@ const WINDOW = { maintenanceWindow: 'sun:05:00-sun:06:00', storage: { size: '10G
 const OPENS = '2026-01-04T05:00:00.000Z';
 const CLOSED = '2026-01-04T06:00:00.000Z';
 const LARGER = { resources: { limits: { memory: '2Gi' } } };
-const ROLLOUT = [`restart-pod ${REPLICA}-0`, `hand-over ${PRIMARY}`, `restart-pod ${PRIMARY}-0`];
+const ROLLOUT = [`restart-pod ${REPLICA}-0`, `switchover ${PRIMARY}`, `restart-pod ${PRIMARY}-0`];
 
 test('a change that restarts members is deferred, and the status lists the members and the start time', () => {
   const simulation = new SimulatedCluster(WINDOW).write(LARGER);

@@ -23,7 +23,7 @@ test.each(CRASHES)(
     expect(simulation.disruptions).toEqual([
       `restart-pod ${LOG}-0`,
       `restart-pod ${REPLICA}-0`,
-      `hand-over ${PRIMARY}`,
+      `switchover ${PRIMARY}`,
       `restart-pod ${PRIMARY}-0`,
     ]);
     expect(status.commands).toMatchObject([{ name: 'restart', token: '1', result: 'Done' }]);
@@ -39,7 +39,7 @@ test.each(CRASHES)(
     const status = simulation.write({}, { rebuild: `${PRIMARY}@1` }).settle(at);
     expect(simulation.disruptions).toEqual([
       `mark-retired ${PRIMARY}-1`,
-      `hand-over ${PRIMARY}`,
+      `switchover ${PRIMARY}`,
       `restart-pod ${PRIMARY}-0`,
       `remove-object ${PRIMARY}-1`,
     ]);

@@ -171,7 +171,9 @@ function switchover(view: ClusterView, member: Member): readonly Action[] {
   const status = view.observed.members.get(member.name)?.status ?? null;
   if (status === null) return [];
   const { configIndex, term } = status;
-  return [{ type: 'hand-over', member: member.name, configIndex, term, target: '', command: null }];
+  return [
+    { type: 'switchover', member: member.name, configIndex, term, target: '', command: null },
+  ];
 }
 
 /** Updates the role labels that differ, so that the primary Service selects the primary's pod. */

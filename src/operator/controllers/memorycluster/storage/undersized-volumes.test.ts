@@ -88,7 +88,7 @@ test('the member is evicted to a new claim, and meanwhile no other claim is reti
 
 test('a primary switches over first', () => {
   const lines = plannedChanges(plan(withRetiredClaim(refused({ small: [PRIMARY] }), PRIMARY), NOW));
-  expect(lines).toContain(`hand-over ${PRIMARY}`);
+  expect(lines).toContain(`switchover ${PRIMARY}`);
   expect(lines.join()).not.toContain('restart-pod');
 });
 

@@ -342,8 +342,8 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'mark-retired':
       case 'remove-object':
         return `${action.type} ${action.name}`;
-      case 'send-courier':
-      case 'dismiss-courier':
+      case 'start-backup-job':
+      case 'delete-backup-job':
       case 'divide-slots':
         return action.type;
       default:

@@ -72,7 +72,7 @@ export class SimulatedCluster {
     }));
     for (const action of result.actions) this.#execute(action);
     this.disruptions.push(
-      ...summarizeActions(result).filter((line) => /^(restart|hand-over|mark|remove)/.test(line)),
+      ...summarizeActions(result).filter((line) => /^(restart|switchover|mark|remove)/.test(line)),
     );
     if (!crashes) this.observed = { ...this.observed, previous: result.status };
     return result;
@@ -94,7 +94,7 @@ export class SimulatedCluster {
       const specHash = set === undefined ? '' : templateHash(set);
       this.setPod(member, { uid: `${action.uid}+`, ready: false, specHash, claim });
       this.#starting.add(member);
-    } else if (action.type === 'hand-over') {
+    } else if (action.type === 'switchover') {
       const successor = action.member === PRIMARY ? REPLICA : PRIMARY;
       const followers = [action.member, LOG].map((name) => ({
         name,
