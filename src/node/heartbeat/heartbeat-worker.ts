@@ -1,8 +1,10 @@
 /**
- * The entry point of the heartbeat thread (see `heartbeat.ts`). It has its own listener, its own links to the other
- * members of the shard, and one timer. `heartbeat-side.ts` decides what to send and acknowledge. Its only inputs from
- * the command thread are the shared memory and the member addresses. It also hosts other code that needs a responsive
- * thread, because each additional thread costs 10 MiB.
+ * The entry point of the heartbeat thread (see `heartbeat.ts`). The thread has its own listener, its own links to the
+ * other members of the shard, and one timer. `heartbeat-side.ts` decides what to send and acknowledge. For heartbeats,
+ * the command thread supplies the shared memory, the member addresses, and a message when the member becomes leader.
+ *
+ * The thread also serves the health probes and metrics (`admin/probe-worker.ts`). They need a responsive thread too,
+ * and a separate one would cost 10 MiB.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import { invariant } from '#base/invariant.ts';

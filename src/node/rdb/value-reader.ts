@@ -1,6 +1,7 @@
 /**
  * Reads a value that Redis 2.8 to 7.2 wrote in an RDB file or with DUMP, and passes it to a visitor element by element.
- * Corrupt input causes a DamagedError, after which the caller must discard the elements that it has received.
+ * Corrupt input causes a DamagedError, and an oversized value a TooLargeError. After either, the caller must discard
+ * the elements that it has received.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';

@@ -274,7 +274,8 @@ function storage({ view }: Findings): ClusterIntent {
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
   const message =
     `the memory limit requires volumes of ${mib(view.memory.wantedStorageBytes)}; ` +
-    `maxmemory is capped at ${mib(view.memory.maxmemoryBytes)} until they are that large (storage.size)`;
+    `maxmemory is capped at ${mib(view.memory.maxmemoryBytes)} until they are that large ` +
+    '(storage.size and, if set, transactionLog.storage.size)';
   return { type, status: 'False', reason: 'TooSmall', message };
 }
 
