@@ -1,4 +1,4 @@
-/* What scripts find in `redis`, and the few functions of Lua itself that Redis has in a way of its own. */
+/* Implements the `redis` table for scripts, and the few standard Lua functions that behave differently in Redis. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include "lstate.h"
 #include "shim.h"
 
-/* The host is asked after at most 20 commands whether the script may continue. */
+/* The host checks at least once every 20 commands whether the script may continue. */
 #define COMMAND_STEPS (CHECK_STEPS / 20)
 
 Run current;
@@ -29,7 +29,10 @@ static int fail(lua_State *L, const char *message) {
 
 /* ---- commands ---- */
 
-/* Where the arguments on the stack lie, of which numbers are written out; NULL, with an error pushed, if it cannot be. */
+/*
+ * Returns the memory ranges of the arguments on the stack, with numbers converted to text. On failure, pushes an error
+ * and returns NULL.
+ */
 static const Range *collect(lua_State *L, int count) {
   static Range *ranges;
   static char(*numbers)[32];
@@ -52,7 +55,7 @@ static const Range *collect(lua_State *L, int count) {
       case LUA_TNUMBER: {
         double number = lua_tonumber(L, i + 1);
         char *end = numbers[i] + sizeof numbers[i];
-        /* what printf does with %.17g, faster */
+        /* Same output as printf with %.17g, but faster. */
         if (fabs(number) < 1e15 && number == trunc(number) && !(number == 0 && signbit(number))) {
           bytes = digits(end, (int64_t)number);
           length = (size_t)(end - bytes);
@@ -112,7 +115,7 @@ static int api_status_reply(lua_State *L) {
   return 1;
 }
 
-/* 'CODE text', with or without a `-` before it; a single word is no code. */
+/* The argument is 'CODE text', with an optional leading `-`. A single word is not treated as a code. */
 static int api_error_reply(lua_State *L) {
   if (!is_one_string(L)) {
     push_error(L, "wrong number or type of arguments");
@@ -135,7 +138,7 @@ static int api_error_reply(lua_State *L) {
   return 1;
 }
 
-/* ---- settings of a run, and what is only there for old scripts ---- */
+/* ---- per-run settings, and functions kept for old scripts ---- */
 
 static int api_setresp(lua_State *L) {
   if (!current.running) return fail(L, "redis.setresp can only be called inside a script invocation");
@@ -146,7 +149,7 @@ static int api_setresp(lua_State *L) {
   return 0;
 }
 
-/* Effects are always replicated: the flags are checked, and change nothing. */
+/* Effects are always replicated, so the flags are validated but ignored. */
 static int api_set_repl(lua_State *L) {
   if (!current.running) return fail(L, "redis.set_repl can only be called inside a script invocation");
   if (lua_gettop(L) != 1) return fail(L, "redis.set_repl() requires two arguments.");
@@ -160,7 +163,7 @@ static int api_replicate_commands(lua_State *L) {
   return 1;
 }
 
-/* There is no debugger. */
+/* Holdfast has no Lua debugger. */
 static int api_breakpoint(lua_State *L) {
   lua_pushboolean(L, 0);
   return 1;
@@ -203,18 +206,18 @@ static int api_sha1hex(lua_State *L) {
   return 1;
 }
 
-/* ---- functions of libraries ---- */
+/* ---- library functions ---- */
 
-/* The flags that a function can have: engine.ts has the same list. */
+/* The valid function flags. engine.ts has the same list. */
 static const char *const FLAGS[] = {"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
 #define FLAG_COUNT (int)(sizeof FLAGS / sizeof *FLAGS)
 
-/* What redis.register_function was given: places on the stack, 0 for none. */
+/* The stack indexes of the arguments of redis.register_function; 0 if an argument is absent. */
 typedef struct {
   int name, description, callback, flags;
 } Registration;
 
-/* The bits of a list of names; -1 when one is not known. */
+/* Converts a list of flag names to a bit mask. Returns -1 if a name is unknown. */
 static int read_flags(lua_State *L, int list) {
   int flags = 0;
   for (int i = 1;; i++) {
@@ -230,15 +233,15 @@ static int read_flags(lua_State *L, int list) {
   }
 }
 
-/* Reads the named arguments; what is wrong with them, or NULL. */
+/* Reads the named arguments. Returns an error message, or NULL on success. */
 static const char *read_named(lua_State *L, Registration *given, int *flags) {
   if (!lua_istable(L, 1))
     return "calling redis.register_function with a single argument is only applicable to Lua table (representing named "
            "arguments).";
-  lua_settop(L, 4); /* 2 name, 3 description, 4 callback */
+  lua_settop(L, 4); /* Stack indexes: 2 name, 3 description, 4 callback. */
   for (lua_pushnil(L); lua_next(L, 1); lua_settop(L, 5)) {
     if (!lua_isstring(L, 5)) return "named argument key given to redis.register_function is not a string";
-    lua_pushvalue(L, 5); /* reading a number as text would change the key */
+    lua_pushvalue(L, 5); /* Copy the key, because lua_tostring converts a number in place. */
     const char *key = lua_tostring(L, -1);
     lua_pushvalue(L, 6);
     if (strcasecmp(key, "function_name") == 0) {
@@ -299,9 +302,9 @@ static int api_register_function(lua_State *L) {
   return 0;
 }
 
-/* ---- Lua's own functions that differ ---- */
+/* ---- standard Lua functions that differ in Redis ---- */
 
-/* The generator of POSIX' lrand48, whose numbers are the same on every machine. */
+/* The state of the POSIX lrand48 generator, which produces the same numbers on every machine. */
 static uint64_t random_state = 0x1234ABCD330E;
 
 static int math_random(lua_State *L) {
@@ -333,14 +336,14 @@ static int math_randomseed(lua_State *L) {
   return 0;
 }
 
-/* The __index of tables that have no other fields than those that are there. */
+/* The __index metamethod that raises an error when a script reads an undefined field. */
 static int missing(lua_State *L) {
   if (lua_gettop(L) != 2) return luaL_error(L, "Wrong number of arguments to luaProtectedTableError");
   if (!lua_isstring(L, 2)) return luaL_error(L, "Second argument to luaProtectedTableError must be a string or number");
   return luaL_error(L, "Script attempted to access nonexistent global variable '%s'", lua_tostring(L, 2));
 }
 
-/* freeze(table): it can no longer be changed, a feature of Redis' Lua. False when it could not before. */
+/* freeze(table) makes the table read-only, a feature of Redis' Lua. Returns false if it was already read-only. */
 static int freeze(lua_State *L) {
   lua_pushboolean(L, !lua_isreadonlytable(L, 1));
   lua_enablereadonlytable(L, 1, 1);

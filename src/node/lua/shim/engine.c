@@ -1,7 +1,8 @@
 /*
- * One interpreter, and what its host calls: compile a script, load a library, run one or the other, go on with it.
+ * Holds one Lua interpreter and exports the functions that the host calls to compile a script, load a library, run a
+ * script or function, and resume a paused run.
  *
- * Scripts and functions of libraries see different globals, so each kind has threads (threads.c) of its own.
+ * Scripts and library functions have different globals, so each kind has its own threads (threads.c).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,13 +20,13 @@ static const char boot[] = {
 #embed "boot.lua"
 };
 
-static lua_State *state;      /* its stack is empty but for a moment */
-static int names;             /* references: what errors call each script and function */
-static int environment;       /* of functions: an empty table, whose __index says what they see: */
-static int library_api;       /* while a library is loaded, and */
-static int function_api;      /* when its functions run */
+static lua_State *state;      /* The main thread. Its stack is used only briefly. */
+static int names;             /* Registry reference: the name of each script and function, for errors. */
+static int environment;       /* The globals of functions: an empty table whose __index is one of the next two. */
+static int library_api;       /* The globals while a library is loading. */
+static int function_api;      /* The globals while a library function runs. */
 
-/* KEYS or ARGV, and what a table is like that has just been made. */
+/* The KEYS or ARGV table, with its layout at creation, which is used to detect changes. */
 typedef struct {
   const char *name;
   int reference;
@@ -38,19 +39,19 @@ static Given given_keys = {.name = "KEYS"}, given_others = {.name = "ARGV"};
 static size_t heap_used;
 static size_t heap_limit;
 size_t allowed = SIZE_MAX;
-static size_t pressure = SIZE_MAX; /* when more is used garbage is collected at once */
+static size_t pressure = SIZE_MAX; /* Usage above this triggers an immediate collection. */
 static int collecting;
 
 /*
- * Lua 5.1 collects garbage in steps, and lets it grow to as much as is in use: it would run into the limit with most of
- * the heap free. So when much is used the next step is made a whole collection.
+ * Lua 5.1 collects incrementally and lets garbage grow as large as the live data, so it could reach the limit while
+ * most of the heap is garbage. When usage is high, this turns the next step into a full collection.
  */
 static void collect_soon(void) {
   global_State *lua = G(state);
   if (!collecting) {
     collecting = 1;
     lua->GCthreshold = 0;
-    lua->gcstepmul = 0; /* no end before the end of the cycle */
+    lua->gcstepmul = 0; /* The step runs until the cycle ends. */
   } else if (lua->GCthreshold != 0) {
     size_t left = heap_used < heap_limit ? heap_limit - heap_used : 0;
     pressure = heap_used + (left / 2 > heap_limit / 16 ? left / 2 : heap_limit / 16);
@@ -60,7 +61,8 @@ static void collect_soon(void) {
 }
 
 /*
- * Most of what Lua asks for is small, and soon garbage: some of it is kept by its size, so that it need not be looked for.
+ * Most Lua allocations are small and short-lived. Some freed blocks are kept in a free list for each size, which avoids
+ * a search in malloc.
  */
 typedef struct Spare {
   struct Spare *next;
@@ -85,7 +87,7 @@ static void release(void *block, size_t size) {
   spare_bytes += class * SPARE_STEP;
 }
 
-/* As realloc, for blocks of which all have whole steps. */
+/* Like realloc, but rounds small blocks up to their size class so that they can be reused. */
 static void *resize(void *block, size_t old, size_t size) {
   if (size > LARGEST_SPARE) return realloc(block, size);
   size_t class = size_class(size);
@@ -97,7 +99,7 @@ static void *resize(void *block, size_t old, size_t size) {
   return spare;
 }
 
-/* Lua's allocator. What goes past the limit is refused: the script sees "not enough memory". */
+/* Lua's allocator. An allocation above the limit fails, and the script gets the error "not enough memory". */
 static void *allocate(void *unused, void *block, size_t old, size_t size) {
   (void)unused;
   if (size == 0) {
@@ -115,7 +117,7 @@ static void *allocate(void *unused, void *block, size_t old, size_t size) {
   return moved;
 }
 
-/* ---- scripts and functions by their handles ---- */
+/* ---- handles of scripts and functions ---- */
 
 int keep(lua_State *L, const char *name, size_t name_length, int is_function) {
   int reference = luaL_ref(L, LUA_REGISTRYINDEX);
@@ -128,7 +130,7 @@ int keep(lua_State *L, const char *name, size_t name_length, int is_function) {
 
 EXPORT(forget) void forget(int handle) {
   size_t limit = allowed;
-  allowed = SIZE_MAX; /* a run may be paused */
+  allowed = SIZE_MAX; /* A run may be paused. */
   lua_rawgeti(state, LUA_REGISTRYINDEX, names);
   lua_pushnil(state);
   lua_rawseti(state, -2, handle / 2);
@@ -137,7 +139,7 @@ EXPORT(forget) void forget(int handle) {
   allowed = limit;
 }
 
-/* ---- what the host calls ---- */
+/* ---- exports that the host calls ---- */
 
 EXPORT(reserve) char *export_reserve(size_t size) { return reserve(size); }
 EXPORT(border) const Border *export_border(void) { return &border; }
@@ -154,7 +156,7 @@ static int open_libraries(lua_State *L) {
   return 0;
 }
 
-/* Begins, with the version to tell in the border's buffer. 0 when all went well. */
+/* Creates the interpreter. The `border` buffer holds the Redis version to report. Returns 0 on success. */
 EXPORT(start) int start(size_t version_length, size_t limit) {
   state = lua_newstate(allocate, NULL);
   open_threads(state);
@@ -177,7 +179,7 @@ EXPORT(start) int start(size_t version_length, size_t limit) {
   return 0;
 }
 
-/* The thread of scripts or of functions, with their globals. */
+/* Returns the thread for scripts or for functions, with the matching globals. */
 static lua_State *enter(int kind) {
   lua_State *L = begin(state, kind);
   if (kind == FUNCTIONS) {
@@ -187,7 +189,7 @@ static lua_State *enter(int kind) {
   return L;
 }
 
-/* What was thrown, on top of L's stack, as the text of a reply: that of a table is its err. On the main stack too. */
+/* Returns the error on top of L's stack as reply text; for a table, its `err` field. Also works on the main stack. */
 static const char *describe(lua_State *L) {
   switch (lua_type(L, -1)) {
     case LUA_TSTRING:
@@ -202,7 +204,10 @@ static const char *describe(lua_State *L) {
   }
 }
 
-/* Compiles source and name, which the border's buffer holds in this order: a handle, or 0 with the error as the reply. */
+/*
+ * Compiles a script. The `border` buffer holds the source and then the name. Returns a handle, or 0 with the error as
+ * the reply.
+ */
 EXPORT(compile) int compile(size_t source_length, size_t name_length) {
   lua_State *L = enter(SCRIPTS);
   allowed = heap_limit;
@@ -217,7 +222,7 @@ EXPORT(compile) int compile(size_t source_length, size_t name_length) {
   return 0;
 }
 
-/* Sets what libraries and their functions see. */
+/* Selects the globals that libraries and their functions can access. */
 static void show(int api) {
   lua_rawgeti(state, LUA_REGISTRYINDEX, environment);
   lua_getmetatable(state, -1);
@@ -228,7 +233,10 @@ static void show(int api) {
   lua_settop(state, 0);
 }
 
-/* Runs the text of a library in the border's buffer, which registers its functions. 0, or the error is the reply. */
+/*
+ * Runs the library source in the `border` buffer, which registers its functions. Returns 0 on success; otherwise the
+ * reply holds the error.
+ */
 EXPORT(load) int load(size_t source_length) {
   lua_State *L = enter(FUNCTIONS);
   allowed = heap_limit;
@@ -256,7 +264,10 @@ EXPORT(load) int load(size_t source_length) {
 static lua_State *running;
 static int running_handle, running_protocol;
 
-/* Writes the error on top of the stack with its place, which is that of the caller if a C function threw it. */
+/*
+ * Writes the error on top of the stack with its source position. If a C function raised the error, the position is that
+ * of its caller.
+ */
 static void put_failure(lua_State *L) {
   lua_Debug place;
   int found = lua_getstack(L, 0, &place) && lua_getinfo(L, "S", &place);
@@ -282,7 +293,7 @@ static int proceed(int arguments) {
   int protocol = current.protocol;
   current = (Run){0};
   if (status == 0 && killed) {
-    /* caught in its last line */
+    /* The script caught the kill in its last line. */
     push_error(L, "Script killed by user with SCRIPT KILL...");
     status = LUA_ERRRUN;
   }
@@ -299,7 +310,7 @@ static int proceed(int arguments) {
   return status == 0 ? DONE : FAILED;
 }
 
-/* Puts the strings at ranges[0, count) of the border's buffer into the table on top. */
+/* Stores the strings at ranges[0, count) of the `border` buffer in the table on top of the stack. */
 static void fill(lua_State *L, const Range *ranges, int count) {
   for (int i = 0; i < count; i++) {
     lua_pushlstring(L, border.bytes + ranges[i].start, (size_t)(ranges[i].end - ranges[i].start));
@@ -308,8 +319,8 @@ static void fill(lua_State *L, const Range *ranges, int count) {
 }
 
 /*
- * Sets KEYS or ARGV. Nothing that a script had outlives it, so the next one is given the same table, with other strings
- * in it, unless it has another size, or the last script has made more of it than a list.
+ * Sets KEYS or ARGV. A script cannot keep a reference after it ends, so the next script reuses the table with new
+ * strings, unless the size differs or the previous script changed the table into more than a list.
  */
 static void give(lua_State *L, Given *given, const Range *ranges, int count) {
   lua_rawgeti(L, LUA_REGISTRYINDEX, given->reference);
@@ -329,8 +340,8 @@ static void give(lua_State *L, Given *given, const Range *ranges, int count) {
 }
 
 /*
- * Runs a script or function. The border's buffer begins with a range for each of its keys and other arguments, counted
- * from the buffer's start. Unless it is paused the reply is in the buffer afterwards.
+ * Runs a script or function. The `border` buffer starts with one range for each key and each other argument, as offsets
+ * from the start of the buffer. Afterwards the buffer holds the reply, unless the run is paused.
  */
 EXPORT(run) int run(int handle, int keys, int others, int protocol) {
   int is_function = handle & 1;
@@ -355,13 +366,13 @@ EXPORT(run) int run(int handle, int keys, int others, int protocol) {
   return proceed(is_function ? 2 : 0);
 }
 
-/* Goes on with what was paused, unless it is to end. */
+/* Resumes the paused run, unless the host kills it. */
 EXPORT(resume) int resume(void) {
   ask_first();
   return proceed(0);
 }
 
-/* Forgets what was paused. */
+/* Discards the paused run. */
 EXPORT(abandon) void abandon(void) {
   current = (Run){0};
   allowed = SIZE_MAX;

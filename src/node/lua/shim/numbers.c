@@ -1,6 +1,6 @@
 /*
- * Numbers and their texts, as strtod and `%.14g` have them. Those of the C library work with 128 bits, which WebAssembly
- * does not have: what most scripts have are integers, and these need none of it.
+ * Converts between numbers and text with the same results as strtod and `%.14g`. The C library uses 128-bit arithmetic,
+ * which WebAssembly must emulate. Most numbers in scripts are integers, which take a fast path without it.
  */
 #include <math.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 
 #include "shim.h"
 
-/* A double has all integers of so many digits. */
+/* A double represents every integer with this many digits exactly. */
 #define MOST_DIGITS 15
 
 double number_of_text(const char *text, char **end) {

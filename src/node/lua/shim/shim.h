@@ -1,8 +1,10 @@
 /*
- * What the parts of the shim share. The shim is all that stands between Lua and its host: engine.c has what the host
- * calls, api.c what scripts find in `redis`, threads.c how they are stopped, values.c turns RESP into Lua values and back.
+ * Shared declarations of the shim, the C layer between Lua and its TypeScript host. engine.c has the exports that the
+ * host calls, api.c implements the `redis` table, threads.c pauses and kills scripts, and values.c converts between
+ * RESP and Lua values.
  *
- * Bytes cross the border in one buffer (`border`). The host fills it before a call and reads it after one.
+ * The host and the shim exchange bytes in one buffer, `border`. The host fills it before a call and reads it
+ * afterwards.
  */
 #pragma once
 
@@ -14,63 +16,65 @@
 #define IMPORT(name) __attribute__((import_module("host"), import_name(#name)))
 #define EXPORT(name) __attribute__((export_name(#name)))
 
-/* Bytes [start, end) of the memory, or of the border's buffer. */
+/* The byte range [start, end) in WebAssembly memory or in the `border` buffer. */
 typedef struct {
   int32_t start, end;
 } Range;
 
-/* ---- what the host does (engine.ts says more) ---- */
+/* ---- functions imported from the host (documented in engine.ts) ---- */
 
-/* Runs a command. Its reply is in the border's buffer afterwards, with a zero behind it. Returns 1 if the host wants to be
- * asked at once whether to continue. */
+/*
+ * Runs a command and leaves its zero-terminated reply in the `border` buffer. Returns 1 if the shim must call
+ * host_check immediately.
+ */
 IMPORT(call) int host_call(int count, const Range *arguments, int protocol);
-/* 0 no, 1 yes, -1 no such command. */
+/* Returns 1 if the ACL allows the command, 0 if it does not, and -1 if the command is unknown. */
 IMPORT(mayRun) int host_may_run(int count, const Range *arguments);
-/* One of the three below. */
+/* Returns GO_ON, KILL or PAUSE. */
 IMPORT(check) int host_check(void);
 enum { GO_ON, KILL, PAUSE };
 IMPORT(log) void host_log(int level, const char *text, size_t length);
-/* Writes 40 digits to `digits`. */
+/* Writes the SHA-1 hash to `digits` as 40 hexadecimal digits. */
 IMPORT(sha1) void host_sha1(const char *bytes, size_t length, char *digits);
-/* Writes a double as replies have it, in at most 32 bytes; how many. */
+/* Formats a double as in a reply, in at most 32 bytes. Returns the length. */
 IMPORT(double) int host_double(double value, char *text);
-/* A function of a library; `description` may be NULL. 0 when there is one of this name already. */
+/* Registers a library function; `description` may be NULL. Returns 0 if the name is already registered. */
 IMPORT(register) int host_register(const char *name, size_t name_length, const char *description,
                                    size_t description_length, int flags, int handle);
 
 /* ---- values.c ---- */
 
-/* The border's buffer. The host reads this as well: so it need not ask for each of them. */
+/* The buffer shared with the host. The host reads this struct directly, which saves one call for each field. */
 typedef struct {
   char *bytes;
-  size_t capacity, length; /* length is that of a reply */
+  size_t capacity, length; /* `length` is the length of the reply. */
 } Border;
 extern Border border;
 
-/* The border's buffer with room for `size` bytes; its content is kept. */
+/* Grows the `border` buffer to at least `size` bytes, keeping its content, and returns it. */
 char *reserve(size_t size);
-/* Lets the buffer go when it is large. */
+/* Frees the buffer if it is large. */
 void trim_border(void);
-/* Begins a reply in the border's buffer, for a client of this protocol, of at most `most` bytes. */
+/* Starts a reply of at most `most` bytes in the `border` buffer, for a client that uses `protocol`. */
 void begin_reply(int protocol, size_t most);
 /* Writes the value on top of the stack, and pops it. `protocol` is the script's. */
 void put_value(lua_State *L, int protocol);
-/* Writes an error of one line: `-` and the text. */
+/* Writes a one-line error: `-` followed by the text. */
 void put_error(const char *text, size_t length);
-/* Whether what was written is more than was allowed: then it is an error instead. */
+/* Ends the reply. A reply that exceeds the size limit is replaced with an error. */
 void end_reply(void);
-/* Pushes the reply that the host has left in the border's buffer. */
+/* Pushes the reply that the host left in the `border` buffer. */
 void push_reply(lua_State *L);
-/* The decimal digits of `value`, ending before `end`; where they start. */
+/* Writes the decimal digits of `value` so that they end just before `end`. Returns their start. */
 char *digits(char *end, int64_t value);
 
 /* ---- api.c ---- */
 
-/* What api.c must know of the run that goes on. */
+/* The state of the current run that api.c needs. */
 typedef struct {
-  int running;  /* a script or function runs, so there is somebody to run commands for */
-  int loading;  /* the text of a library runs: functions can be registered */
-  int protocol; /* of the replies that redis.call turns into values: 2 or 3 */
+  int running;  /* A script or function is running, so commands are allowed. */
+  int loading;  /* A library is loading, so functions can be registered. */
+  int protocol; /* The RESP version (2 or 3) of the replies that redis.call converts. */
 } Run;
 extern Run current;
 
@@ -82,19 +86,21 @@ void push_error(lua_State *L, const char *message);
 /* ---- threads.c ---- */
 
 enum { SCRIPTS, FUNCTIONS };
-/* The host has ended what runs. */
+/* True if the host has killed the current run. */
 extern int killed;
 
 void open_threads(lua_State *main);
-/* The thread to run something in; what ran before must be over. */
+/* Returns the thread for a new run. The previous run must have ended. */
 lua_State *begin(lua_State *main, int what);
-/* Runs what is on that thread's stack, or goes on with it: LUA_YIELD when it was paused, or else how it ended. */
+/*
+ * Starts or resumes the function on that thread's stack. Returns LUA_YIELD if it was paused, or else its final status.
+ */
 int advance(int arguments);
-/* The host is asked before anything else happens on that thread. */
+/* Makes that thread call host_check before it executes anything else. */
 void ask_first(void);
-/* After a run that has ended with `status`. */
+/* Cleans up after a run that ended with `status`. */
 void leave(int status);
-/* Forgets what was paused. */
+/* Discards the threads of a paused run. */
 void drop_threads(void);
 
 int base_pcall(lua_State *L);
@@ -107,9 +113,9 @@ int coroutine_running(lua_State *L);
 
 /* ---- engine.c ---- */
 
-/* What Lua's heap may have: while something runs the limit, and what its arguments take. */
+/* The current limit of the Lua heap. During a run, it is the configured limit plus the size of the arguments. */
 extern size_t allowed;
 
-/* Pops a script, or (is_function) the callback of a library's function, and keeps it by the handle that is returned. */
+/* Pops a script, or the callback of a library function if `is_function` is set, stores it and returns its handle. */
 int keep(lua_State *L, const char *name, size_t name_length, int is_function);
 void forget(int handle);

@@ -1,4 +1,7 @@
-/* RESP into Lua values and back, by the rules that Redis has for scripts; and the border's buffer, where RESP lies. */
+/*
+ * Converts between RESP and Lua values by Redis' rules for scripts, and manages the `border` buffer that holds the
+ * RESP.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,9 +10,9 @@
 #include "ltable.h"
 #include "shim.h"
 
-/* The stack of a thread of Node is small, so replies nest less deep than Lua's stack would allow. */
+/* The maximum nesting of a reply. It is below Lua's own limit because a Node thread has a small stack. */
 #define DEEPEST_REPLY 2000
-/* A larger buffer is not kept. */
+/* A buffer larger than this is freed after use. */
 #define KEPT_BORDER (1 << 20)
 /* A reply of this size gets a buffer for the largest allowed reply at once. */
 #define LARGE_REPLY (4 << 20)
@@ -62,7 +65,7 @@ char *digits(char *end, int64_t value) {
   return end;
 }
 
-/* A type and a number, as `*3\r\n`. */
+/* Writes a type byte and a number, such as `*3\r\n`. */
 static void put_header(char type, int64_t value) {
   char text[24], *end = text + sizeof text;
   end[-2] = '\r';
@@ -72,7 +75,7 @@ static void put_header(char type, int64_t value) {
   put(start, (size_t)(end - start));
 }
 
-/* Text to the end of its line, in which whatever would end it early becomes a space. */
+/* Writes the text and a line ending. Characters that would end the line early become spaces. */
 static void put_text(const char *text, size_t length) {
   put(text, length);
   if (too_long) return;
@@ -100,7 +103,7 @@ void end_reply(void) {
   put_error("ERR not enough memory for the reply", 35);
 }
 
-/* Pushes a field of the table on top if it is of `type`; else pushes nothing. */
+/* Pushes a field of the table on top of the stack if it has the given `type`; otherwise pushes nothing. */
 static int push_field(lua_State *L, const char *name, int type) {
   lua_pushstring(L, name);
   lua_rawget(L, -2);
@@ -109,7 +112,7 @@ static int push_field(lua_State *L, const char *name, int type) {
   return 0;
 }
 
-/* The table on top as a map, or its keys as a set. */
+/* Writes the table on top of the stack as a map, or its keys as a set. */
 static void put_pairs(lua_State *L, int protocol, int is_map) {
   int64_t count = 0;
   for (lua_pushnil(L); lua_next(L, -2); lua_pop(L, 1)) count++;
@@ -138,7 +141,10 @@ static void put_array(lua_State *L, int protocol) {
   }
 }
 
-/* {verbatim_string = {format = ..., string = ...}}: the inner table is on top. Whether it has both. */
+/*
+ * Writes {verbatim_string = {format = ..., string = ...}}, whose inner table is on top of the stack. Returns whether it
+ * has both fields.
+ */
 static int put_verbatim(lua_State *L) {
   if (!push_field(L, "format", LUA_TSTRING)) return 0;
   lua_insert(L, -2);
@@ -163,7 +169,10 @@ static int put_verbatim(lua_State *L) {
   return fine;
 }
 
-/* What tables mean that have a field of one of these names. Whether this was one; it stays on the stack. */
+/*
+ * Writes a table that has a special field, such as `err` or `ok`, and returns whether it had one. The table stays on
+ * the stack.
+ */
 static int put_named(lua_State *L, int protocol) {
   size_t length;
   if (push_field(L, "err", LUA_TSTRING)) {
@@ -198,7 +207,7 @@ static int put_named(lua_State *L, int protocol) {
   return 1;
 }
 
-/* Most tables are plain arrays, which need not be asked for names. */
+/* Returns whether the table has named fields. Most tables are arrays, which need no lookup of special fields. */
 static int has_names(lua_State *L) {
   const Table *table = lua_topointer(L, -1);
   return table->lsizenode != 0 || !ttisnil(gkey(gnode(table, 0)));
@@ -208,7 +217,7 @@ void put_value(lua_State *L, int protocol) {
   size_t length;
   spend(1);
   if (too_long) {
-    /* the rest is not looked at: there may be no end of it */
+    /* Skip the rest, which may be endless. */
   } else if (lua_gettop(L) > DEEPEST_REPLY || !lua_checkstack(L, 6)) {
     put_error("ERR reached lua stack limit", 27);
   } else {
@@ -242,7 +251,7 @@ void put_value(lua_State *L, int protocol) {
 
 /* ---- RESP to Lua ---- */
 
-/* The number that a header has, and where its line ends: after `\r\n`. */
+/* Returns the number in a RESP header and advances `at` past the `\r\n`. */
 static int64_t read_number(const char **at) {
   const char *digit = *at;
   int negative = *digit == '-';
@@ -252,14 +261,14 @@ static int64_t read_number(const char **at) {
   return negative ? -value : value;
 }
 
-/* Puts what is on top into a new table with this one field. */
+/* Wraps the value on top of the stack in a new table with the single field `name`. */
 static void name_it(lua_State *L, const char *name) {
   lua_createtable(L, 0, 1);
   lua_insert(L, -2);
   lua_setfield(L, -2, name);
 }
 
-/* An error as scripts have it: with a code in front of its text, and with a mark that it was counted already. */
+/* Pushes an error table whose text starts with an error code, with a flag that the error was already counted. */
 static void push_error_reply(lua_State *L, const char *text, size_t length) {
   lua_createtable(L, 0, 2);
   if (memchr(text, ' ', length)) {
@@ -274,7 +283,10 @@ static void push_error_reply(lua_State *L, const char *text, size_t length) {
   lua_setfield(L, -2, "ignore_error_stats_update");
 }
 
-/* Pushes the value that begins at `at`; where the next one does. The host wrote it, so nothing is checked. */
+/*
+ * Pushes the value that starts at `at` and returns the start of the next one. The host wrote it, so it is not
+ * validated.
+ */
 static const char *push_one(lua_State *L, const char *at) {
   luaL_checkstack(L, 5, "too deep a reply");
   char type = *at++;
