@@ -28,7 +28,7 @@ import { snapshots } from './groups/snapshots.ts';
 import { stalls } from './groups/stalls.ts';
 import { throughput } from './groups/throughput.ts';
 import { tls } from './groups/tls.ts';
-import { describePinning, pinServers, CPU_COUNT } from './measure/processors.ts';
+import { describePinning, pinServers, CPU_COUNT } from './measure/cpus.ts';
 import { select } from './selection.ts';
 import { type Program, versionOf } from './servers/peers.ts';
 

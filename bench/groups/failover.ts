@@ -76,6 +76,6 @@ async function repeat(server: HoldfastServer, name: string, repeats: number): Pr
 function rowOf(title: string, outcome: Outcome, of: (pause: Pause) => number): string[] {
   const latencies = new Latencies();
   for (const pause of outcome.pauses) latencies.add(of(pause));
-  const figures = [latencies.percentile(0.5), latencies.percentile(0.99), latencies.longestMs];
-  return [title, ...figures.map(formatNumber), String(outcome.falsePrimaries)];
+  const values = [latencies.percentile(0.5), latencies.percentile(0.99), latencies.longestMs];
+  return [title, ...values.map(formatNumber), String(outcome.falsePrimaries)];
 }

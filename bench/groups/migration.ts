@@ -13,7 +13,7 @@ import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { fill } from '#bench/load/run.ts';
 import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
-import { clientPrefix } from '#bench/measure/processors.ts';
+import { clientPrefix } from '#bench/measure/cpus.ts';
 import {
   type Shard,
   type ShardPair,
@@ -110,7 +110,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   for (const name of cases) {
     for (const withPair of hasPeer ? [withHoldfast, withValkey] : [withHoldfast]) {
       const cells = await withPair(directory, (pair) => row(pair, CASES[name], settings));
-      progress(`moves, ${cells.join(' | ')}`);
+      progress(`migration, ${cells.join(' | ')}`);
       rows.push(cells);
       rmSync(directory, { recursive: true, force: true });
     }
@@ -129,7 +129,7 @@ async function row(pair: ShardPair, one: Case, settings: Settings): Promise<stri
   const items = scaled(one.items, settings);
   const megabytes = (items * one.itemBytes) / 1e6;
   const title = `${pair.title}: ${formatNumber(megabytes)} MB, ${one.title}`;
-  progress(`moves, ${title}: filling`);
+  progress(`migration, ${title}: filling`);
   try {
     await one.fill(pair.source, items, randomBytes(one.itemBytes / 2).toString('hex'));
     await pair.untilNoSnapshot();
@@ -170,7 +170,7 @@ async function measure(
     const before = await latenciesUntil('moving');
     const meters = [source, target].map(cpuMeter);
     const startedMs = performance.now();
-    await pair.move(...one.slots);
+    await pair.migrate(...one.slots);
     const seconds = (performance.now() - startedMs) / 1000;
     const cpu = meters.map((read) => read());
     const { p99Ms, longestMs, cutOversMs } = await latenciesUntil('moved');

@@ -44,7 +44,7 @@ const VALUE_BYTES = 64;
 const CONNECTIONS = 50;
 const SAMPLE_MICROSECONDS = 200;
 const FUNCTIONS = 30;
-const LEAST_SECONDS = 2;
+const MIN_SECONDS = 2;
 
 export const profile: Group = {
   name: 'profile',
@@ -54,7 +54,7 @@ export const profile: Group = {
 };
 
 async function run({ settings, cases, directory }: GroupContext): Promise<string> {
-  const seconds = Math.max(LEAST_SECONDS, settings.seconds * settings.rounds);
+  const seconds = Math.max(MIN_SECONDS, settings.seconds * settings.rounds);
   const texts: string[] = [];
   for (const one of CASES.filter(({ name }) => cases.includes(name))) {
     progress(`profile: ${one.name}, ${seconds} s`);

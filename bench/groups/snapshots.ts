@@ -83,8 +83,8 @@ async function latencies(server: HoldfastServer, keys: number): Promise<string[]
     runLoad({ ...load, commands: ['GET key:__rand_int__'], connections: 100 }),
   ]);
   const made = published(server.logFile).length - before;
-  const figures = [writes.p99Ms, writes.longestMs, reads.p99Ms, reads.longestMs];
-  return [...figures, writes.perSecond, made].map(formatNumber);
+  const values = [writes.p99Ms, writes.longestMs, reads.p99Ms, reads.longestMs];
+  return [...values, writes.perSecond, made].map(formatNumber);
 }
 
 /** Measures the time until a killed replica serves again. The other members are not queried. */

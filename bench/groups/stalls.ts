@@ -44,15 +44,15 @@ async function keyspaceRow(keys: number, seconds: number, withScan: boolean): Pr
   const title = withScan ? 'churn during point-in-time scans' : 'churn';
   progress(`stalls: keyspace alone, ${title}`);
   const result = await keyspaceStalls(keys, seconds, withScan);
-  const { insert, churn, maintenance, walk } = result.longestCpuMs;
+  const { insert, churn, maintenance, scan } = result.longestCpuMs;
   return [
     title,
     formatNumber(insert),
     formatNumber(churn),
     formatNumber(maintenance),
-    withScan ? formatNumber(walk) : '–',
+    withScan ? formatNumber(scan) : '–',
     formatNumber(result.longestWallMs),
-    withScan ? String(result.walks) : '–',
+    withScan ? String(result.scans) : '–',
     formatNumber(result.opsPerSecond),
   ];
 }
@@ -99,8 +99,8 @@ async function serverTable(
       await fillKeys(server, keys);
       const { forkMs, probe, perSecond } = await churnWithFork(server, keys, seconds);
       const unknown = ['–', '–', '–', '–', '–'];
-      const figures = [forkMs, probe.p999Ms, probe.longestMs, perSecond];
-      rows.push([`${kind.title}, one BGSAVE`, ...unknown, ...figures.map(formatNumber)]);
+      const values = [forkMs, probe.p999Ms, probe.longestMs, perSecond];
+      rows.push([`${kind.title}, one BGSAVE`, ...unknown, ...values.map(formatNumber)]);
     } finally {
       await server.stop();
     }

@@ -3,7 +3,7 @@ import type { Server } from '#bench/servers/server.ts';
 import type { Observed } from './measurement.ts';
 import { benchmark, type BenchmarkLoad } from './redis-benchmark.ts';
 
-const LEAST_REQUESTS = 2_000;
+const MIN_REQUESTS = 2_000;
 
 export class PacedBenchmark {
   readonly #server: Server;
@@ -18,12 +18,12 @@ export class PacedBenchmark {
   /** Calibrates the rate with a short run, which is also a warm-up. */
   async learn(): Promise<void> {
     const { pipeline, connections } = this.#load;
-    const requests = LEAST_REQUESTS * pipeline * (connections === 1 ? 1 : 2);
+    const requests = MIN_REQUESTS * pipeline * (connections === 1 ? 1 : 2);
     this.#perSecond = (await benchmark(this.#server, this.#load, requests)).perSecond;
   }
 
   requests(seconds: number): number {
-    return Math.max(LEAST_REQUESTS, Math.round(this.#perSecond * seconds));
+    return Math.max(MIN_REQUESTS, Math.round(this.#perSecond * seconds));
   }
 
   async run(seconds: number): Promise<Observed> {

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { endedChildrenSeconds } from '#bench/measure/process-cpu.ts';
-import { clientPrefix } from '#bench/measure/processors.ts';
+import { clientPrefix } from '#bench/measure/cpus.ts';
 import { type Server } from '#bench/servers/server.ts';
 import type { Observed } from './measurement.ts';
 

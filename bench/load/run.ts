@@ -3,7 +3,7 @@ import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { clientPrefix } from '#bench/measure/processors.ts';
+import { clientPrefix } from '#bench/measure/cpus.ts';
 import type { Endpoint } from '#bench/servers/dial.ts';
 import type { ReplicatedServer } from '#bench/servers/server.ts';
 import type { Load, LoadResult } from './generator.ts';
@@ -112,8 +112,8 @@ async function clientProcess(...words: string[]): Promise<unknown> {
     const { stdout } = await promisify(execFile)(program, args, { timeout: LONGEST_MS });
     return JSON.parse(stdout);
   } catch (error) {
-    const said = (error as { stderr?: string }).stderr?.trim();
-    throw new Error(said || String(error), { cause: error });
+    const stderr = (error as { stderr?: string }).stderr?.trim();
+    throw new Error(stderr || String(error), { cause: error });
   }
 }
 

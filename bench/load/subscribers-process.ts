@@ -12,7 +12,7 @@ const PUBLISH = `*3\r\n$7\r\nPUBLISH\r\n$4\r\n${CHANNEL}\r\n$64\r\n${PAYLOAD}\r\
 const MESSAGE_BYTES = `*3\r\n$7\r\nmessage\r\n$4\r\n${CHANNEL}\r\n$64\r\n${PAYLOAD}\r\n`.length;
 const CONFIRMATION_BYTES = `*3\r\n$9\r\nsubscribe\r\n$4\r\n${CHANNEL}\r\n:1\r\n`.length;
 /** The maximum number of deliveries in flight across all subscribers. At least one message is always in flight. */
-const MOST_UNDER_WAY = 64;
+const MAX_UNDER_WAY = 64;
 /** Connections that are opened at a time. */
 const AT_A_TIME = 100;
 
@@ -42,7 +42,7 @@ await new Promise<void>((resolve) => {
 
 await awaitStart();
 
-const underWay = Math.max(1, Math.floor(MOST_UNDER_WAY / subscribers));
+const underWay = Math.max(1, Math.floor(MAX_UNDER_WAY / subscribers));
 const sentMs: number[] = [];
 let published = 0;
 let finished = 0;

@@ -26,7 +26,7 @@ export interface ShardPair {
   /** Resolves once no snapshot is in progress. */
   untilNoSnapshot(): Promise<void>;
   /** Resolves once the source has migrated these slots. Rejects on the first failed attempt. */
-  move(first: number, last: number): Promise<void>;
+  migrate(first: number, last: number): Promise<void>;
 }
 
 /** Starts the shards, and stops them when `use` is done. */
@@ -50,12 +50,13 @@ export const withHoldfast: WithPair = async (directory, use) => {
     const source = await steered(cluster, '0001', pids);
     const target = await steered(cluster, '0002', pids);
     await target.give('0001', 0, SLOT_COUNT - 1);
-    const move = (first: number, last: number): Promise<void> => source.give('0002', first, last);
+    const migrate = (first: number, last: number): Promise<void> =>
+      source.give('0002', first, last);
     return await use({
       title,
       source,
       target,
-      move,
+      migrate,
       untilNoSnapshot: () => untilNoSnapshot(cluster.endpoints),
     });
   } finally {
@@ -78,17 +79,17 @@ async function steered(
   const primary = members.find((member) => member.name === name);
   if (primary === undefined) throw new Error(`shard ${shard} has no primary`);
   const client = cluster.clientOf(primary.name);
-  const putMoves = client.putMigrations.bind(client);
-  let goal: Parameters<typeof putMoves>[0] = { to: [] };
+  const putMigrations = client.putMigrations.bind(client);
+  let goal: Parameters<typeof putMigrations>[0] = { to: [] };
   // Local mode uses the same client and would otherwise rebalance the slots.
-  client.putMigrations = () => putMoves(goal);
+  client.putMigrations = () => putMigrations(goal);
   const others = members.filter((member) => member !== primary);
   return {
     port: primary.ports.client,
     pids: [primary, ...others].map((member) => pids.get(member.name) ?? 0),
     give: async (to, first, last) => {
       goal = { to: [{ shard: to, slots: [[first, last]] }] };
-      await putMoves(goal);
+      await putMigrations(goal);
       await until('slots have moved', async () => {
         const { moves } = await cluster.statusOf(primary.name);
         if (!moves) throw new Error(`${primary.name} is no longer the primary`);
@@ -114,7 +115,7 @@ export const withValkey: WithPair = async (directory, use) => {
       );
     }
     const [, id] = (await request(target, ['CLUSTER', 'MYID'])).split('\r\n');
-    const move = async (first: number, last: number): Promise<void> => {
+    const migrate = async (first: number, last: number): Promise<void> => {
       const range = ['SLOTSRANGE', `${first}`, `${last}`];
       await request(source, ['CLUSTER', 'MIGRATESLOTS', ...range, 'NODE', id]);
       await until('slots have moved', async () => {
@@ -127,7 +128,7 @@ export const withValkey: WithPair = async (directory, use) => {
       title: 'Valkey',
       source,
       target,
-      move,
+      migrate,
       untilNoSnapshot: () => untilNoSnapshot([source]),
     });
   } finally {

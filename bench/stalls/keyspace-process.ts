@@ -1,6 +1,6 @@
 /**
  * Measures stalls of the keyspace alone. It drives the keyspace as the command thread does, a few commands per
- * iteration, and times each iteration: `node keyspace-process.ts KEYS SECONDS WALK`, where WALK (yes or no) enables
+ * iteration, and times each iteration: `node keyspace-process.ts KEYS SECONDS SCAN`, where SCAN (yes or no) enables
  * concurrent scans. It prints JSON. CPU times exclude other processes.
  */
 import { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -8,11 +8,11 @@ import { beginScan, maintain, stepScan } from './keyspace-driver.ts';
 
 export interface KeyspaceStalls {
   /** The longest iteration of each kind. */
-  readonly longestCpuMs: Readonly<Record<'insert' | 'churn' | 'walk' | 'maintenance', number>>;
+  readonly longestCpuMs: Readonly<Record<'insert' | 'churn' | 'scan' | 'maintenance', number>>;
   readonly longestWallMs: number;
   readonly opsPerSecond: number;
   /** The number of completed scans. */
-  readonly walks: number;
+  readonly scans: number;
   readonly keys: number;
 }
 
@@ -27,7 +27,7 @@ const withScan = process.argv[4] === 'yes';
 const keyspace = new Keyspace({ hashSeed: [0x1234567, 0x89abcde] });
 const key = Buffer.from('key:000000000000');
 const value = Buffer.alloc(VALUE_BYTES.most, 'x');
-const longestCpuMs = { insert: 0, churn: 0, walk: 0, maintenance: 0 };
+const longestCpuMs = { insert: 0, churn: 0, scan: 0, maintenance: 0 };
 let longestWallMs = 0;
 let index = 1;
 let state = 1;
@@ -96,7 +96,7 @@ for (let first = 0; first < keyCount; first += COMMANDS_PER_TURN) {
 
 const startMs = performance.now();
 let operations = 0;
-let walks = 0;
+let scans = 0;
 while (performance.now() - startMs < seconds * 1000) {
   keyspace.nowMs = Date.now();
   timed('churn', () => {
@@ -106,9 +106,9 @@ while (performance.now() - startMs < seconds * 1000) {
   operations += COMMANDS_PER_TURN;
   timed('maintenance', () => maintain(keyspace));
   if (!withScan) continue;
-  timed('walk', () => {
+  timed('scan', () => {
     if (!keyspace.snapshotScan.active) beginScan(keyspace);
-    else if (stepScan(keyspace)) walks++;
+    else if (stepScan(keyspace)) scans++;
   });
 }
 
@@ -116,7 +116,7 @@ const result: KeyspaceStalls = {
   longestCpuMs,
   longestWallMs,
   opsPerSecond: (operations * 1000) / (performance.now() - startMs),
-  walks,
+  scans,
   keys: keyspace.size,
 };
 process.stdout.write(`${JSON.stringify(result)}\n`);

@@ -139,8 +139,8 @@ export class NodeClient {
   }
 
   /**
-   * Tells a shard which slots to migrate to other shards, one slice at a time. Only the primary accepts this, as with
-   * {@link putSettings}. The goal is not persisted, so send it in every reconcile. `OlderMembers` means that some
+   * Sets the slots that a shard must migrate to other shards, one slice at a time. Only the primary accepts this, as
+   * with {@link putSettings}. The goal is not persisted, so send it in every reconcile. `OlderMembers` means that some
    * members of the shard do not support slot migration.
    */
   async putMigrations(goal: MigrationRequest): Promise<void> {

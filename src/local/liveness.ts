@@ -10,7 +10,7 @@ import type { SupervisedProcess } from './supervisor.ts';
 /** Probes within `liveness-silence-ms`. This many in a row without an answer end the process. */
 const PROBES_PER_SILENCE = 10;
 /** /livez itself fails only after `liveness-silence-ms`, so fewer failures are enough. */
-const MOST_REFUSALS = 3;
+const MAX_REFUSALS = 3;
 /** A process that has not answered yet gets this many times longer. */
 const STARTUP_FACTOR = 20;
 
@@ -65,7 +65,7 @@ export class LivenessProbe {
     }
     this.#hasAnswered ||= result === 'alive';
     this.#failures = result === 'alive' ? 0 : this.#failures + 1;
-    const most = result === 'stuck' ? MOST_REFUSALS : PROBES_PER_SILENCE;
+    const most = result === 'stuck' ? MAX_REFUSALS : PROBES_PER_SILENCE;
     if (this.#failures < most * (this.#hasAnswered ? 1 : STARTUP_FACTOR)) return;
     // A stuck process cannot handle SIGTERM.
     if (process.kill('SIGKILL')) onKill();

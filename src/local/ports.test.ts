@@ -34,7 +34,7 @@ test('all ports of a cluster form one range from the base port', async () => {
 
 test('a base port that is too high is an error that names the highest valid one', async () => {
   await expect(choosePorts(['data', 'log'], 65_530)).rejects.toMatchObject({
-    code: 'NO_ROOM',
+    code: 'NO_FREE_PORTS',
     message: expect.stringContaining('65526 at most'),
   });
 });

@@ -26,10 +26,10 @@ const ANY_BASE = { from: 10_000, count: 18_000 };
 
 /** A cluster cannot get the ports that it needs. */
 export class PortError extends Error {
-  readonly code: 'PORT_TAKEN' | 'NO_ROOM';
+  readonly code: 'PORT_TAKEN' | 'NO_FREE_PORTS';
   readonly port: number;
 
-  constructor(code: 'PORT_TAKEN' | 'NO_ROOM', port: number, message: string) {
+  constructor(code: 'PORT_TAKEN' | 'NO_FREE_PORTS', port: number, message: string) {
     super(message);
     this.code = code;
     this.port = port;
@@ -79,7 +79,7 @@ async function portsFrom(kinds: Kinds, base: number): Promise<MemberPorts[]> {
   const tooFewPorts = (): PortError => {
     const highest = HIGHEST_PORT + 1 - wanted;
     const message = `the ${kinds.length} members need ${wanted} free ports starting at ${base}; the base port can be ${highest} at most`;
-    return new PortError('NO_ROOM', base, message);
+    return new PortError('NO_FREE_PORTS', base, message);
   };
   if (base + wanted > HIGHEST_PORT + 1) throw tooFewPorts();
   for (let port = base; port < base + clients; port++) {
@@ -123,7 +123,7 @@ export async function addPorts(
     while (reserved.has(port) || !(await isFree(port))) {
       if (++port > HIGHEST_PORT) {
         const message = `no ports are left for ${kinds.length} more members`;
-        throw new PortError('NO_ROOM', own.at(0) ?? 0, message);
+        throw new PortError('NO_FREE_PORTS', own.at(0) ?? 0, message);
       }
     }
     return port++;

@@ -240,8 +240,8 @@ export class Reconciler {
     const { files, state, onEvent } = this.#options;
     const { division = null } = state.now;
     const plan = planResharding(shards, revision, '', division);
-    const { goals, slotsToGo, empty, blocker: trouble, toDivide } = plan;
-    const doing = trouble === '' ? [] : [trouble];
+    const { goals, slotsToGo, empty, blocker, toDivide } = plan;
+    const doing = blocker === '' ? [] : [blocker];
     if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
       this.#slotsToGo = slotsToGo;
       onEvent({ type: 'resharding', slotsToGo });

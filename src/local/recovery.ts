@@ -54,7 +54,7 @@ export function describeLoss(
   return describeRemainder(
     remainder,
     shard.name,
-    (order) => `holdfast recover ${cluster} ${order}`,
+    (survivor) => `holdfast recover ${cluster} ${survivor}`,
   );
 }
 

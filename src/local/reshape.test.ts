@@ -91,7 +91,7 @@ function run(text: string, basePort: number) {
       for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
         if (line.value.includes(words)) return;
       }
-      throw new Error(`it has ended without saying "${words}"`);
+      throw new Error(`the process exited without printing "${words}"`);
     },
     async kill(): Promise<void> {
       child.kill('SIGKILL');

@@ -19,6 +19,6 @@ const bytesEach = JSON.parse(
   execFileSync(process.execPath, [...flags, script], { encoding: 'utf8' }),
 ) as Record<string, number>;
 
-test.each(CASES)('one $name allocates less than $mostBytes bytes', ({ name, mostBytes }) => {
-  expect(bytesEach[name]).toBeLessThan(mostBytes);
+test.each(CASES)('one $name allocates less than $maxBytes bytes', ({ name, maxBytes }) => {
+  expect(bytesEach[name]).toBeLessThan(maxBytes);
 });

@@ -9,7 +9,7 @@ export interface AllocationCase {
   readonly before: readonly (readonly string[])[];
   /** Returns the arguments of command number `i`. */
   readonly command: (i: number) => readonly string[];
-  readonly mostBytes: number;
+  readonly maxBytes: number;
 }
 
 /**
@@ -28,49 +28,49 @@ const everyKey = (command: (i: number) => string[]): string[][] =>
   Array.from({ length: KEYS }, (_, i) => command(i));
 
 export const CASES: readonly AllocationCase[] = [
-  { name: 'PING', before: [], command: () => ['PING'], mostBytes: NOTHING },
+  { name: 'PING', before: [], command: () => ['PING'], maxBytes: NOTHING },
   {
     name: 'GET',
     before: everyKey((i) => ['SET', key(i), VALUE]),
     command: (i) => ['GET', key(i)],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'MGET',
     before: everyKey((i) => ['SET', `{k}${key(i)}`, VALUE]),
     command: (i) => ['MGET', `{k}${key(i)}`, `{k}${key(i + 1)}`, `{k}${key(i + 2)}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'GET of an absent key',
     before: [],
     command: (i) => ['GET', `absent:${i % KEYS}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'GET by a user with few permissions',
     accessString: '~other:* ~absent:* -@all +get +set',
     before: [],
     command: (i) => ['GET', `absent:${i % KEYS}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'SET',
     before: everyKey((i) => ['SET', key(i), VALUE]),
     command: (i) => ['SET', key(i), VALUE],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'EVAL of a GET',
     before: everyKey((i) => ['SET', key(i), VALUE]),
     command: (i) => ['EVAL', "return redis.call('GET', KEYS[1])", '1', key(i)],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'INCR',
     before: [],
     command: (i) => ['INCR', `count:${i % KEYS}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'SETBIT and GETBIT',
@@ -79,80 +79,80 @@ export const CASES: readonly AllocationCase[] = [
       i % 3 === 0
         ? ['GETBIT', `bits:${i % KEYS}`, '77']
         : ['SETBIT', `bits:${i % KEYS}`, '77', `${i & 1}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'PFADD',
     before: [],
     command: (i) => (i % 3 === 0 ? ['DEL', 'visitors'] : ['PFADD', 'visitors', `visitor:${i}`]),
     // A third of the commands create the key again.
-    mostBytes: 2 * NOTHING,
+    maxBytes: 2 * NOTHING,
   },
   {
     name: 'HSET',
     before: everyKey((i) => ['HSET', `hash:${i}`, 'field', VALUE]),
     command: (i) => ['HSET', `hash:${i % KEYS}`, 'field', VALUE],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'HGET',
     before: everyKey((i) => ['HSET', `hash:${i}`, 'field', VALUE]),
     command: (i) => ['HGET', `hash:${i % KEYS}`, 'field'],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'LPUSH and RPOP',
     before: everyKey((i) => ['RPUSH', `list:${i}`, VALUE, VALUE]),
     command: (i) => (i % 2 === 0 ? ['LPUSH', 'list:0', VALUE] : ['RPOP', 'list:0']),
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'SADD',
     before: [],
     command: (i) => ['SADD', `set:${i % 4}`, `member:${i % KEYS}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'ZADD',
     before: [],
     command: (i) => ['ZADD', `zset:${i % 4}`, String(i), `member:${i % KEYS}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'ZSCORE',
     before: everyKey((i) => ['ZADD', 'zset', String(i * 1.5), `member:${i}`]),
     command: (i) => ['ZSCORE', 'zset', `member:${i % KEYS}`],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'HINCRBY',
     before: [],
     command: (i) => ['HINCRBY', `counts:${i % KEYS}`, 'field', '7'],
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'DEL and SET',
     before: [],
     command: (i) => (i % 2 === 0 ? ['SET', 'gone', VALUE] : ['DEL', 'gone']),
-    mostBytes: NOTHING,
+    maxBytes: NOTHING,
   },
   {
     name: 'SET with an expiry',
     before: [],
     command: (i) => ['SET', key(i), VALUE, 'PX', '100000'],
-    mostBytes: TIMES,
+    maxBytes: TIMES,
   },
   {
     name: 'XADD',
     before: [],
     command: (i) => ['XADD', `stream:${i % 4}`, 'MAXLEN', '~', '1000', '*', 'field', VALUE],
-    mostBytes: TIMES + NOTHING,
+    maxBytes: TIMES + NOTHING,
   },
   {
     name: 'XRANGE',
     before: everyKey((i) => ['XADD', 'stream', `${i + 1}-0`, 'field', VALUE]),
     command: (i) => ['XRANGE', 'stream', String(i % KEYS), '+', 'COUNT', '5'],
-    mostBytes: TIMES,
+    maxBytes: TIMES,
   },
   {
     name: 'XADD and XREADGROUP',
@@ -161,6 +161,6 @@ export const CASES: readonly AllocationCase[] = [
       i % 2 === 0
         ? ['XADD', 'stream', '*', 'field', VALUE]
         : ['XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', '1', 'STREAMS', 'stream', '>'],
-    mostBytes: TIMES + NOTHING,
+    maxBytes: TIMES + NOTHING,
   },
 ];

@@ -7,12 +7,12 @@ const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 
 const CLIENTS = { 'in cluster mode': false, 'in standalone mode': true };
 
-for (const [clients, plain] of Object.entries(CLIENTS)) {
+for (const [clients, standalone] of Object.entries(CLIENTS)) {
   test(`kill -9 of random members loses no acknowledged write of clients ${clients} (seed ${SEED})`, {
     timeout: 120_000 + ROUNDS * 20_000,
   }, async () => {
     const onRound = (line: string): void => console.log(line);
-    const report = await crash({ rounds: ROUNDS, seed: SEED, plain, onRound });
+    const report = await crash({ rounds: ROUNDS, seed: SEED, standalone, onRound });
     console.log(describeReport(report));
     expect(report.violations).toEqual([]);
     expect(report.acknowledgedWrites).toBeGreaterThan(0);

@@ -93,7 +93,7 @@ async function freezeOnce(
     if (cluster.restartsOf(name) > 0) ledger.violations.push(`${name} exited when it resumed`);
   }
   const gapMs = Math.round(longestGapMs(load.acknowledged, frozenAtMs));
-  return `${kind} (${names.join(', ')}) stood still for ${Math.round(wokenAtMs - frozenAtMs)} ms; no write for ${gapMs} ms`;
+  return `${kind} (${names.join(', ')}) froze for ${Math.round(wokenAtMs - frozenAtMs)} ms; no write for ${gapMs} ms`;
 }
 
 async function chooseFrozen(

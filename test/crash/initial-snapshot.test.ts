@@ -20,7 +20,7 @@ import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
 import { NODE_MAIN } from '#local/programs.ts';
 
 const KEYS = 100;
-const SECRET = 'nobody reads this on the disk';
+const SECRET = 'must not be readable on disk';
 const parent = mkdtempSync(join(tmpdir(), 'holdfast-forming-'));
 writeFileSync(join(parent, 'keys'), `first ${'ab'.repeat(32)}\n`);
 const cleanups: (() => unknown)[] = [];

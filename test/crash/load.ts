@@ -37,7 +37,7 @@ export interface LoadOptions {
    */
   readonly commandTimeoutMs?: number | null;
   /** True for standalone mode. Each client connects to one member, assigned round-robin, and follows no redirects. */
-  readonly plain?: boolean;
+  readonly standalone?: boolean;
 }
 
 /** A client of a whole cluster, or of one member. */
@@ -74,7 +74,7 @@ export class Load {
     this.#options = options;
     this.#ledger = options.ledger;
     this.#clients = Array.from({ length: options.clients }, (_, at) =>
-      options.plain === true ? standaloneClient(options, at) : clusterClient(options),
+      options.standalone === true ? standaloneClient(options, at) : clusterClient(options),
     );
     this.#revivals = setInterval(() => this.#revive(), REVIVE_INTERVAL_MS);
   }

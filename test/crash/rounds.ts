@@ -15,7 +15,7 @@ export interface CrashOptions {
   readonly numReplicasPerShard?: number;
   readonly tlsEnabled?: boolean;
   /** True for standalone mode, in which clients connect through any member. */
-  readonly plain?: boolean;
+  readonly standalone?: boolean;
   /** Called after each round with a one-line summary. */
   readonly onRound?: (line: string) => void;
 }

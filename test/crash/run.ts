@@ -21,7 +21,7 @@ const report = await crash({
   seed: Number(values.seed),
   numReplicasPerShard: Number(values.replicas),
   tlsEnabled: values.tls,
-  plain: values.plain,
+  standalone: values.plain,
   onRound: (line) => console.log(line),
 });
 console.log(describeReport(report));

@@ -31,7 +31,7 @@ const PAUSE_MS = 40;
 /** How often each key is written. The log totals three times the memory size. */
 const TIMES = 3;
 /** Members check free space once a second, and a snapshot takes a few seconds. */
-const MOST_WAITED_MS = 30_000;
+const MAX_WAITED_MS = 30_000;
 
 /** Returns false if any write was refused. */
 async function writeAll(client: Redis, from: number): Promise<boolean> {
@@ -51,7 +51,7 @@ test.runIf(whyNoSmallDisks() === null)(
     const disks = MEMBERS.map(
       (name) => new SmallDisk(join(directory, 'crash', name, 'data'), DISK_BYTES),
     );
-    const cluster = makeCluster(directory, { plain: true, nodeOptions: NODE_OPTIONS });
+    const cluster = makeCluster(directory, { standalone: true, nodeOptions: NODE_OPTIONS });
     try {
       await cluster.start();
       const [{ host, port }] = cluster.endpoints;
@@ -62,7 +62,7 @@ test.runIf(whyNoSmallDisks() === null)(
         await sleep(PAUSE_MS);
         while (!(await writeAll(client, i))) {
           refusals++;
-          if (performance.now() - beganMs > MOST_WAITED_MS) throw new Error(`refused at ${i}`);
+          if (performance.now() - beganMs > MAX_WAITED_MS) throw new Error(`refused at ${i}`);
           await sleep(50);
         }
       }

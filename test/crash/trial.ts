@@ -27,7 +27,7 @@ export interface ShardOptions {
   readonly numReplicasPerShard?: number;
   readonly tlsEnabled?: boolean;
   /** True for standalone mode, in which each client connects to one member. */
-  readonly plain?: boolean;
+  readonly standalone?: boolean;
   readonly nodeOptions?: Partial<Options>;
   /** Returns the address at which `from` reaches `to`, instead of 127.0.0.1. */
   readonly hostFor?: (from: string, to: string) => string;
@@ -69,13 +69,13 @@ export interface TrialResult {
 
 /** Creates a cluster of one shard with its files in `directory`. Does not start it. */
 export function makeCluster(directory: string, options: ShardOptions = {}): LocalCluster {
-  const { numReplicasPerShard = 1, tlsEnabled = false, plain = false } = options;
+  const { numReplicasPerShard = 1, tlsEnabled = false, standalone = false } = options;
   const { nodeOptions = {}, hostFor } = options;
   const manifest = {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'MemoryCluster',
     metadata: { name: CLUSTER },
-    spec: { numReplicasPerShard, tlsEnabled, clusterMode: !plain },
+    spec: { numReplicasPerShard, tlsEnabled, clusterMode: !standalone },
   };
   const [definition] = defineClusters(parseManifests('crash', JSON.stringify(manifest)));
   return new LocalCluster({
@@ -92,7 +92,7 @@ export async function trial<T>(
   options: TrialOptions,
   body: (trial: Trial) => Promise<T>,
 ): Promise<TrialResult & { readonly result: T }> {
-  const { seed, commandTimeoutMs = null, plain = false } = options;
+  const { seed, commandTimeoutMs = null, standalone = false } = options;
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-crash-'));
   const dataOf = (name: string): string => join(directory, CLUSTER, name, 'data');
   // With odd seeds, I/O threads handle the client sockets.
@@ -107,7 +107,7 @@ export async function trial<T>(
     await options.started?.(cluster);
     const { endpoints, ca } = cluster;
     const clients = { clients: CLIENTS, loopsPerClient: LOOPS_PER_CLIENT, commandTimeoutMs };
-    load = new Load({ endpoints, ca, ...clients, seed, ledger, plain });
+    load = new Load({ endpoints, ca, ...clients, seed, ledger, standalone });
     load.start();
     const result = await body({ cluster, load, ledger, dataOf });
     await load.stop();

@@ -79,9 +79,9 @@ const withPodFailure = (reason: PodFailure['reason'], message: string): Observed
 });
 
 function withoutNode(unschedulable: string): Observed {
-  const facts = changed(base, REPLICA, {});
-  const pod = facts.pod === null ? null : { ...facts.pod, unschedulable };
-  return withMember(base, { ...facts, pod, status: null });
+  const observed = changed(base, REPLICA, {});
+  const pod = observed.pod === null ? null : { ...observed.pod, unschedulable };
+  return withMember(base, { ...observed, pod, status: null });
 }
 
 function withOldCertificate(): Observed {

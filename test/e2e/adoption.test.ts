@@ -60,9 +60,9 @@ const COUNT = `print(sum(client.get(f"k{i}") == f"v{i}" for i in range(${KEYS}))
 /** Reads all keys until the output matches. It retries because DNS may briefly return addresses of deleted pods. */
 async function expectAnswer(password: 'old' | 'new', answer: RegExp): Promise<void> {
   await eventually(`the ${password} password gives ${answer}`, 60_000, async () => {
-    const said = await python(password, COUNT);
-    if (answer.test(said)) return true;
-    throw new Error(said);
+    const output = await python(password, COUNT);
+    if (answer.test(output)) return true;
+    throw new Error(output);
   });
 }
 

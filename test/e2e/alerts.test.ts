@@ -20,10 +20,10 @@ const PATIENCE = { timeout: 180_000, interval: 1000 };
 async function watch(namespace: Namespace): Promise<Prometheus> {
   const terminal = await Terminal.open(namespace);
   onTestFinished(() => terminal.close());
-  const said = await terminal.leaveRunning(
+  const output = await terminal.leaveRunning(
     `kubectl proxy --port 0 --accept-paths '/proxy/metrics$'`,
   );
-  const proxy = said.split(' ').at(-1);
+  const proxy = output.split(' ').at(-1);
   const addressesOf = async (where: string, name: string, port: number): Promise<string[]> => {
     const chosen = ['-n', where, '-l', `app.kubernetes.io/name=${name}`];
     const pods = await kubectl([

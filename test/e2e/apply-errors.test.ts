@@ -14,7 +14,7 @@ afterAll(async () => {
 });
 
 async function makeNamespace(name: string): Promise<Namespace> {
-  const namespace = await Namespace.create(`e2e-obstacles-${name}`);
+  const namespace = await Namespace.create(`e2e-apply-err-${name}`);
   made.push(namespace);
   return namespace;
 }
@@ -57,7 +57,7 @@ describe.concurrent('Kubernetes errors are reported and do not block unrelated w
   });
 
   test('no node has enough memory', async () => {
-    const namespace = await makeNamespace('room');
+    const namespace = await makeNamespace('too-large');
     const resources = { limits: { memory: '4Ti' } };
     await namespace.apply(memoryCluster('giant', { ...small, resources }));
     expect(await stalled(namespace, 'giant', 'Unschedulable')).toMatch(/Insufficient memory/);

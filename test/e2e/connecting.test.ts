@@ -71,14 +71,14 @@ test('the connection Secret has a primary URI that accepts all writes from a cli
   const { primaryEndpoint } = (await namespace.cluster('shop')).status;
   const uri = Buffer.from(data['primaryUri'], 'base64').toString();
   expect(uri).toBe(`rediss://${primaryEndpoint?.address}:${primaryEndpoint?.port}`);
-  const said = await runProgram(
+  const output = await runProgram(
     'python',
     `import redis
 client = redis.from_url("${uri}", ssl_ca_certs="ca.crt")
 print(sum(client.set(f"key:{at}", at) for at in range(40)), "of 40")
 `,
   );
-  expect(said).toContain('40 of 40');
+  expect(output).toContain('40 of 40');
 });
 
 test("from a pod: the manual's example program works", async () => {
@@ -98,15 +98,15 @@ for at in (1, 2):
     print(redis.Redis(host=host, ssl=True, ssl_ca_certs="ca.crt").ping())
 `;
   // DNS resolves a pod's name only some time after the pod is ready.
-  const said = await eventually('both answer', 60_000, () => runProgram('python', program));
-  expect(said).toBe('True\nTrue\n');
+  const output = await eventually('both answer', 60_000, () => runProgram('python', program));
+  expect(output).toBe('True\nTrue\n');
 });
 
 /** Starts the port-forward command `forward` and sends a Redis command to its local port. */
 async function askThrough(forward: string, command: string, argument: string): Promise<unknown> {
   // Use any free local port, because a Redis may already be running on this machine.
-  const said = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)$/, ' :$1'));
-  const port = Number(/:(\d+) ->/.exec(said)?.[1]);
+  const output = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)$/, ' :$1'));
+  const port = Number(/:(\d+) ->/.exec(output)?.[1]);
   const ca = readFileSync(join(terminal.folder, 'ca.crt'));
   const client = new Redis({ host: 'localhost', port, tls: { ca } });
   try {
@@ -189,7 +189,7 @@ test('an extra DNS name is added to the certificate without a restart', async ()
     (await namespace.list('pod', 'holdfast.dev/cluster=shop')).map(({ metadata }) => metadata.uid);
   const before = await pods();
   await terminal.paste(blockOf('docs/how-to/tls-and-encryption.md', 'extraNames'));
-  const said = await eventually('the certificate has the name', 120_000, async () => {
+  const output = await eventually('the certificate has the name', 120_000, async () => {
     const certificate = await runProgram(
       'python',
       `import socket, ssl
@@ -200,6 +200,6 @@ print(link.getpeercert()["subjectAltName"])
     );
     return certificate.includes('redis.example.com') ? certificate : undefined;
   });
-  expect(said).toContain('localhost');
+  expect(output).toContain('localhost');
   expect(await pods()).toEqual(before);
 });

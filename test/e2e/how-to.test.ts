@@ -44,16 +44,16 @@ afterAll(async () => {
 const program = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
 
 test('redis-py as a cluster client with TLS: set, get, hset with a mapping, hgetall', async () => {
-  const said = await pod.script(['python3', '-'], program('client.py'), environment);
-  expect(said).toContain('hello');
-  expect(said).toContain("{'name': 'Ada', 'plan': 'free'}");
+  const output = await pod.script(['python3', '-'], program('client.py'), environment);
+  expect(output).toContain('hello');
+  expect(output).toContain("{'name': 'Ada', 'plan': 'free'}");
 });
 
 test('ioredis as a cluster client with TLS and reads from replicas', async () => {
   const words = ['node', '--input-type=module', '-'];
-  const said = await pod.script(words, program('client.mjs'), environment);
-  expect(said).toContain('hello');
-  expect(said).toMatch(/name: 'Ada'/);
+  const output = await pod.script(words, program('client.mjs'), environment);
+  expect(output).toContain('hello');
+  expect(output).toMatch(/name: 'Ada'/);
 });
 
 test('the example Deployment has the endpoint, CA and password, and the command in its manifest returns PONG', async () => {

@@ -86,7 +86,7 @@ test('a single-shard cluster has a Service for its primary, and TLS can be disab
   await namespace.ready('plain');
   await namespace.settled('plain');
   const pod = await ClientPod.start(namespace, { caConfigMap: '' });
-  const said = await pod.script(
+  const output = await pod.script(
     ['python3', '-'],
     `import redis
 primary = redis.Redis(host="plain-primary", port=6379, decode_responses=True)
@@ -94,5 +94,5 @@ primary.set("greeting", "hello")
 print(primary.get("greeting"))
 `,
   );
-  expect(said).toContain('hello');
+  expect(output).toContain('hello');
 });

@@ -88,17 +88,17 @@ function receivedMessages({ published, subscriptions }: Lane): readonly (readonl
 }
 
 function lateMessages(lane: Lane): readonly string[] {
-  return receivedMessages(lane).flatMap((heard) =>
-    heard
-      .filter((n, at) => at > 0 && n < heard[at - 1])
+  return receivedMessages(lane).flatMap((received) =>
+    received
+      .filter((n, at) => at > 0 && n < received[at - 1])
       .map((n) => `message ${n} arrived out of order`),
   );
 }
 
 /** Returns the acknowledged messages that a subscription missed between the first and last that it received. */
 function missedMessages(lane: Lane): readonly number[] {
-  return receivedMessages(lane).flatMap((heard) => {
-    const [first, last] = [Math.min(...heard), Math.max(...heard)];
-    return lane.published.filter((n) => first < n && n < last && !heard.includes(n));
+  return receivedMessages(lane).flatMap((received) => {
+    const [first, last] = [Math.min(...received), Math.max(...received)];
+    return lane.published.filter((n) => first < n && n < last && !received.includes(n));
   });
 }

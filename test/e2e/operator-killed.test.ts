@@ -17,7 +17,7 @@ import { IS_FULL } from './size.ts';
 
 const KILLS = 20;
 /** The maximum time for which an operator leads before it is killed. */
-const MOST_LIFE_MS = 3000;
+const MAX_LIFE_MS = 3000;
 const SEED = Number(process.env['E2E_SEED'] ?? randomInt(2 ** 31));
 /** A shell command that kills every Node process. In the operator's pod, the operator is the only one. */
 const KILL = `for p in /proc/[0-9]*; do case $(readlink $p/exe) in */node) kill -9 \${p#/proc/};; esac; done`;
@@ -90,7 +90,7 @@ describe.runIf(IS_FULL)('killing the operator', () => {
         90_000,
         async () => (await holder()) || undefined,
       );
-      await sleep(random.below(MOST_LIFE_MS));
+      await sleep(random.below(MAX_LIFE_MS));
       if (await change.isApplied()) break;
       const [{ status }] = await Promise.all([namespace.cluster('shop'), kill(pod)]);
       const doing = status.conditions.find(({ type }) => type === 'Reconciling');

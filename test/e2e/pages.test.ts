@@ -124,12 +124,12 @@ test("kubectl plugin: install the package and show the cluster's status", async 
   await terminal.paste(`npm pack '${PROJECT_FOLDER}'`);
   const install = blockOf('docs/how-to/kubectl-plugin.md', 'npm install --global');
   expect(await terminal.paste(install)).toContain('shop is healthy');
-  const said = await terminal.paste(
+  const output = await terminal.paste(
     blockOf('docs/how-to/kubectl-plugin.md', 'holdfast status shop'),
   );
-  expect(said).toMatch(/^shop is healthy\n└─ shard 0001 {2}available {2}slots 0-16383\n/);
-  expect(said).toMatch(/shop-0001-00\d {2}primary .* available .* of .*%\)/);
-  expect(said).toContain('Secret    shop-connection');
+  expect(output).toMatch(/^shop is healthy\n└─ shard 0001 {2}available {2}slots 0-16383\n/);
+  expect(output).toMatch(/shop-0001-00\d {2}primary .* available .* of .*%\)/);
+  expect(output).toContain('Secret    shop-connection');
 });
 
 test('kubectl plugin: connect to a cluster, also as a named user', async () => {
@@ -151,8 +151,8 @@ test('backups: back up to a volume', async () => {
     'kubectl apply -f -',
     blockOf('docs/how-to/back-up.md', 'PersistentVolumeClaim'),
   );
-  const said = await terminal.paste(blockOf('docs/how-to/back-up.md', 'kubectl wait snapshot'));
-  expect(said).toMatch(/^before-the-sale +shop /m);
+  const output = await terminal.paste(blockOf('docs/how-to/back-up.md', 'kubectl wait snapshot'));
+  expect(output).toMatch(/^before-the-sale +shop /m);
   const { status } = await namespace.get('snapshot', 'before-the-sale');
   expect(status?.['manifest']).toMatch(/^shop\/.+\/before-the-sale-\w+\.json$/);
 });

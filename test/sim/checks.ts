@@ -48,7 +48,7 @@ export class Checks {
     if (message.type !== 'append') return;
     const reads = this.#shard.formatLevels.get(message.to) ?? 0;
     const known = message.entries.every(({ kind }) => levelOf(kind) <= reads);
-    rule(known, 'a member is sent nothing that it does not read', () => message);
+    rule(known, 'a member is sent only formats that it can read', () => message);
   }
 
   /** Records an arriving message if it grants a pre-vote. */
@@ -68,7 +68,10 @@ export class Checks {
   /** Checks a member that is about to publish a snapshot of its own keyspace after the entry at `index`. */
   publishing({ disk, name }: SimMember, index: number, term: number): void {
     const durable = index <= disk.base.index || disk.termAt(index) === term;
-    rule(durable, 'a snapshot knows no more than its member has on disk', () => [name, index]);
+    rule(durable, 'a snapshot covers only entries that its member has on disk', () => [
+      name,
+      index,
+    ]);
   }
 
   /** Checks a member after any code ran on it. */
@@ -92,15 +95,16 @@ export class Checks {
   /** Checks a primary that sends a reply computed from the keyspace. */
   answering(node: SimMember, member: Member): void {
     const { raft } = member;
-    rule(member.state === 'primary', 'W6 nothing leaves after a step-down', () => node.name);
+    rule(member.state === 'primary', 'W6 no reply is sent after a step-down', () => node.name);
     // Replies that were committed before an undetectable suspension may be sent after it.
     if (node.suspendedUndetected) return;
     for (const { member: other, name } of this.#shard.members) {
       if (other === null || other === member || other.raft.role !== 'leader') continue;
-      rule(other.raft.term < raft.term, 'W5 nothing leaves once another is elected', () => [
-        node.name,
-        name,
-      ]);
+      rule(
+        other.raft.term < raft.term,
+        'W5 no reply is sent once another leader is elected',
+        () => [node.name, name],
+      );
     }
   }
 

@@ -248,7 +248,7 @@ const NETWORK_FAULTS: readonly Fault[] = [
     }),
   },
   {
-    name: 'deaf member',
+    name: 'member cannot receive',
     weight: 2,
     run: toVictim((scene, node) => {
       for (const other of others(scene, node)) scene.shard.network.cut(other.id, node.id);
@@ -256,7 +256,7 @@ const NETWORK_FAULTS: readonly Fault[] = [
     }),
   },
   {
-    name: 'mute member',
+    name: 'member cannot send',
     weight: 2,
     run: toVictim((scene, node) => {
       for (const other of others(scene, node)) scene.shard.network.cut(node.id, other.id);
@@ -449,7 +449,7 @@ const OPERATOR_FAULTS: readonly Fault[] = [
     run: (scene) => scene.operator.grow(scene.world.random.chance(0.7) ? 'data' : 'log'),
   },
   {
-    name: 'one member less',
+    name: 'one member fewer',
     weight: 2,
     run: (scene) => {
       const node = pick(scene, scene.operator.members);

@@ -147,14 +147,13 @@ test('a joining member starts no election before a config makes it a voter, even
   const shard = new SimShard({ seed: 7 });
   shard.ready();
   const newcomer = join(shard, 'data');
-  const everybody = shard.members.map(({ id }) => id);
+  const allIds = shard.members.map(({ id }) => id);
   shard.world.runUntil(shard.world.nowMs + 2000);
   expect(newcomer.member?.raft).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
   expect(newcomer.member?.caughtUpOnce).toBe(false);
   shard.crash(newcomer);
   shard.start(newcomer);
-  for (const node of shard.members)
-    if (node !== newcomer) shard.network.isolate(node.id, everybody);
+  for (const node of shard.members) if (node !== newcomer) shard.network.isolate(node.id, allIds);
   shard.world.runUntil(shard.world.nowMs + 2000);
   expect(newcomer.member?.raft).toMatchObject({ role: 'follower', term: 0 });
 });
@@ -328,7 +327,7 @@ test('a member gives up its memberId only for a newer config, and never while it
 test('a config entry that the other members discarded does not prevent a member from archiving its data', async () => {
   const shard = new SimShard({ seed: 13, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
-  const everybody = shard.members.map(({ id }) => id);
+  const allIds = shard.members.map(({ id }) => id);
   const newcomer = join(shard, 'data');
   const rest = shard.members.filter((node) => node !== primary && node !== newcomer);
   // The change reaches only the new member.
@@ -353,7 +352,7 @@ test('a config entry that the other members discarded does not prevent a member 
   shard.world.runUntil(shard.world.nowMs + 2000);
   const { term, configIndex, membership } = (shard.ready().member as Member).raft;
   expect(membership.learners).toEqual([]);
-  expect(everybody).toEqual(membership.voters);
+  expect(allIds).toEqual(membership.voters);
   const request = { memberId: newcomer.id, reason: 'removed', configIndex, term } as const;
   const { admin, gone } = adminOf(newcomer);
   expect(await admin.archiveData(request)).toEqual({ ok: {} });

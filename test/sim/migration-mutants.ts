@@ -63,7 +63,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
     'return new Uint8Array(0);',
   ),
   mutant(
-    'FLUSHALL between prepared and the verdict',
+    'FLUSHALL between prepared and the decision',
     MIGRATIONS,
     'if (slot < 0) return isWrite && this.#isAboutToOwn;',
     'if (slot < 0) return false;',
@@ -79,8 +79,8 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   mutant(
     'an outcome is forgotten before the target has confirmed it',
     MIGRATIONS,
-    "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n",
-    "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n" +
+    "    this.#host.send(to, { type: 'decision', from: this.#host.shard, number, released });\n",
+    "    this.#host.send(to, { type: 'decision', from: this.#host.shard, number, released });\n" +
       "    delivery.forgetIndex = this.#host.propose(encodeMigrationEntry({ op: 'forget', number }));\n",
   ),
   mutant(
@@ -90,7 +90,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
     'this.holds = false;',
   ),
   mutant(
-    'WATCH does not hear that slots went and came',
+    'WATCH misses that a slot was exported and imported again',
     'src/node/keyspace/watches.ts',
     'if (table < first || table > last) continue;\n      watched.writes++;',
     'if (table < first || table > last) continue;',

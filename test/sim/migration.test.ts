@@ -105,23 +105,23 @@ function largeMigration() {
   const [source, target] = cluster.shards;
   const client = new ClusterClient(cluster);
   client.ask('SETRANGE', 'k', '4000000', 'x');
-  const moves = source.primary?.member?.slotMigration.migrations;
-  invariant(moves !== undefined, 'the source has a primary');
+  const migrations = source.primary?.member?.slotMigration.migrations;
+  invariant(migrations !== undefined, 'the source has a primary');
   const slot = slotOf('k');
   const frames: string[] = [];
   const moments = new MigrationTriggers(cluster);
   moments.onFrame = ({ type }) => {
     if (/^(digested|prepare|refused)$/.test(type))
-      frames.push(moves.parks(slot, true) ? `${type}!` : type);
+      frames.push(migrations.parks(slot, true) ? `${type}!` : type);
   };
-  const move = (): string[] => {
-    moves.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
+  const migrate = (): string[] => {
+    migrations.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
     const isDone = (): boolean => target.primary?.member?.ownership.owns(slot) === true;
     expect(cluster.world.runUntilDone(isDone, 30_000)).toBe(true);
-    expect(moves.status(0).lastFailure).toBeNull();
+    expect(migrations.status(0).lastFailure).toBeNull();
     return frames;
   };
-  return { moments, client, move };
+  return { moments, client, move: migrate };
 }
 
 test('a large value is digested at both ends before writes are held back', () => {

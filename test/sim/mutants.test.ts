@@ -13,7 +13,9 @@ test('every mutant still finds the text that it changes', () => {
 
 test('a mutant whose text no longer matches throws an error', () => {
   const [mutant] = MUTANTS;
-  expect(() => substitute(mutant, 'x.ts', 'nothing like it', 'some text', '')).toThrow('0 places');
+  expect(() => substitute(mutant, 'x.ts', 'nothing like it', 'some text', '')).toThrow(
+    '0 occurrences',
+  );
 });
 
 test.each([

@@ -171,10 +171,10 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'test/sim/parts/operator.ts',
-        find: '    let place = this.#replacements.get(lost);',
+        find: '    let node = this.#replacements.get(lost);',
         replace:
           '    lost.retired = true;\n    this.#shard.start(this.#shard.add(lost.kind, lost.id));\n' +
-          '    return;\n    let place = this.#replacements.get(lost);',
+          '    return;\n    let node = this.#replacements.get(lost);',
       },
     ],
   },
@@ -249,8 +249,8 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/shard/snapshots/snapshots.ts',
-        find: "if (making?.state !== 'walked' || this.#digest.index !== making.head.index) return;",
-        replace: "if (making?.state !== 'walked') return;",
+        find: "if (making?.state !== 'scanned' || this.#digest.index !== making.head.index) return;",
+        replace: "if (making?.state !== 'scanned') return;",
       },
       {
         file: 'src/node/shard/snapshots/snapshots.ts',

@@ -57,7 +57,7 @@ export function substitute(
 ): string {
   const parts = source.split(find);
   if (parts.length !== 2) {
-    throw new Error(`mutant ${name}: ${file} has ${parts.length - 1} places that say ${find}`);
+    throw new Error(`mutant ${name}: ${file} has ${parts.length - 1} occurrences of ${find}`);
   }
   return parts.join(replace);
 }

@@ -220,8 +220,8 @@ async function loseWhileMoving(seed: number, delayMs: number, isSource: boolean,
   const led = lost.primary as SimMember;
   const survivor = lost.members.find((node) => node !== led && node.kind === 'data');
   if (survivor === undefined) throw new Error('no replica');
-  const everybody = cluster.shards.flatMap(({ members }) => members.map(({ id }) => id));
-  if (isStale) cluster.network.isolate(survivor.id, everybody);
+  const allIds = cluster.shards.flatMap(({ members }) => members.map(({ id }) => id));
+  if (isStale) cluster.network.isolate(survivor.id, allIds);
   const [from, to] = isSource ? [lost, other] : [other, lost];
   const slots = isSource ? ([0, 4095] as const) : ([8192, 12287] as const);
   from.primary?.member?.slotMigration.migrations.setGoal([{ shard: to.name, slots: [slots] }]);

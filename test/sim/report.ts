@@ -31,7 +31,7 @@ export class Report {
     this.#tainted += result.tainted;
     this.#replicaReads += result.replicaReads;
     this.#messages += result.messages;
-    this.#invalidations += result.told;
+    this.#invalidations += result.invalidations;
     this.#jobs += result.jobs;
     this.#elections += result.elections;
     this.#changes += result.changes;
@@ -57,12 +57,12 @@ export class Report {
       `seeds               ${this.seeds} (${perSecond(this.seeds)}/s)`,
       `events              ${this.#events} (${perSecond(this.#events)}/s)`,
       `simulated time      ${(this.#simulatedMs / 1000).toFixed(0)} s`,
-      `operations          ${this.#operations}, of them acknowledged writes ${this.#acknowledged}`,
+      `operations          ${this.#operations}, acknowledged writes ${this.#acknowledged}`,
       `replies checked     ${this.#tainted}`,
       `replica reads       ${this.#replicaReads}`,
       `messages            ${this.#messages}`,
-      `caches told         ${this.#invalidations}`,
-      `jobs handed out     ${this.#jobs}`,
+      `cache invalidations ${this.#invalidations}`,
+      `jobs delivered      ${this.#jobs}`,
       `elections           ${this.#elections}`,
       `membership changes  ${this.#changes}`,
       `faults              ${total}`,

@@ -15,8 +15,8 @@ interface NamedMember {
   leaving: boolean;
 }
 
-function seatOf(shard: SimShard, { name, member: place, leaving }: NamedMember): ShardMember {
-  const { member, id, kind, clock } = place;
+function seatOf(shard: SimShard, { name, member: node, leaving }: NamedMember): ShardMember {
+  const { member, id, kind, clock } = node;
   if (member === null) return { name, kind, leaving, status: null };
   const { raft } = member;
   const status = {
@@ -48,9 +48,9 @@ function settle(
   let least = Number.POSITIVE_INFINITY;
   for (let turn = 0; turn < 400; turn++) {
     shard.world.runUntil(shard.world.nowMs + 50);
-    const seats = named.map((place) => seatOf(shard, place));
+    const seats = named.map((node) => seatOf(shard, node));
     for (const name of memberTransitions(record, seats).departed) {
-      const at = named.findIndex((place) => place.name === name);
+      const at = named.findIndex((node) => node.name === name);
       const [gone] = named.splice(at, 1);
       shard.crash(gone.member);
     }
@@ -99,7 +99,7 @@ test('scaling from 1 replica to 2, 0 and 1 under load loses no acknowledged writ
       leaving: readonly NamedMember[],
     ): void => {
       write();
-      for (const place of leaving) place.leaving = true;
+      for (const node of leaving) node.leaving = true;
       for (const kind of joining) {
         const member = shard.add(kind);
         shard.start(member);
@@ -110,7 +110,7 @@ test('scaling from 1 replica to 2, 0 and 1 under load loses no acknowledged writ
     change(['data'], [named[2]]);
     change(
       ['log', 'log'],
-      named.filter((place) => place !== stays),
+      named.filter((node) => node !== stays),
     );
     expect(named.map(({ member }) => member.kind)).toEqual(['data', 'log', 'log']);
     expect(shard.ready(10_000), 'the remaining data member serves').toBe(stays.member);

@@ -320,16 +320,16 @@ test('W10: subscribers on every data member learn of a write only after it is co
     .filter(({ kind }) => kind === 'data')
     .map((node) => shard.connect(node));
   for (const subscriber of subscribers) ask(shard, subscriber, 'SUBSCRIBE', 'c');
-  const heard = (): unknown[] => subscribers.map(({ replies }) => replies.slice(1));
+  const received = (): unknown[] => subscribers.map(({ replies }) => replies.slice(1));
   const writer = shard.connect(primary);
-  const told = (text: string): string[][] => [['message', 'c', text]];
+  const pushOf = (text: string): string[][] => [['message', 'c', text]];
   writer.commands([
     ['SET', 'k', 'v'],
     ['PUBLISH', 'c', 'committed'],
   ]);
   pass(shard, 50);
   expect(writer.replies).toEqual(['OK', 1]);
-  expect(heard()).toEqual([told('committed'), told('committed')]);
+  expect(received()).toEqual([pushOf('committed'), pushOf('committed')]);
 
   isolate(shard, primary);
   writer.commands([
@@ -341,7 +341,7 @@ test('W10: subscribers on every data member learn of a write only after it is co
   shard.network.heal();
   pass(shard, 500);
   expect(subscribers.map(({ closedByMember }) => closedByMember)).toEqual([false, false]);
-  expect(heard()).toEqual([told('committed'), told('committed')]);
+  expect(received()).toEqual([pushOf('committed'), pushOf('committed')]);
 });
 
 test('a log member that wins an election transfers leadership to a data member', () => {

@@ -43,7 +43,7 @@ export interface RunResult {
   /** The number of replies to replica readers. */
   readonly replicaReads: number;
   /** The number of invalidation messages that client-side caches received. */
-  readonly told: number;
+  readonly invalidations: number;
   /** The number of messages that subscribers received. */
   readonly messages: number;
   /** The number of jobs delivered to blocked workers. */
@@ -106,7 +106,7 @@ export class Run {
       elections: this.#checks.elections,
       tainted: this.#taint.checked,
       replicaReads: this.#readers?.reads ?? 0,
-      told: this.#cachers?.invalidations ?? 0,
+      invalidations: this.#cachers?.invalidations ?? 0,
       messages: this.#listeners?.messages ?? 0,
       jobs: this.#workers?.handedOut.size ?? 0,
       changes: this.#operator.changes,
@@ -135,7 +135,7 @@ export class Run {
     this.#every(profile.operatorMs, () => this.#operator.step());
     this.#breakThings(scene);
     scene.active = false;
-    this.#mend();
+    this.#heal();
     this.#serveAgain();
     this.#doWithoutData();
     workload.quietUntilMs = 0;
@@ -198,9 +198,9 @@ export class Run {
   }
 
   /** Ends the fault phase and heals all faults. */
-  #mend(): void {
+  #heal(): void {
     const { shard } = this;
-    this.trace.note('!', 'everything is mended');
+    this.trace.note('!', 'all faults are repaired');
     this.#moments.disarm();
     this.#operator.onChange = () => {};
     shard.network.heal();
@@ -226,7 +226,7 @@ export class Run {
       }
       return this.shard.primary !== undefined && this.#operator.idle;
     }, RECOVERY_MS);
-    rule(done, 'a mended shard serves again, and is whole', () => this.#describeMembers());
+    rule(done, 'a repaired shard serves again with all its members', () => this.#describeMembers());
   }
 
   /**
@@ -240,7 +240,7 @@ export class Run {
     if (data.length !== 1 || this.#operator.members.length < 3) return;
     const [node] = data;
     node.lost = world.random.chance(0.5) && this.#operator.mayLose(node);
-    shard.observer.note(node, node.lost ? 'loses its disk' : 'is away');
+    shard.observer.note(node, node.lost ? 'loses its disk' : 'is down');
     shard.crash(node);
     const leads = world.runUntilDone(
       () =>
@@ -251,7 +251,9 @@ export class Run {
         ),
       RECOVERY_MS,
     );
-    rule(leads, 'log members go on without the data member', () => this.#describeMembers());
+    rule(leads, 'log members elect a leader without the data member', () =>
+      this.#describeMembers(),
+    );
     this.#serveAgain();
   }
 
@@ -276,7 +278,7 @@ export class Run {
       ask();
     }
     const done = world.runUntilDone(() => left === 0, RECOVERY_MS);
-    rule(done, 'a mended shard answers', () => this.#describeMembers());
+    rule(done, 'a repaired shard replies', () => this.#describeMembers());
   }
 
   /** Checks that the counters are at least as high as any value that a replica returned. */
@@ -286,7 +288,9 @@ export class Run {
     const { raised } = readers;
     // Wait for two increments, because the first may have been sent earlier with a lower bound that is out of date.
     const done = this.shard.world.runUntilDone(() => readers.raised >= raised + 2, RECOVERY_MS);
-    rule(done, 'a mended shard counts on', () => this.#describeMembers());
+    rule(done, 'a repaired shard continues to increment the counters', () =>
+      this.#describeMembers(),
+    );
     readers.running = false;
     this.shard.world.runUntil(this.shard.world.nowMs + 600);
   }
@@ -301,7 +305,7 @@ export class Run {
       const committed = this.#checks.committed.length;
       return indexes.every((index) => index === committed);
     }, RECOVERY_MS);
-    rule(level, 'members of a mended shard come level', () => this.#describeMembers());
+    rule(level, 'all members of a repaired shard catch up', () => this.#describeMembers());
     this.#checks.compareLogs();
     this.#checks.compareDigests();
     for (const node of this.#operator.members) {

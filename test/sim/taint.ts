@@ -84,9 +84,9 @@ class Stream {
   /** Returns the offset that a command on `keys` depends on. Null means all keys. */
   of(keys: readonly string[] | null): number {
     if (keys === null) return this.newest;
-    let place = this.changedAll;
-    for (const key of keys) place = Math.max(place, this.changed.get(key) ?? 0);
-    return place;
+    let position = this.changedAll;
+    for (const key of keys) position = Math.max(position, this.changed.get(key) ?? 0);
+    return position;
   }
 }
 
@@ -106,11 +106,11 @@ export class Taint {
   }
 
   /** Wraps the member's methods that effects and execution units pass through. */
-  watch(place: SimMember, member: Member): void {
+  watch(node: SimMember, member: Member): void {
     const { batches, raft, host } = member;
     const close = batches.close.bind(batches);
     batches.close = (proposer, effects, shardTimeMs, nowMs) => {
-      const stream = this.#streams.get(place);
+      const stream = this.#streams.get(node);
       stream?.follow(effects);
       const { length } = effects;
       const closed = close(proposer, effects, shardTimeMs, nowMs);
@@ -123,7 +123,7 @@ export class Taint {
     const propose = raft.propose.bind(raft);
     raft.propose = (kind, payload, nowMs) => {
       const index = propose(kind, payload, nowMs);
-      const stream = this.#streams.get(place);
+      const stream = this.#streams.get(node);
       if (index === 0 || kind !== KIND_EFFECTS || stream === undefined) return index;
       stream.proposed += payload.length - EFFECTS_HEADER_BYTES;
       const { flags } = decodeEffectsHeader(payload);
@@ -146,12 +146,12 @@ export class Taint {
   }
 
   /** Starts a new stream when the member becomes the primary. */
-  serves(place: SimMember): void {
-    this.#streams.set(place, new Stream());
+  serves(node: SimMember): void {
+    this.#streams.set(node, new Stream());
   }
 
   /** Tracks the dependencies of a connection's replies, and checks them when each reply is sent. */
-  connected(place: SimMember, member: Member, connection: SimConnection, readOnly: boolean): void {
+  connected(node: SimMember, member: Member, connection: SimConnection, readOnly: boolean): void {
     const session = member.host.sessions.get(connection.id);
     if (session === undefined) return;
     const { output } = session;
@@ -173,7 +173,7 @@ export class Taint {
         latin1(writer.bytes, from, writer.length).includes('\r\n-OOM');
       finish(from, index);
       let at = NOTHING;
-      const stream = this.#streams.get(place);
+      const stream = this.#streams.get(node);
       if (this.#running && stream !== undefined && member.state === 'primary') {
         stream.follow(member.keyspace.effects);
         at =
@@ -194,9 +194,9 @@ export class Taint {
       const stream = streams.shift();
       const logEnd = logEnds.shift() ?? 0;
       if (at === NOTHING || readOnly) return;
-      this.#checks.answering(place, member);
+      this.#checks.answering(node, member);
       const asked = !this.#readsByLog || member.raft.commitIndex > logEnd;
-      rule(asked, 'W5 with reads: log an entry after the command is committed', () => place.name);
+      rule(asked, 'W5 with reads: log an entry after the command is committed', () => node.name);
       if (at === 0 || stream === undefined) return;
       this.checked++;
       const entry = stream.entries.find(({ end }) => end >= at);
@@ -205,8 +205,8 @@ export class Taint {
         entry !== undefined &&
         entry.index <= raft.commitIndex &&
         this.#checks.isCommitted(entry.index, entry.term);
-      rule(committed, 'W1, W2 what a reply depends on is committed when it leaves', () => [
-        place.name,
+      rule(committed, 'W1, W2 a reply is sent only after its dependencies are committed', () => [
+        node.name,
         connection.sent.slice(Math.max(0, ordinal - 5), ordinal + 1),
         entry,
         raft.commitIndex,
@@ -237,8 +237,8 @@ function aborted(
   for (let i = ranAt.length - 1; i >= 0 && !ENDS_WATCH.has(sent[i][0]); i--) {
     if (sent[i][0] !== 'WATCH') continue;
     for (const key of sent[i].slice(1)) {
-      const place = stream.of([key]);
-      if (place > ranAt[i]) least = Math.min(least, place);
+      const position = stream.of([key]);
+      if (position > ranAt[i]) least = Math.min(least, position);
     }
   }
   return least === Infinity ? 0 : least;

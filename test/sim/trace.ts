@@ -38,18 +38,18 @@ export class Trace {
     this.#hash = Math.imul(hash ^ b, 0x01000193);
   }
 
-  /** Records an `event` of `who`, and prints it if tracing is on. */
-  note(who: string, event: string): void {
-    this.mix(who.charCodeAt(who.length - 1), event.length);
-    if (this.level !== 'none') this.#line(who, event);
+  /** Records an `event` of `source`, and prints it if tracing is on. */
+  note(source: string, event: string): void {
+    this.mix(source.charCodeAt(source.length - 1), event.length);
+    if (this.level !== 'none') this.#line(source, event);
   }
 
   /** Prints a frequent event, only at the `messages` level. */
-  detail(who: string, event: () => string): void {
-    if (this.level === 'messages') this.#line(who, event());
+  detail(source: string, event: () => string): void {
+    if (this.level === 'messages') this.#line(source, event());
   }
 
-  #line(who: string, event: string): void {
-    this.#print(`${this.#world.nowMs.toFixed(3).padStart(10)}  ${who.padEnd(4)} ${event}`);
+  #line(source: string, event: string): void {
+    this.#print(`${this.#world.nowMs.toFixed(3).padStart(10)}  ${source.padEnd(4)} ${event}`);
   }
 }

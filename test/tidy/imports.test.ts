@@ -1,5 +1,6 @@
 /**
- * The table of modules (docs/internals/code-map.md) as a test: who may import whom, and which modules are pure.
+ * The table of modules (docs/internals/code-map.md) as a test: which modules each module may import, and which modules
+ * are pure.
  * A pure module takes no `node:*` module, no package, and no clock, timer, randomness, console or process.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -226,7 +227,7 @@ const MODULES: Record<string, Module> = {
   },
 };
 
-/** Files that write a pure module's generated output: shells that stand in the module they belong to. */
+/** Files that write a pure module's generated output. They may do I/O although they are in that module. */
 const GENERATORS = new Set([
   'src/monitoring/alerts/generate.ts',
   'src/api/generate.ts',

@@ -9,9 +9,9 @@ const shop = threeShards();
 const JOBS = 250;
 /** The primary is killed after this many jobs were added. */
 const FAILS_AT = 100;
-/** The number of concurrent producers. `MOST_OPEN` limits the jobs that are added but not finished. */
+/** The number of concurrent producers. `MAX_OPEN` limits the jobs that are added but not finished. */
 const PRODUCERS = 10;
-const MOST_OPEN = 50;
+const MAX_OPEN = 50;
 
 /** The jobs cycle through these kinds. */
 const KINDS: readonly { readonly name: string; readonly options: JobsOptions }[] = [
@@ -73,10 +73,10 @@ test('BullMQ: every job finishes, and no finished job runs again, despite a fail
 }, async () => {
   const queue = new Queue('orders', connection());
   const events = new QueueEvents('orders', connection());
-  const told = new Set<string>();
+  const reported = new Set<string>();
   events.on('error', () => {});
-  events.on('completed', ({ jobId }) => told.add(jobId));
-  events.on('failed', ({ jobId }) => told.add(jobId));
+  events.on('completed', ({ jobId }) => reported.add(jobId));
+  events.on('failed', ({ jobId }) => reported.add(jobId));
   onTestFinished(() => events.close());
   await events.waitUntilReady();
 
@@ -93,7 +93,7 @@ test('BullMQ: every job finishes, and no finished job runs again, despite a fail
         await killPrimaryOf(shop, '{shop}');
         ticksBefore = ticks();
       }
-      while (number - work.ended.size > MOST_OPEN) await delay(5);
+      while (number - work.ended.size > MAX_OPEN) await delay(5);
       const { name, options } = KINDS[number % KINDS.length];
       await queue.add(name, null, { ...options, jobId: `job-${number}` });
     }
@@ -120,5 +120,5 @@ test('BullMQ: every job finishes, and no finished job runs again, despite a fail
       (work.begun.get(id) ?? 0) > attemptsMade + stalledCounter,
   );
   expect(tooOften.map(({ id }) => id)).toEqual([]);
-  await expect.poll(() => all.filter(({ id = '' }) => !told.has(id))).toEqual([]);
+  await expect.poll(() => all.filter(({ id = '' }) => !reported.has(id))).toEqual([]);
 });

@@ -77,19 +77,19 @@ function cachedByHand(reader: Reader): () => Promise<string | null> {
       } as const;
       const cache = new Map<string, string | null>();
       const client = new Redis({ ...options, maxRetriesPerRequest: 0, enableOfflineQueue: false });
-      const told = new Redis(options);
+      const subscriber = new Redis(options);
       let tracks = false;
       const forget = (): void => {
         tracks = false;
         cache.clear();
       };
-      for (const one of [client, told]) one.on('error', () => {}).on('close', forget);
+      for (const one of [client, subscriber]) one.on('error', () => {}).on('close', forget);
       onTestFinished(() => client.disconnect());
-      onTestFinished(() => told.disconnect());
-      told.on('message', () => cache.clear());
+      onTestFinished(() => subscriber.disconnect());
+      subscriber.on('message', () => cache.clear());
       const track = async (): Promise<void> => {
-        const id = await told.client('ID');
-        await told.subscribe('__redis__:invalidate');
+        const id = await subscriber.client('ID');
+        await subscriber.subscribe('__redis__:invalidate');
         await client.client('TRACKING', 'ON', 'REDIRECT', id);
         tracks = true;
       };

@@ -126,8 +126,8 @@ test('a forwarded connection keeps its name, user, protocol and flags', async ()
   expect(line).toContain(`laddr=127.0.0.1:${replicaPort} `);
   const others = String(await open(primaryPort).client('LIST'));
   expect(others).toContain(line.slice(line.indexOf(' addr='), line.indexOf(' laddr=')));
-  const said = `AUTH admin ${PASSWORD}\r\nCLIENT REPLY SKIP\r\nSET said 1\r\nGET said\r\n`;
-  expect(await converse(said, new Prng(1))).toBe('+OK\r\n$1\r\n1\r\n');
+  const request = `AUTH admin ${PASSWORD}\r\nCLIENT REPLY SKIP\r\nSET said 1\r\nGET said\r\n`;
+  expect(await converse(request, new Prng(1))).toBe('+OK\r\n$1\r\n1\r\n');
   const silent = `AUTH admin ${PASSWORD}\r\nCLIENT REPLY OFF\r\nSET said 2\r\nCLIENT REPLY ON\r\nGET said\r\n`;
   expect(await converse(silent, new Prng(1))).toBe('+OK\r\n+OK\r\n$1\r\n2\r\n');
 });
@@ -157,13 +157,13 @@ test('transactions, blocking commands, Pub/Sub and CLIENT KILL work across membe
   await there.rpush('orders', 'first');
   expect(await popped).toEqual(['orders', 'first']);
 
-  const heard: string[] = [];
+  const received: string[] = [];
   const listener = open(replicaPort);
-  listener.on('message', (channel, text) => heard.push(`${channel} ${text}`));
+  listener.on('message', (channel, text) => received.push(`${channel} ${text}`));
   await listener.subscribe('news');
   expect(await here.publish('news', 'a')).toBe(1);
   expect(await there.publish('news', 'b')).toBe(1);
-  await expect.poll(() => heard).toEqual(['news a', 'news b']);
+  await expect.poll(() => received).toEqual(['news a', 'news b']);
 
   const victim = open(replicaPort, { retryStrategy: () => null });
   const id = String(await victim.client('ID'));

@@ -97,13 +97,13 @@ async function countUnderLock(
   await shop.ready();
   const clients = [openIoredis(shop, RETRY_OPTIONS), openIoredis(shop, RETRY_OPTIONS)];
   let holders = 0;
-  let mostHolders = 0;
+  let maxHolders = 0;
   let sections = 0;
   const work = async (client: Cluster): Promise<void> => {
     const mutex = lockOf(client);
     while (sections < SECTIONS) {
       await mutex.acquire();
-      mostHolders = Math.max(mostHolders, ++holders);
+      maxHolders = Math.max(maxHolders, ++holders);
       // The other workers keep trying to acquire the lock, so the next primary must have it.
       if (++sections === SECTIONS / 3) await killPrimaryOf(shop, counter);
       const count = Number(await client.get(counter));
@@ -113,7 +113,7 @@ async function countUnderLock(
     }
   };
   await Promise.all([...clients, ...clients].map(work));
-  expect(mostHolders).toBe(1);
+  expect(maxHolders).toBe(1);
   expect(await clients[0].get(counter)).toBe(`${sections}`);
 }
 

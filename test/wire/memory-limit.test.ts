@@ -59,7 +59,7 @@ function tryCgroups(): MemoryCgroups | null {
 
 const cgroups = tryCgroups();
 const clients: RawClient[] = [];
-const figures: string[] = [];
+const measurements: string[] = [];
 let directory = '';
 let cluster: LocalCluster;
 let tls: SecureContext | null = null;
@@ -172,7 +172,7 @@ async function expectSurvival(caseName: string, tookMs: number): Promise<void> {
   const client = await logIn();
   expect(await client.call('SET', 'probe', tookMs)).toBe('+OK');
   const peaks = members.map(({ name }) => Math.round((cgroups?.takePeakBytes(name) ?? 0) / MIB));
-  figures.push(`${peaks.join(' / ')} MiB, ${tookMs} ms: ${caseName}`);
+  measurements.push(`${peaks.join(' / ')} MiB, ${tookMs} ms: ${caseName}`);
 }
 
 describe.skipIf(cgroups === null)('under a memory limit', () => {
@@ -189,7 +189,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
   );
 
   afterAll(async () => {
-    console.log(`peak resident memory of each member, and duration:\n${figures.join('\n')}`);
+    console.log(`peak resident memory of each member, and duration:\n${measurements.join('\n')}`);
     try {
       await cluster.stop();
     } finally {
@@ -315,7 +315,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     const primary = (await cluster.primaryOf('0001')) ?? '';
     const freeMib = (): number => 512 - Math.ceil((cgroups?.residentBytes(primary) ?? 0) / MIB);
     await expect.poll(freeMib, { timeout: 20_000 }).toBeGreaterThan(96);
-    figures.push(`${freeMib()} MiB free after the floods`);
+    measurements.push(`${freeMib()} MiB free after the floods`);
     const { client: port } = await portsOf('primary');
     for (let i = 0; i < 500; i++) await logIn(port);
   }, 60_000);
@@ -365,7 +365,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
       refused = batch.some((reply) => !reply.startsWith('-NOAUTH'));
       if (!refused) accepted += batch.length;
     }
-    figures.push(`${accepted} connections accepted`);
+    measurements.push(`${accepted} connections accepted`);
     expect(accepted).toBeGreaterThanOrEqual(800);
     closeClients();
     await expect.poll(async () => (await open(port)).ping()).toMatch(/^-NOAUTH/);

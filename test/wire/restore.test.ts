@@ -126,7 +126,7 @@ test('a backup taken under load can be restored into a different number of shard
   const sinceBackupMs = [manifest.completedAt, manifest.startedAt].map(
     (at) => nowMs - Date.parse(at),
   );
-  for (const [name, numShards, from, time, [leastLaterMs, mostLaterMs]] of [
+  for (const [name, numShards, from, time, [minLaterMs, maxLaterMs]] of [
     ['fewer', 1, exported.object, { expiry: 'keep', nowMs: Date.now() }, [0, 0]],
     ['more', 3, object, { expiry: 'shift', nowMs }, sinceBackupMs],
   ] as const) {
@@ -139,8 +139,8 @@ test('a backup taken under load can be restored into a different number of shard
     expect(await reader.get('key:996')).toBe(`996:${'x'.repeat(996)}`);
     expect(await reader.zcard('board')).toBe(500);
     const laterMs = (await reader.pexpiretime('session')) - session;
-    expect(laterMs).toBeGreaterThanOrEqual(leastLaterMs);
-    expect(laterMs).toBeLessThanOrEqual(mostLaterMs);
+    expect(laterMs).toBeGreaterThanOrEqual(minLaterMs);
+    expect(laterMs).toBeLessThanOrEqual(maxLaterMs);
     await reader.del('session');
     expect(await contentOf(restored)).toBe(content);
     await reader.set('key:0', 'new');

@@ -64,7 +64,7 @@ test(
 /** A Socket.IO server with one client, which is alone in its Socket.IO room. */
 class Site {
   readonly server: Server;
-  readonly heard: string[] = [];
+  readonly received: string[] = [];
 
   /** @param closed runs after the server has closed, because the adapter does not wait for its last requests. */
   constructor(adapter: ServerOptions['adapter'], room: string, closed = async () => {}) {
@@ -75,16 +75,16 @@ class Site {
     http.on('listening', () => {
       const { port } = http.address() as AddressInfo;
       const client = io(`http://127.0.0.1:${port}`, { transports: ['websocket'] });
-      client.on('news', (text: string) => this.heard.push(text));
+      client.on('news', (text: string) => this.received.push(text));
       onTestFinished(() => void client.disconnect());
     });
   }
 }
 
 /** Broadcasts from every site repeatedly until each client has received a message from each site. */
-async function untilAllHear(sites: readonly Site[], subject: string): Promise<void> {
+async function untilAllReceive(sites: readonly Site[], subject: string): Promise<void> {
   const wanted = sites.map((_, from) => `${subject} of ${from}`);
-  while (sites.some(({ heard }) => wanted.some((text) => !heard.includes(text)))) {
+  while (sites.some(({ received }) => wanted.some((text) => !received.includes(text)))) {
     for (const [from, { server }] of sites.entries()) server.emit('news', wanted[from]);
     await delay(50);
   }
@@ -99,7 +99,7 @@ test(
       { length: 3 },
       (_, at) => new Site(createAdapter(openIoredis(shop, RETRY_OPTIONS)), `room ${at}`),
     );
-    await untilAllHear(sites, 'first');
+    await untilAllReceive(sites, 'first');
     const sent: string[] = [];
     for (let n = 0; n < MESSAGES; n++) {
       if (n === MESSAGES / 2) await killPrimaryOf(shop, 'socket.io');
@@ -107,9 +107,9 @@ test(
       sites[n % sites.length].server.emit('news', sent[n]);
       await delay(5);
     }
-    for (const { heard } of sites) {
+    for (const { received } of sites) {
       await expect
-        .poll(() => sent.filter((text) => !heard.includes(text)), { timeout: 60_000 })
+        .poll(() => sent.filter((text) => !received.includes(text)), { timeout: 60_000 })
         .toEqual([]);
     }
     const [{ server }] = sites;
@@ -132,19 +132,19 @@ test(
       const adapter = createShardedAdapter(await openNodeRedis(shop), subscriber);
       sites.push(new Site(adapter, `room ${at}`, () => subscriber.close()));
     }
-    await untilAllHear(sites, 'first');
+    await untilAllReceive(sites, 'first');
     await killPrimaryOf(shop, 'socket.io#/#');
-    await untilAllHear(sites, 'later');
-    const [{ server }, { heard }] = sites;
+    await untilAllReceive(sites, 'later');
+    const [{ server }, { received }] = sites;
     await expect
       .poll(
         () => {
           server.to('room 1').emit('news', 'for you');
-          return heard.includes('for you');
+          return received.includes('for you');
         },
         { timeout: 60_000 },
       )
       .toBe(true);
-    expect(sites[2].heard).not.toContain('for you');
+    expect(sites[2].received).not.toContain('for you');
   },
 );

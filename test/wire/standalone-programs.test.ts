@@ -53,7 +53,7 @@ interface Working {
   /** The number of operations to complete in each phase: before the switchover, before the failover and after it. */
   readonly times: number;
   /** The number of operations that may be lost. The default is 0. */
-  readonly mostLost?: number;
+  readonly maxLost?: number;
 }
 
 /** Each application prints a line for each completed operation, and has its own proxy and its own keys. */
@@ -66,14 +66,14 @@ const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
     const shipped = shippedFile();
     startPython('-m celery -A shop_tasks worker -c 2', url, shipped);
     const program = startPython('task_orders.py celery', url, shipped);
-    return { program, times: 30, mostLost: CUT_OFF };
+    return { program, times: 30, maxLost: CUT_OFF };
   },
   'RQ: enqueued orders are shipped': (url) => {
     const shipped = shippedFile();
     // An RQ worker exits if it is disconnected while it is not polling for work, so again.py restarts it.
     startPython('again.py -m rq.cli worker --url URL', url, shipped);
     const program = startPython('task_orders.py rq', url, shipped);
-    return { program, times: 5, mostLost: CUT_OFF };
+    return { program, times: 5, maxLost: CUT_OFF };
   },
   'BullMQ: every job is done': (url) => ({
     program: startNode('bull_jobs.ts 5000', url),
@@ -86,7 +86,7 @@ const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
   'Sidekiq commands: immediate jobs, scheduled jobs and worker heartbeats': (url) => ({
     program: startNode('sidekiq_commands.ts', url),
     times: 40,
-    mostLost: CUT_OFF,
+    maxLost: CUT_OFF,
   }),
 };
 
@@ -111,9 +111,9 @@ test(
     await killPrimary(shop);
     await waitForProgress();
     const lost = await Promise.all(
-      working.map(async ({ program, mostLost = 0 }) => {
+      working.map(async ({ program, maxLost = 0 }) => {
         const result = await program.result();
-        return result.lost.slice(mostLost);
+        return result.lost.slice(maxLost);
       }),
     );
     const rules = Object.keys(PROGRAMS);

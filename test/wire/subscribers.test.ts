@@ -83,18 +83,18 @@ test('subscribers on all members receive messages in order, before and after a f
   // Replicas also serve the shard channels of their shard.
   const answers = await Promise.all(
     data.map(async ({ shard, ports }) => {
-      const told = connect(ports.client).call('SPUBLISH', 'foo', 'by any');
+      const published = connect(ports.client).call('SPUBLISH', 'foo', 'by any');
       return [
         shard,
-        await told.then(
-          () => 'told',
+        await published.then(
+          () => 'published',
           (error: Error) => error.message.slice(0, 11),
         ),
       ];
     }),
   );
   const moved = ['0001', '0001', '0002', '0002'].map((shard) => [shard, 'MOVED 12182']);
-  expect(answers).toEqual([...moved, ['0003', 'told'], ['0003', 'told']]);
+  expect(answers).toEqual([...moved, ['0003', 'published'], ['0003', 'published']]);
   await ofShardChannel.until(({ length }) => length > 2);
   expect(ofShardChannel.messages).toEqual(['of a shard', 'by any', 'by any']);
 

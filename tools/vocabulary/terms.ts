@@ -28,6 +28,18 @@ export const TERMS: readonly Term[] = [
   { avoid: ['see to', 'sees to'], use: 'fix, or check' },
   { avoid: ['whoever', 'somebody'], use: 'the caller, a client, a member' },
   { avoid: ['a person'], use: 'an administrator, or you' },
+  { avoid: ['verdict'], use: 'result, or decision' },
+  { avoid: ['obstacle'], use: 'apply error, or blocker' },
+  { avoid: ['shelf', 'shelves'], use: 'catalog' },
+  { avoid: ['census'], use: 'statistics' },
+  { avoid: ['drawer'], use: 'utility file' },
+  { avoid: ['entrance'], use: 'listener' },
+  { avoid: ['passage'], use: 'proxied connection' },
+  { avoid: ['facet'], use: 'type API' },
+  { avoid: ['wish', 'wishes', 'wished'], use: 'desired state' },
+  { avoid: ['mend', 'mended'], use: 'repair, or fix' },
+  { avoid: ['everybody', 'anybody'], use: 'all clients, any member' },
+  { avoid: ['its kin'], use: 'related commands' },
   { avoid: ['he', 'his', 'him', 'himself'], use: 'it, its' },
 ];
 
@@ -39,6 +51,7 @@ export const RELEASED_NAMES: readonly string[] = [
   // Options, and the keys of the option table from which their names are derived.
   'pulse-port',
   'pulsePort',
+  "'peer', 'pulse', 'metrics'",
   'farewell-ms',
   'farewellMs',
   'hand-over-timeout-ms',
@@ -64,6 +77,7 @@ export const RELEASED_NAMES: readonly string[] = [
   'holdfast://*/courier',
   '…/courier',
   '`/courier`',
+  '/courier$/',
   // The value of `status.lastFailover.cause`.
   "'HandOver'",
   '`HandOver`',

@@ -32,7 +32,7 @@ class Member implements SourceClient {
   /** Called after each checkpoint, with its number. */
   afterCut: (cut: number) => void = () => undefined;
   /** Called before a chunk is read. */
-  beforePiece: (mostBytes: number) => void = () => undefined;
+  beforePiece: (maxBytes: number) => void = () => undefined;
   readonly #given: readonly SlotRange[];
   readonly #files = new Map<number, Uint8Array>();
 
@@ -66,11 +66,11 @@ class Member implements SourceClient {
     return Promise.resolve(files);
   }
 
-  snapshotPiece(index: number, offset: number, mostBytes: number): Promise<Uint8Array> {
-    this.beforePiece(mostBytes);
+  snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Uint8Array> {
+    this.beforePiece(maxBytes);
     const file = this.#files.get(index);
     if (file === undefined) return Promise.reject(new NodeClientError('SnapshotGone', 'gone'));
-    return Promise.resolve(file.subarray(offset, offset + mostBytes));
+    return Promise.resolve(file.subarray(offset, offset + maxBytes));
   }
 
   close(): void {
@@ -201,9 +201,9 @@ test('no checkpoint is requested while slots migrate', async () => {
 test('if a snapshot is deleted before it is read and slots have migrated, both shards get new checkpoints', async () => {
   const { one, other, move } = pair();
   let isGone = false;
-  one.beforePiece = (mostBytes) => {
+  one.beforePiece = (maxBytes) => {
     // Act on the first chunk of the full download, not on the header read.
-    if (isGone || mostBytes <= 64 * 1024) return;
+    if (isGone || maxBytes <= 64 * 1024) return;
     isGone = true;
     move();
     one.replaceFiles();

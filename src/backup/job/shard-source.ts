@@ -171,12 +171,12 @@ export class ShardSource {
     client: SourceClient,
     index: number,
     offset: number,
-    mostBytes = MAX_PIECE_BYTES,
+    maxBytes = MAX_PIECE_BYTES,
   ): Promise<Uint8Array> {
     const deadlineMs = performance.now() + UNREACHABLE_TIMEOUT_MS;
     for (;;) {
       try {
-        const bytes = await client.snapshotPiece(index, offset, mostBytes);
+        const bytes = await client.snapshotPiece(index, offset, maxBytes);
         if (bytes.length > 0) return bytes;
         throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
       } catch (error) {

@@ -31,8 +31,8 @@ let location: string;
 let copy: CopyTask;
 
 beforeEach(() => {
-  root = fs.mkdtempSync(join(tmpdir(), 'holdfast-shelf-'));
-  location = join(root, 'place');
+  root = fs.mkdtempSync(join(tmpdir(), 'holdfast-catalog-'));
+  location = join(root, 'location');
   const { object } = makeBackup(join(root, 'source'), 'sunday');
   const from = folderAt(join(root, 'source'));
   copy = { ...folderAt(location), task: 'copy', from, manifest: object, backup: 'monday' };

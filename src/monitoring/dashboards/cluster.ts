@@ -43,7 +43,7 @@ const now: Row = {
   title: 'Health',
   panels: [
     {
-      kind: 'figure',
+      kind: 'stat',
       title: 'Cluster',
       description:
         'The state of the least healthy shard. A shard without a primary serves no reads or writes. In a shard without a majority, writes wait and none is lost.',
@@ -54,7 +54,7 @@ const now: Row = {
       none: ['no metrics', 'red'],
     },
     {
-      kind: 'figure',
+      kind: 'stat',
       title: 'Operator',
       description:
         'Whether the operator can make progress on this cluster. If it is stalled, the `Stalled` condition has the reason.',
@@ -65,7 +65,7 @@ const now: Row = {
       none: ['not scraped', 'gray'],
     },
     {
-      kind: 'figure',
+      kind: 'stat',
       title: 'Oldest pending write',
       description:
         'The age of the oldest write that is not yet on disk on a majority of the members. More than one second indicates a disk, network or quorum problem.',
@@ -76,7 +76,7 @@ const now: Row = {
       valueMappings: { 0: ['none', 'green'] },
     },
     {
-      kind: 'figure',
+      kind: 'stat',
       title: 'Disks',
       description: `A disk is slow if its median sync takes ${SLOW_SYNC_SECONDS * 1000} ms or more. The table below names the member. Check for other workloads on the disk, and check its IOPS and throughput limits. \`kubectl holdfast rebuild\` gives a member a new volume.`,
       width: 4,
@@ -90,7 +90,7 @@ const now: Row = {
       none: ['unknown', 'gray'],
     },
     {
-      kind: 'figure',
+      kind: 'stat',
       title: 'Log free space',
       description:
         'The free space for the transaction log on the fullest disk. Raise `storage.size` before it reaches 0, when writes are rejected.',
@@ -101,7 +101,7 @@ const now: Row = {
       levels: ['red', [0.05, 'orange'], [0.15, 'green']],
     },
     {
-      kind: 'figure',
+      kind: 'stat',
       title: 'Backup age',
       description: 'The age of the newest complete backup that has a Snapshot.',
       width: 3,

@@ -76,7 +76,7 @@ export interface Query {
 
 /** A stat panel, which shows one large value. */
 export interface Stat extends PanelBase {
-  readonly kind: 'figure';
+  readonly kind: 'stat';
   readonly query: string;
 }
 

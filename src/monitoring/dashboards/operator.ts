@@ -40,7 +40,7 @@ export const OPERATOR: Dashboard = {
       title: 'Health',
       panels: [
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Operator',
           description:
             'One replica is the leader, and the others are on standby. If there is no leader, check the pods of the operator Deployment.',
@@ -52,7 +52,7 @@ export const OPERATOR: Dashboard = {
           none: ['not running, or not scraped', 'red'],
         },
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Reconcile errors',
           description:
             'The fraction of reconciles that failed in the last five minutes. Failed reconciles are retried, and the operator logs their errors.',
@@ -65,7 +65,7 @@ export const OPERATOR: Dashboard = {
           none: ['no reconciles', 'gray'],
         },
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Work queue depth',
           description:
             'The objects that are waiting to be reconciled. If it stays above a few, the operator is overloaded.',
@@ -77,7 +77,7 @@ export const OPERATOR: Dashboard = {
           none: ['none', 'green'],
         },
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Stalled clusters',
           description:
             'Clusters on which the operator cannot make progress. The `Stalled` condition has the reason, and docs/reference/conditions.md has the remedy.',

@@ -72,7 +72,7 @@ export const OVERVIEW: Dashboard = {
       title: 'Health',
       panels: [
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Shards unavailable for writes',
           description:
             'Shards that have no primary, or whose primary cannot reach a majority. Run `kubectl describe memorycluster` to see why a member is not running.',
@@ -83,7 +83,7 @@ export const OVERVIEW: Dashboard = {
           valueMappings: { 0: ['none', 'green'] },
         },
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Shards at risk',
           description:
             'Shards that are serving but will lose their majority if another member fails. A restarting member returns in seconds; investigate if this lasts for minutes.',
@@ -94,7 +94,7 @@ export const OVERVIEW: Dashboard = {
           valueMappings: { 0: ['none', 'green'] },
         },
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Stalled clusters',
           description:
             'Clusters on which the operator cannot make progress. The `Stalled` condition has the reason, and docs/reference/conditions.md has the remedy.',
@@ -106,7 +106,7 @@ export const OVERVIEW: Dashboard = {
           none: ['operator not scraped', 'gray'],
         },
         {
-          kind: 'figure',
+          kind: 'stat',
           title: 'Clusters with failing backups',
           description:
             'Clusters whose automatic snapshots failed or are overdue. Run `kubectl get snapshots` to find the failed ones.',

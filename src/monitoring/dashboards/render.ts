@@ -19,7 +19,7 @@ const SOURCE = { type: 'prometheus', uid: '${datasource}' };
 const UNKNOWN: ValueText = ['no data', 'gray'];
 const EMPTY: ValueText = ['–', 'transparent'];
 const COLUMNS = 24;
-const HEIGHTS = { figure: 4, graph: 8, bands: 8, table: 7 };
+const HEIGHTS = { stat: 4, graph: 8, bands: 8, table: 7 };
 
 export function renderDashboard(dashboard: Dashboard): string {
   const json = {
@@ -126,7 +126,7 @@ function rendered(panel: Panel): object {
   const { title, description } = panel;
   const common = { title, description, datasource: SOURCE };
   switch (panel.kind) {
-    case 'figure':
+    case 'stat':
       return {
         ...common,
         type: 'stat',

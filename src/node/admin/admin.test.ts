@@ -64,9 +64,9 @@ class Recorder implements AdminHandler {
   bootstrap = (record: unknown) => this.#call('bootstrap', record, {});
   join = (record: unknown) => this.#call('join', record, {});
   changeMembership = (request: unknown) => this.#call('changeMembership', request, { index: 12 });
-  archiveData = (request: unknown) => this.#call('setAside', request, {});
+  archiveData = (request: unknown) => this.#call('archiveData', request, {});
   recover = (request: unknown) => this.#call('recover', request, {});
-  putMigrations = (request: unknown) => this.#call('putMoves', request, {});
+  putMigrations = (request: unknown) => this.#call('putMigrations', request, {});
   retire = () => this.#call('retire', null, {});
   slotSizes = () => this.#call('slotSizes', null, { measuredPercentage: 40 });
   putPeers = (peers: unknown) => this.#call('putPeers', peers, {});
@@ -200,7 +200,7 @@ test("every request reaches the handler with its body, and the handler's answer 
     ['switchover', { configIndex: 7, term: 4 }],
     ['join', RECORD],
     ['changeMembership', change],
-    ['setAside', archive],
+    ['archiveData', archive],
     ['digest', null],
     ['slotSizes', null],
   ]);

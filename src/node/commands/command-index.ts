@@ -128,7 +128,7 @@ export class CommandEntry {
   readonly keyAccess: number;
   readonly run: ((context: CommandContext) => void) | undefined;
   readonly #fewestArguments: number;
-  readonly #mostArguments: number;
+  readonly #maxArguments: number;
   readonly #subcommandNames: CommandNames<CommandEntry> | null;
 
   constructor(spec: CommandSpec, container: CommandEntry | null, nextId: () => number) {
@@ -176,7 +176,7 @@ export class CommandEntry {
     this.keyAccess = isPlain ? accessOf(key.flags) : -1;
     this.run = spec.run;
     this.#fewestArguments = Math.abs(spec.arity);
-    this.#mostArguments = spec.arity < 0 ? ANY_COUNT : spec.arity;
+    this.#maxArguments = spec.arity < 0 ? ANY_COUNT : spec.arity;
     this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandEntry(sub, this, nextId));
     this.#subcommandNames =
       this.subcommands.length === 0 ? null : new CommandNames(this.subcommands);
@@ -184,7 +184,7 @@ export class CommandEntry {
 
   /** Returns true if `count` arguments, including the command and container names, satisfy the arity. */
   allowsCount(count: number): boolean {
-    return count >= this.#fewestArguments && count <= this.#mostArguments;
+    return count >= this.#fewestArguments && count <= this.#maxArguments;
   }
 
   /** Finds the subcommand named by the second argument. */

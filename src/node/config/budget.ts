@@ -22,12 +22,12 @@ const BUFFER_FRACTION = 0.1;
 /** The part of the rest that keys and values may fill. Fragmentation and deleted values take the remainder. */
 const DATA_FRACTION = 0.75;
 /** The limits stop shrinking here, as on a log member or with a very small `maxmemory`. */
-const LEAST_SPARE_BYTES = 64 * MIB;
+const MIN_SPARE_BYTES = 64 * MIB;
 
 /** Redis' defaults for `proto-max-bulk-len` and `client-query-buffer-limit`. */
 export const REDIS_VALUE_BYTES = 512 * MIB;
 export const REDIS_REQUEST_BYTES = GIB;
-/** Room in a request for the command name, the key and the options that accompany the largest value. */
+/** Space in a request for the command name, the key and the options that accompany the largest value. */
 const REQUEST_MARGIN_BYTES = MIB;
 
 export interface MemoryBudget {
@@ -65,7 +65,7 @@ type Size = Pick<Options, 'memoryLimit' | 'maxmemory'>;
 
 function spareBytesOf({ memoryLimit, maxmemory }: Size): number {
   if (memoryLimit === 0) return Number.POSITIVE_INFINITY;
-  return Math.max(LEAST_SPARE_BYTES, memoryLimit - maxmemory - PROCESS_BYTES);
+  return Math.max(MIN_SPARE_BYTES, memoryLimit - maxmemory - PROCESS_BYTES);
 }
 
 /**

@@ -37,7 +37,7 @@ const data = workerData as IoThreadData;
  * Socket reads stop while more than this many bytes wait for space in the pipe, because the command thread is
  * saturated.
  */
-const MOST_STAGED_BYTES = 256 * 1024;
+const MAX_STAGED_BYTES = 256 * 1024;
 /** The longest interval between checks for replies while socket reads are stopped. */
 const FREE_SPACE_TIMEOUT_MS = 5;
 /**
@@ -83,7 +83,7 @@ class EventForwarder implements ClientHandler {
 
   data(bytes: Uint8Array, start: number, end: number): void {
     requests.write(this.#key, BYTES, bytes, start, end);
-    while (requests.stagedBytes > MOST_STAGED_BYTES && !requests.flush()) {
+    while (requests.stagedBytes > MAX_STAGED_BYTES && !requests.flush()) {
       requests.awaitFreeSpace(FREE_SPACE_TIMEOUT_MS);
       replies.read(command);
     }

@@ -27,7 +27,7 @@ const CONTROL_BYTES = 256;
 export const PIPE_BYTES = CONTROL_BYTES + RING_BYTES;
 
 /** The staging buffer may be compacted once more than this many of its bytes have been copied to the ring. */
-const MOST_PASSED_BYTES = 1024 * 1024;
+const MAX_PASSED_BYTES = 1024 * 1024;
 
 export class PipeWriter {
   readonly #words: Int32Array;
@@ -104,7 +104,7 @@ export class PipeWriter {
     if (this.#passed === staged.length) {
       staged.clear();
       this.#passed = 0;
-    } else if (this.#passed > MOST_PASSED_BYTES && this.#passed * 2 > staged.length) {
+    } else if (this.#passed > MAX_PASSED_BYTES && this.#passed * 2 > staged.length) {
       staged.bytes.copyWithin(0, this.#passed, staged.length);
       staged.length -= this.#passed;
       this.#passed = 0;

@@ -97,8 +97,8 @@ export class Log implements Disk {
 
   #state: 'open' | 'closing' | 'closed' | 'failed' = 'open';
   #queue: Request[] = [];
-  /** The write in progress, or 'room' while waiting for the next segment. */
-  #step: Step | 'room' | null = null;
+  /** The write in progress, or 'segment' while waiting for the next segment. */
+  #step: Step | 'segment' | null = null;
   #startedMs = 0;
   /** The last time that the disk completed work that the queue was waiting for. */
   #progressMs = 0;
@@ -144,7 +144,7 @@ export class Log implements Disk {
         nextGeneration: recovered.nextGeneration,
         onFull: options.onFull,
         onFailed: (error) => this.#fail(error),
-        onProgress: () => this.#step === 'room' && this.#progressed(),
+        onProgress: () => this.#step === 'segment' && this.#progressed(),
       },
       this.#tail.header.ordinal + 1,
       options.files.space(options.directory),
@@ -339,7 +339,7 @@ export class Log implements Disk {
 
   /** Keeps requests queued until a segment is available. */
   async #waitForSpace(): Promise<void> {
-    this.#step = 'room';
+    this.#step = 'segment';
     await this.#supply.changed();
     this.#step = null;
     this.#progressed();
@@ -380,7 +380,10 @@ export class Log implements Disk {
 
   #stepDone(error: Error | null): void {
     const step = this.#step;
-    invariant(step !== null && step !== 'room', 'a disk completion must match a write in progress');
+    invariant(
+      step !== null && step !== 'segment',
+      'a disk completion must match a write in progress',
+    );
     this.#step = null;
     if (error !== null) this.#fail(error);
     if (this.#state === 'failed') {

@@ -18,9 +18,9 @@ class Echo implements LuaHost {
       latin1(memory, ranges[at + 2 * i], ranges[at + 2 * i + 1]),
     );
     const bulks = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
-    const said = words[0] === 'say' ? words[1] : `*${count}\r\n${bulks}`;
-    this.reply.view = viewOf(fromLatin1(said));
-    this.reply.length = said.length;
+    const output = words[0] === 'say' ? words[1] : `*${count}\r\n${bulks}`;
+    this.reply.view = viewOf(fromLatin1(output));
+    this.reply.length = output.length;
     return false;
   }
 
@@ -145,11 +145,11 @@ test('a long script can pause and resume, also inside pcall, but not inside othe
   const { host, lua, reply, run } = start();
   host.answer = 'pause';
   const finish = (first: string): [string, number] => {
-    let said = first;
+    let output = first;
     let pauses = 0;
     host.asked = 0;
-    for (; said === 'paused'; pauses++) said = reply(lua.resume());
-    return [said, pauses];
+    for (; output === 'paused'; pauses++) output = reply(lua.resume());
+    return [output, pauses];
   };
   const add = 'local x = 0 for i = 1, 1e6 do x = x + i end';
   const [sum, pauses] = finish(run(`${add} return x`));

@@ -81,7 +81,7 @@ interface Exports {
 }
 
 /** redis.log truncates longer messages, as in Redis. */
-const MOST_LOGGED_BYTES = 1024;
+const MAX_LOGGED_BYTES = 1024;
 
 const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused'];
 const CHECKS = { 'go-on': 0, kill: 1, pause: 2 } as const;
@@ -136,7 +136,7 @@ export class LuaEngine {
       },
       log: (level: number, at: number, length: number) => {
         this.#refresh();
-        host.log(level, text(this.bytes, at, at + Math.min(length, MOST_LOGGED_BYTES)));
+        host.log(level, text(this.bytes, at, at + Math.min(length, MAX_LOGGED_BYTES)));
       },
       sha1: (at: number, length: number, to: number) => {
         this.#refresh();
@@ -311,9 +311,9 @@ export class LuaEngine {
     this.#refresh();
     const called = latin1(this.bytes, name, name + nameLength);
     if (this.#registered.some((other) => other.name === called)) return 0;
-    const said =
+    const descriptionText =
       description === 0 ? null : this.bytes.slice(description, description + descriptionLength);
-    this.#registered.push({ name: called, description: said, flags, handle });
+    this.#registered.push({ name: called, description: descriptionText, flags, handle });
     return 1;
   }
 

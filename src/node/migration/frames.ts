@@ -8,7 +8,7 @@
  * | `piece` | A piece of the keys |
  * | `digest` | Requests a digest once this many pieces have arrived |
  * | `prepare` | All pieces were sent; compare key count and digest |
- * | `verdict` | The slots were released, or the migration was aborted |
+ * | `decision` | The slots were released, or the migration was aborted |
  * | `over` | Answers `ask` if the migration has been forgotten |
  *
  * | From the target | Meaning |
@@ -55,7 +55,7 @@ export interface Prepare extends Named {
 }
 
 export interface DecisionFrame extends Named {
-  readonly type: 'verdict';
+  readonly type: 'decision';
   readonly released: boolean;
 }
 
@@ -92,7 +92,7 @@ const TYPES = [
   'offer',
   'piece',
   'prepare',
-  'verdict',
+  'decision',
   'over',
   'taken',
   'refused',
@@ -130,7 +130,7 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writer.string(frame.digest);
       writer.float64(frame.shardTimeMs);
       break;
-    case 'verdict':
+    case 'decision':
       writer.uint8(frame.released ? 1 : 0);
       break;
     case 'taken':
@@ -179,7 +179,7 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
         digest: reader.string(),
         shardTimeMs: reader.float64(),
       };
-    case 'verdict':
+    case 'decision':
       return { type, ...name, released: reader.uint8() === 1 };
     case 'taken':
     case 'digest':

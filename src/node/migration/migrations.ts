@@ -221,7 +221,7 @@ export class Migrations {
     if (nowMs - delivery.sentMs < RETRANSMIT_MS) return;
     delivery.sentMs = nowMs;
     const released = outcome === 'released';
-    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });
+    this.#host.send(to, { type: 'decision', from: this.#host.shard, number, released });
   }
 
   /** Aborts an export that an earlier primary started. */
@@ -243,7 +243,8 @@ export class Migrations {
     if (number >= ledger.nextNumber || !this.#host.isConfirmedLeader()) return;
     // Members lost in a forced recovery may have started a migration that this log does not know.
     const isLost = generationOf(number) < generationOf(ledger.nextNumber);
-    if (isLost) this.#host.answer(asker, { type: 'verdict', from: shard, number, released: false });
+    if (isLost)
+      this.#host.answer(asker, { type: 'decision', from: shard, number, released: false });
     else this.#host.answer(asker, { type: 'over', from: shard, number });
   }
 

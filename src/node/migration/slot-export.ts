@@ -29,7 +29,7 @@ const PIECE_BYTES = 128 * 1024;
 /** Copying pauses while the target has more than this many bytes to commit. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 /** The export aborts above this backlog, because clients write faster than the target commits. */
-const MOST_WAITING_BYTES = 64 * 1024 * 1024;
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 /** Writes are held once the backlog is at most this size. */
 const NEARLY_THERE_BYTES = 256 * 1024;
 /** The export aborts if writes are held for longer than this after digesting has finished. */
@@ -325,7 +325,7 @@ export class SlotExport {
     const longestMs = this.phase === 'settling' ? LONGEST_HOLD_MS : LONGEST_QUIET_MS;
     if (this.holds && nowMs - this.#heldMs > longestMs) {
       this.#abort(`timed out waiting for shard ${to} to take over the slots`);
-    } else if (this.#waitingBytes > MOST_WAITING_BYTES) {
+    } else if (this.#waitingBytes > MAX_WAITING_BYTES) {
       this.#abort(`clients write faster than shard ${to} can import`);
     } else if (nowMs - this.#receivedMs > LONGEST_SILENCE_MS) {
       this.#abort(`shard ${to} does not respond`);

@@ -14,10 +14,10 @@ function setUp(isSure: boolean) {
 test.each([
   [true, [{ type: 'ended', ...NAME }]],
   [false, []],
-])('`ended` is sent only if leadership is confirmed: %s', (isSure, said) => {
+])('`ended` is sent only if leadership is confirmed: %s', (isSure, expected) => {
   const { slotImports, sent } = setUp(isSure);
-  slotImports.receive({ type: 'verdict', ...NAME, released: true }, 0);
-  expect(sent).toEqual(said);
+  slotImports.receive({ type: 'decision', ...NAME, released: true }, 0);
+  expect(sent).toEqual(expected);
 });
 
 test('an incomplete import is dropped if the source has forgotten it or stays silent', () => {
@@ -43,7 +43,7 @@ test('a prepared import waits indefinitely for the decision of the source', () =
   slotImports.run(0);
   slotImports.run(3_600_000);
   expect(proposed).toEqual([]);
-  slotImports.receive({ type: 'verdict', ...NAME, released: true }, 3_600_000);
+  slotImports.receive({ type: 'decision', ...NAME, released: true }, 3_600_000);
   expect(proposed).toEqual([{ op: 'own', ...NAME }]);
 });
 

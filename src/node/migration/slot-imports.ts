@@ -24,7 +24,7 @@ const QUIET_MS = 500;
 const LONGEST_SILENCE_MS = 30_000;
 
 /** The size of the reorder window, in pieces. Pieces arrive early if an earlier one was lost. */
-const MOST_EARLY = 256;
+const MAX_EARLY = 256;
 
 /** This primary's volatile state for one import. */
 interface Progress {
@@ -86,7 +86,7 @@ export class SlotImports {
       case 'prepare':
         this.#prepare(frame, nowMs);
         return;
-      case 'verdict':
+      case 'decision':
         this.#decision(frame, nowMs);
         return;
       case 'over':
@@ -176,7 +176,7 @@ export class SlotImports {
     // The source is retransmitting committed pieces, so report the progress again.
     if (piece <= coming.pieces) progress.reportedPieces = -1;
     const { early } = progress;
-    if (piece <= progress.proposed || piece > progress.proposed + MOST_EARLY) return;
+    if (piece <= progress.proposed || piece > progress.proposed + MAX_EARLY) return;
     early.set(piece, encodePiece({ from, number, piece, endsEffect, bytes }));
     for (let next = early.get(progress.proposed + 1); next !== undefined; ) {
       if (this.#host.proposePiece(next) === 0) return;

@@ -476,9 +476,9 @@ describe.each([
     }
     expect(echo.opened).toHaveLength(1);
     const optional = await start(echo, { tls: filesOf(directory), clientAuth: 'optional' });
-    const nobody = await dialTls(optional.port, { ca: ca.pem });
-    nobody.write('ok');
-    expect(await readExactly(nobody, 2)).toBe('ok');
+    const anonymous = await dialTls(optional.port, { ca: ca.pem });
+    anonymous.write('ok');
+    expect(await readExactly(anonymous, 2)).toBe('ok');
   });
 
   test('a renewed certificate is used for new connections without a restart; an invalid one is ignored', async () => {

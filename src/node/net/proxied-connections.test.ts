@@ -133,7 +133,7 @@ async function start(clientTls: boolean): Promise<Pair> {
           else listeners[0].lost(memberId);
         },
         refused: () => undefined,
-        client: (who, take) => listeners[0].adopt(who, take),
+        client: (origin, take) => listeners[0].adopt(origin, take),
       },
     );
     cleanups.push(() => made.close());

@@ -24,7 +24,7 @@ import { encodeIntroduction } from './proxy-handshake.ts';
 import type { PeerLinks } from './peers.ts';
 
 /** A side is not read while more than this many bytes are buffered for the other. */
-const MOST_WAITING_BYTES = 64 * 1024;
+const MAX_WAITING_BYTES = 64 * 1024;
 /**
  * If a client does not read, the serving member may disconnect it, but this member sees that only by reading on. It
  * therefore reads a little more at intervals, up to a limit.
@@ -90,7 +90,7 @@ class ProxiedConnection implements UpstreamConnection {
   #state: 'opening' | 'opened' | 'passing' = 'opening';
   #reason = '';
   /** The other member is not read while more than this many bytes are buffered for the client. */
-  #clientBufferLimit = MOST_WAITING_BYTES;
+  #clientBufferLimit = MAX_WAITING_BYTES;
   #readAheadTimer: NodeJS.Timeout | null = null;
 
   constructor(
@@ -143,7 +143,7 @@ class ProxiedConnection implements UpstreamConnection {
     upstream.send(first, 0, first.length);
     upstream.resume();
     if (client.hasEnded) upstream.finish();
-    else if (upstream.bufferedBytes <= MOST_WAITING_BYTES) client.resume();
+    else if (upstream.bufferedBytes <= MAX_WAITING_BYTES) client.resume();
   }
 
   close(): void {
@@ -194,11 +194,11 @@ class ProxiedConnection implements UpstreamConnection {
     return {
       data: (bytes, start, end) => {
         upstream.send(bytes, start, end);
-        if (upstream.bufferedBytes > MOST_WAITING_BYTES) client.pause();
+        if (upstream.bufferedBytes > MAX_WAITING_BYTES) client.pause();
       },
       drained: () => {
         this.#stopReadingAhead();
-        this.#clientBufferLimit = MOST_WAITING_BYTES;
+        this.#clientBufferLimit = MAX_WAITING_BYTES;
         upstream.resume();
       },
       // The client's last commands still receive replies.

@@ -73,7 +73,7 @@ test('a message is relayed to the data members that support it, in all shards or
   const ended = (): boolean => peers.every(({ received }) => received.includes('99 end'));
   await expect.poll(ended, { timeout: 20_000 }).toBe(true);
   const toAll = `${PEER_FRAME_MESSAGE} to all`;
-  expect(Object.entries(others).map(([who, { received }]) => [who, ...received])).toEqual([
+  expect(Object.entries(others).map(([name, { received }]) => [name, ...received])).toEqual([
     ['same shard', toAll, `${PEER_FRAME_MESSAGE} to the shard`, '99 end'],
     ['other shard', toAll, '99 end'],
     ['log member', '99 end'],

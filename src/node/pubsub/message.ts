@@ -16,7 +16,7 @@ const writer = new ReplyWriter();
  * therefore views of a shared buffer. That buffer is small, because one message for a slow subscriber keeps all of it
  * alive.
  */
-const MOST_SHARED_BYTES = 256;
+const MAX_SHARED_BYTES = 256;
 const SHARED_BYTES = 1024;
 /** A larger message keeps the buffer that it was written into. */
 const UNCOPIED_BYTES = 1024 * 1024;
@@ -55,7 +55,7 @@ function finished(channel: Uint8Array, payload: Uint8Array): Uint8Array {
   writer.bulk(payload);
   const { length } = writer;
   if (length > UNCOPIED_BYTES) return writer.takeTail(0);
-  const bytes = length > MOST_SHARED_BYTES ? writer.copy() : copyToShared(length);
+  const bytes = length > MAX_SHARED_BYTES ? writer.copy() : copyToShared(length);
   writer.clear();
   return bytes;
 }

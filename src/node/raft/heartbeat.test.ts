@@ -204,11 +204,11 @@ test('the core sends few heartbeats while thread heartbeats are acknowledged and
   for (const id of 'bc') a.ack(id);
   a.pass(10);
   for (const id of 'bc') a.ack(id);
-  const heartbeats = (durationMs: number, heard: string): number => {
+  const heartbeats = (durationMs: number, responders: string): number => {
     a.take('heartbeat');
     for (let passedMs = 0; passedMs < durationMs; passedMs += 10) {
       a.pass(10);
-      for (const id of heard) a.raft.threadHeartbeatAcked(id, a.nowMs - 1, a.nowMs);
+      for (const id of responders) a.raft.threadHeartbeatAcked(id, a.nowMs - 1, a.nowMs);
     }
     return a.take('heartbeat').length;
   };

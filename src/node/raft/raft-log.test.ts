@@ -72,7 +72,7 @@ class ModeledLog {
   }
 
   /** Returns the results of the log and of the reference array for a random index. */
-  compare(): { said: unknown[]; expected: unknown[] } {
+  compare(): { actual: unknown[]; expected: unknown[] } {
     const { random, log, model, handedOut } = this;
     const first = log.firstIndex - 1;
     const index = first + random.below(model.length - first + 1);
@@ -85,7 +85,7 @@ class ModeledLog {
     const fits = slice.length >= Math.min(index - first, 1) && slice.length <= 3;
     const handedOutFrom = this.#handedOutTo - handedOut.length;
     return {
-      said: [
+      actual: [
         log.lastIndex,
         log.termAt(index),
         log.lastAtOrBelowTerm(index, below),
@@ -112,8 +112,8 @@ test('the log matches a reference array at any index after random operations', (
     const twin = new ModeledLog(seed);
     for (let step = 0; step < 200; step++) {
       twin.change();
-      const { said, expected } = twin.compare();
-      expect(said, `seed ${seed}`).toEqual(expected);
+      const { actual, expected } = twin.compare();
+      expect(actual, `seed ${seed}`).toEqual(expected);
     }
   }
 });

@@ -355,7 +355,7 @@ export class Raft {
   }
 
   /** Like {@link majorityFreeBytes}, but returns the minimum over all members. */
-  leastFreeBytes(): number {
+  minFreeBytes(): number {
     let least = this.#core.freeBytes();
     for (const { freeBytes } of this.#core.leadership?.followers ?? []) {
       least = Math.min(least, freeBytes);

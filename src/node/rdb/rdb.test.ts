@@ -151,9 +151,9 @@ test('a small payload that expands beyond the size limit is rejected', () => {
   const zeros = string('\0'.repeat(10_000));
   const payload = payloadOf(RDB_TYPE.list, 6, [(out) => out.uint8(50), ...Array(50).fill(zeros)]);
   expect(payload.length).toBeLessThan(10_000);
-  const readWithin = (mostBytes: number): void => {
+  const readWithin = (maxBytes: number): void => {
     const input = new RdbInput(payload, 1, payload.length);
-    readValue(input, RDB_TYPE.list, new RecordingVisitor(), mostBytes);
+    readValue(input, RDB_TYPE.list, new RecordingVisitor(), maxBytes);
   };
   readWithin(501_000);
   expect(() => readWithin(499_000)).toThrow(TooLargeError);

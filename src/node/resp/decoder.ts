@@ -135,9 +135,9 @@ export class RequestDecoder {
     this.#authenticated = authenticated;
     ahead.owner = null;
     const most = authenticated ? QUICK_ARGUMENTS : UNAUTHENTICATED_ARGUMENTS;
-    const mostBytes = authenticated ? QUICK_BULK_BYTES : UNAUTHENTICATED_BULK_BYTES;
+    const maxBytes = authenticated ? QUICK_BULK_BYTES : UNAUTHENTICATED_BULK_BYTES;
     this.#quickArguments = Math.min(most, limits.argumentCount);
-    this.#quickBulkBytes = Math.min(mostBytes, limits.bulkBytes);
+    this.#quickBulkBytes = Math.min(maxBytes, limits.bulkBytes);
   }
 
   /** The size of the retained input: an incomplete request, or commands that have not been consumed yet. */
@@ -291,7 +291,7 @@ export class RequestDecoder {
     }
     at += 2;
     if (count > this.#quickArguments) return NONE_QUICK;
-    const mostBytes = this.#quickBulkBytes;
+    const maxBytes = this.#quickBulkBytes;
     const { words } = ahead;
     for (let i = to + RANGES, last = i + count * 2; i < last; i += 2) {
       if (end - at < 4 || source[at] !== DOLLAR) return NONE_QUICK;
@@ -305,7 +305,7 @@ export class RequestDecoder {
           if (digit < 0 || digit > 9) return NONE_QUICK;
           length = length * 10 + digit;
           at++;
-          if (length > mostBytes || at >= end) return NONE_QUICK;
+          if (length > maxBytes || at >= end) return NONE_QUICK;
         } while (source[at] !== CR);
       }
       at += 2;

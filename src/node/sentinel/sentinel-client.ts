@@ -15,11 +15,11 @@ import type { Sentinel } from './sentinel.ts';
 /** The limits are low, because Sentinel requests and replies are short. */
 const LIMITS = { bulkBytes: 16 * 1024, argumentCount: 64, requestBytes: 64 * 1024 };
 /** The requests of a client that leaves more than this unread wait until it has read its replies. */
-const MOST_UNSENT_BYTES = 64 * 1024;
+const MAX_UNSENT_BYTES = 64 * 1024;
 /** Requests that are answered in one go. Anyone can connect, and must not keep the member from its own clients. */
 const REQUESTS_AT_ONCE = 32;
 /** A subscriber that leaves more than this unread is closed. */
-const MOST_UNREAD_BYTES = 1024 * 1024;
+const MAX_UNREAD_BYTES = 1024 * 1024;
 
 export class SentinelClient implements ClientHandler, MemoryUser {
   readonly noEvict = false;
@@ -80,7 +80,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
 
   /** Sends a Pub/Sub message. */
   push(message: Uint8Array): void {
-    if (this.connection.bufferedBytes > MOST_UNREAD_BYTES) this.connection.destroy();
+    if (this.connection.bufferedBytes > MAX_UNREAD_BYTES) this.connection.destroy();
     else this.connection.send(message, 0, message.length);
   }
 
@@ -109,7 +109,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
   #answerRequests(): boolean {
     const { reply, connection, sentinel } = this;
     for (let count = 0; this.#question === null && this.#decoder.error === ''; count++) {
-      if (connection.bufferedBytes > MOST_UNSENT_BYTES || this.#memory.waitIfOver()) break;
+      if (connection.bufferedBytes > MAX_UNSENT_BYTES || this.#memory.waitIfOver()) break;
       if (count === REQUESTS_AT_ONCE) {
         sentinel.deferred.add(this);
         break;

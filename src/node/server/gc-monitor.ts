@@ -22,7 +22,7 @@ const MIB = 1024 * 1024;
 const MARGIN_BYTES = 128 * MIB;
 /** The growth that justifies another collection. It is less if the free memory would not last for it. */
 const GROWTH_BYTES = 24 * MIB;
-const LEAST_GROWTH_BYTES = 8 * MIB;
+const MIN_GROWTH_BYTES = 8 * MIB;
 /** With less than this part of the cgroup's limit free, collections are repeated without growth. */
 const SCARCE_FRACTION = 0.2;
 /** The fixed costs of closed connections that justify a collection: once a second, unless memory is scarce. */
@@ -47,7 +47,7 @@ export class GarbageWatch {
   /** The resident size when the young generation was last measured, or the lowest since then. */
   #measuredAtBytes = 0;
   /** The highest fixed costs of connections since the last collection. */
-  #mostConnectionBytes = 0;
+  #maxConnectionBytes = 0;
   /** V8 frees buffers in the background after a collection, so the next check trims again. */
   #trimsAgain = false;
   #checkedAtMs = 0;
@@ -83,15 +83,15 @@ export class GarbageWatch {
     }
     this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
-    this.#mostConnectionBytes = Math.max(this.#mostConnectionBytes, connectionBytes);
+    this.#maxConnectionBytes = Math.max(this.#maxConnectionBytes, connectionBytes);
     if (residentBytes < this.#thresholdBytes) return;
-    const growthBytes = Math.max(LEAST_GROWTH_BYTES, Math.min(GROWTH_BYTES, this.freeBytes / 2));
+    const growthBytes = Math.max(MIN_GROWTH_BYTES, Math.min(GROWTH_BYTES, this.freeBytes / 2));
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
     const isScarce = this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
     const elapsedMs = nowMs - this.#collectedAtMs;
     const isRepeatDue = isScarce && elapsedMs >= this.#repeatAfterMs;
     const haveClosed =
-      connectionBytes <= this.#mostConnectionBytes - CLOSED_BYTES &&
+      connectionBytes <= this.#maxConnectionBytes - CLOSED_BYTES &&
       (isScarce || elapsedMs >= FIRST_REPEAT_MS);
     if (!hasGrown && !haveClosed && !isRepeatDue) return;
     this.#collect();
@@ -99,7 +99,7 @@ export class GarbageWatch {
       this.#trim();
       this.#trimsAgain = true;
     }
-    this.#mostConnectionBytes = connectionBytes;
+    this.#maxConnectionBytes = connectionBytes;
     this.#collectedAtMs = nowMs;
     this.#repeatAfterMs =
       hasGrown || haveClosed

@@ -36,7 +36,7 @@ import { readSnapshotHead, readSnapshotTrailer, SnapshotReader } from '#node/sna
 /** Bytes verified in one step. That takes a few milliseconds, on a member that serves no clients yet. */
 const SLICE_BYTES = 256 << 10;
 /** The upload waits while more than this many bytes are not on disk yet. */
-const MOST_PENDING_BYTES = 8 << 20;
+const MAX_PENDING_BYTES = 8 << 20;
 const DISK_PAUSE_MS = 5;
 
 export interface InitialSnapshotOptions {
@@ -148,7 +148,7 @@ export class InitialSnapshotFiles implements InitialSnapshotStore {
       await turn();
     }
     const { sink } = incoming;
-    while (sink.pendingBytes > MOST_PENDING_BYTES) await delay(DISK_PAUSE_MS);
+    while (sink.pendingBytes > MAX_PENDING_BYTES) await delay(DISK_PAUSE_MS);
     if (sink.error === null) return { ok: {} };
     this.#drop(incoming);
     return { refusal: { status: 503, error: 'SeedNotKept', message: sink.error.message } };

@@ -134,8 +134,10 @@ export class Node implements AdminNode {
       hostedProgram: () => this.#probes.workerSpec(),
       mapChanged: () => this.#loop.wakeAtOnce(),
       frame: (from, frameType, payload) => this.#frame(from, frameType, payload),
-      client: (who, take) =>
-        this.#clients === null ? 'this member serves no clients' : this.#clients.adopt(who, take),
+      client: (origin, take) =>
+        this.#clients === null
+          ? 'this member serves no clients'
+          : this.#clients.adopt(origin, take),
       lost: (memberId) => this.#clients?.lost(memberId),
     });
     this.#admin = new AdminServer(
@@ -181,7 +183,7 @@ export class Node implements AdminNode {
     );
   }
 
-  // NodeFacts implementation.
+  // AdminNode implementation.
 
   get record(): BootstrapRecord | null {
     return this.#identity.record;
@@ -217,8 +219,8 @@ export class Node implements AdminNode {
     const { member } = this;
     if (member === null) return false;
     if (member.raft.role === 'leader') return member.leaseHolds();
-    const heardMs = Math.max(member.leaderContactMs, member.heartbeatContactMs);
-    return clock.monotonicMs() - heardMs < this.#options.electionTimeoutMs * 2;
+    const contactMs = Math.max(member.leaderContactMs, member.heartbeatContactMs);
+    return clock.monotonicMs() - contactMs < this.#options.electionTimeoutMs * 2;
   }
 
   monotonicMs(): number {

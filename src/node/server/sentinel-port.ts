@@ -13,9 +13,9 @@ import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import type { Member } from '#node/shard/member.ts';
 
 /** Each client process keeps one Sentinel connection open to be notified of a new primary. */
-const MOST_CONNECTIONS = 4096;
+const MAX_CONNECTIONS = 4096;
 /** Enough for each of these connections to subscribe to several of Sentinel's channels. */
-const MOST_SUBSCRIPTION_BYTES = 4 * 1024 * 1024;
+const MAX_SUBSCRIPTION_BYTES = 4 * 1024 * 1024;
 /** A primary that has been silent for this fraction of an election timeout is not reported until it responds again. */
 const SILENT = 0.5;
 /**
@@ -61,7 +61,7 @@ export class SentinelPort {
       server: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
       clock,
       primaryWaitMs: electionTimeoutMs * PRIMARY_WAIT_TIMEOUTS,
-      maxSubscriptionBytes: Math.min(options.maxSubscriptionBytes, MOST_SUBSCRIPTION_BYTES),
+      maxSubscriptionBytes: Math.min(options.maxSubscriptionBytes, MAX_SUBSCRIPTION_BYTES),
       clientMemory,
       descriptor: () => {
         const known = map.shard(shard);
@@ -80,7 +80,7 @@ export class SentinelPort {
         port,
         tls,
         clientAuth: options.clientAuth,
-        maxConnections: Math.min(MOST_CONNECTIONS, options.maxConnections),
+        maxConnections: Math.min(MAX_CONNECTIONS, options.maxConnections),
         hasMemoryFor: (count) => clientMemory.hasCapacityFor(count * bytesEach),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
       },

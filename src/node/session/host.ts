@@ -59,7 +59,7 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
   readonly pendingReplyBytes: number;
   readonly pushes: PushLimits;
   /** A connection is closed when its unsent replies reach this many bytes; infinite for no limit. */
-  readonly mostUnreadBytes: number;
+  readonly maxUnreadBytes: number;
   /** The memory limit for all subscriptions together. */
   readonly subscriptionBytes: number;
   /** A script is terminated if it runs this long at a point where it cannot be paused. */

@@ -52,7 +52,7 @@ export type SessionHost = ClientStateHost &
   };
 
 /** An upper bound for input that has not run. Its parts already have lower limits. */
-const MOST_UNRUN_BYTES = 2 ** 31 - 1;
+const MAX_UNRUN_BYTES = 2 ** 31 - 1;
 /**
  * The most output that a connection may leave unsent while client memory is tight. A socket reports that it has
  * drained only if it held this much.
@@ -299,7 +299,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
    */
   leave(): Uint8Array {
     const args = this.#parkedArgs;
-    const unrun = new ReplyWriter(MOST_UNRUN_BYTES);
+    const unrun = new ReplyWriter(MAX_UNRUN_BYTES);
     if (args !== null) {
       // Encode the parked command as a request again.
       unrun.array(args.count);
@@ -343,7 +343,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     // `connection.bufferedBytes` does not change during this loop.
     const freeBytes = host.clientMemory.isOver
       ? -1
-      : this.#mostUnsentBytes - this.connection.bufferedBytes;
+      : this.#maxUnsentBytes - this.connection.bufferedBytes;
     for (let done = 0; !this.closing && !this.#ended && !this.input.stopped; done++) {
       // Keys of other databases are stored under different names.
       if ((done & (PREFETCH_EVERY - 1)) === 0 && this.database === 0) {
@@ -368,7 +368,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       decoder.close();
       return;
     }
-    if (output.bytesSoFar + this.connection.bufferedBytes > host.limits.mostUnreadBytes)
+    if (output.bytesSoFar + this.connection.bufferedBytes > host.limits.maxUnreadBytes)
       this.cutOff();
     else host.awaitTurn(this);
     this.memory.update();
@@ -391,10 +391,10 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   #mustStop(): boolean {
     if (this.host.overloaded || this.memory.waitIfOver()) return true;
     const unsent = this.pendingBytes + this.connection.bufferedBytes;
-    return unsent > this.#mostUnsentBytes;
+    return unsent > this.#maxUnsentBytes;
   }
 
-  get #mostUnsentBytes(): number {
+  get #maxUnsentBytes(): number {
     const { clientMemory, limits } = this.host;
     const { pendingReplyBytes } = limits;
     return clientMemory.isTight

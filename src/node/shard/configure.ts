@@ -17,7 +17,7 @@ const MIB = 1024 * 1024;
  * The limit on unacknowledged entry bytes per follower. A large unit is sent in pieces of this size, each after the
  * previous one is on the follower's disk. Copying it all at once would block the command thread.
  */
-const MOST_SENT_AHEAD_BYTES = 16 * MIB;
+const MAX_SENT_AHEAD_BYTES = 16 * MIB;
 
 /**
  * The number of election timeouts for which commands wait for a primary. Cluster clients understand CLUSTERDOWN and can
@@ -72,7 +72,7 @@ export function memberOptionsOf(
       unauthenticatedQueryBufferBytes: MIB,
       pendingReplyBytes: options.maxUnsentReplyBytes,
       pushes: PUSH_LIMITS,
-      mostUnreadBytes: Number.POSITIVE_INFINITY,
+      maxUnreadBytes: Number.POSITIVE_INFINITY,
       subscriptionBytes: options.maxSubscriptionBytes,
       scriptStallMs: options.maxStallMs / 2,
     },
@@ -111,7 +111,7 @@ export function raftOptionsOf(
     standDelayMs: options.standDelayMs,
     maxAppendBytes: options.maxAppendBytes,
     maxInFlightBytes: Math.min(
-      MOST_SENT_AHEAD_BYTES,
+      MAX_SENT_AHEAD_BYTES,
       Math.max(options.maxBatchBytes, options.maxInFlightBytes / 4),
     ),
     maxCachedBytes: options.maxLogCacheBytes,

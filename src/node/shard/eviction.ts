@@ -9,7 +9,7 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 
 const KEYS_IN_A_STEP = 50;
 /** A fifth of the time between two ticks. */
-const MOST_MS = 2;
+const MAX_MS = 2;
 
 export function evictionRules(settings: ServerSettings): EvictionRules {
   const policy = settings.get('maxmemory-policy');
@@ -27,7 +27,7 @@ export function evictionRules(settings: ServerSettings): EvictionRules {
  */
 export function evictOver(keyspace: Keyspace, limitBytes: number, clock: Clock): void {
   if (limitBytes === 0 || keyspace.eviction.isOff || keyspace.memoryBytes <= limitBytes) return;
-  const endMs = clock.monotonicMs() + MOST_MS;
+  const endMs = clock.monotonicMs() + MAX_MS;
   while (keyspace.evictSlice(limitBytes, KEYS_IN_A_STEP)) {
     if (keyspace.memoryBytes <= limitBytes || clock.monotonicMs() >= endMs) return;
   }

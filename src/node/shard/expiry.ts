@@ -10,14 +10,14 @@ const KEYS_IN_A_STEP = 200;
 /** Also bounds the work if the clock does not advance during a tick. */
 const STEPS_IN_A_MS = 5;
 /** The range of the budget: from a fifth of the tick interval to nearly two thirds. */
-const LEAST_MS = 2;
-const MOST_MS = 6;
+const MIN_MS = 2;
+const MAX_MS = 6;
 
 export class Expiry {
   readonly #keyspace: Keyspace;
   readonly #clock: Clock;
   readonly #missed = new MissedTicks();
-  #budgetMs = LEAST_MS;
+  #budgetMs = MIN_MS;
 
   constructor(keyspace: Keyspace, clock: Clock) {
     this.#keyspace = keyspace;
@@ -29,13 +29,13 @@ export class Expiry {
    * @param effort `active-expire-effort`, 1 to 10.
    */
   tick(effort: number): void {
-    const leastMs = LEAST_MS + ((effort - 1) / 9) * (MOST_MS - LEAST_MS);
-    this.#budgetMs = Math.max(this.#budgetMs, leastMs);
+    const minMs = MIN_MS + ((effort - 1) / 9) * (MAX_MS - MIN_MS);
+    this.#budgetMs = Math.max(this.#budgetMs, minMs);
     const missed = this.#missed.take(this.#clock.monotonicMs()) - 1;
     // Deleting a key may take as long as writing it, so each missed tick adds a whole interval.
     const isDone = this.#deleteDue(this.#budgetMs + missed * TICK_MS);
     if (!isDone) this.#missed.leftOver(this.#clock.monotonicMs());
-    this.#budgetMs = isDone ? leastMs : Math.min(MOST_MS, this.#budgetMs + 1);
+    this.#budgetMs = isDone ? minMs : Math.min(MAX_MS, this.#budgetMs + 1);
   }
 
   /** Returns false if expired keys remain. */

@@ -432,7 +432,7 @@ export class Member implements MemberState {
     return Math.max(snapshotLogBytes, (this.keyspace.memoryBytes * snapshotLogPercent) / 100);
   }
 
-  get leastCheckpointBytes(): number {
+  get minCheckpointBytes(): number {
     return this.#options.limits.snapshotLogBytes;
   }
 

@@ -7,7 +7,7 @@
 export const TICK_MS = 10;
 
 /** The most ticks that are made up for at once. */
-const MOST_TICKS = 20;
+const MAX_TICKS = 20;
 
 export class MissedTicks {
   #leftAtMs = Number.POSITIVE_INFINITY;
@@ -16,7 +16,7 @@ export class MissedTicks {
   take(nowMs: number): number {
     const ticks = Math.floor((nowMs - this.#leftAtMs) / TICK_MS);
     this.#leftAtMs = Number.POSITIVE_INFINITY;
-    return Math.max(1, Math.min(MOST_TICKS, ticks));
+    return Math.max(1, Math.min(MAX_TICKS, ticks));
   }
 
   /** Records that a tick's work ended at this monotonic time with a backlog. */

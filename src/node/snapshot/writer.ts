@@ -47,11 +47,11 @@ export class SnapshotWriter {
    * {@link abandoned}.
    */
   step(maxRecords: number): boolean {
-    const walk = this.#scan;
-    invariant(walk !== null, 'begin() must be called before step()');
+    const scan = this.#scan;
+    invariant(scan !== null, 'begin() must be called before step()');
     if (this.#state !== 'writing') return this.#state === 'done';
-    if (walk.begun === this.#number && !walk.step(maxRecords)) return false;
-    if (walk.completed === this.#number) this.#finish();
+    if (scan.begun === this.#number && !scan.step(maxRecords)) return false;
+    if (scan.completed === this.#number) this.#finish();
     else this.#state = 'abandoned';
     return !this.abandoned;
   }

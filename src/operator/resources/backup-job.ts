@@ -31,7 +31,7 @@ const SHARD_MIB = 8;
 const SECOND_STORE_MIB = 128;
 /** A value is copied while its buffer grows. */
 const HELD_COPIES = 3;
-const MOST_HELD_MIB = 4096;
+const MAX_HELD_MIB = 4096;
 const TASK_FILE = 'task.json';
 /** Some Kubernetes clusters serve DNS on port 5353 behind the Service. */
 const DNS_PORTS = [53, 5353];
@@ -260,7 +260,7 @@ export function identitiesOf({
 
 function resourcesFor({ task, source, heldBytes = 0 }: BackupJobRequest): object {
   const shards = task.task === 'restore' ? task.cluster.shards.length : 0;
-  const heldMib = Math.min(MOST_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
+  const heldMib = Math.min(MAX_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
   const secondMib = source === undefined ? 0 : SECOND_STORE_MIB;
   const limit = `${BASE_MIB + secondMib + shards * SHARD_MIB + heldMib}Mi`;
   return { requests: { cpu: '50m', memory: '128Mi' }, limits: { memory: limit } };

@@ -5,7 +5,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import {
   dataResources,
-  LEAST_DATA_MEMORY_BYTES,
+  MIN_DATA_MEMORY_BYTES,
   LOG_BUDGET_BYTES,
   logResources,
   planMemory,
@@ -95,7 +95,7 @@ test('the smaller volume of data and log members counts', () => {
 });
 
 test('maxmemory and the rest of the process always stay below the limit', () => {
-  const limits = integer({ min: LEAST_DATA_MEMORY_BYTES, max: 512 * GIB });
+  const limits = integer({ min: MIN_DATA_MEMORY_BYTES, max: 512 * GIB });
   const storage = integer({ min: 64 * MIB, max: 4096 * GIB });
   assert(
     property(limits, storage, (limitBytes, storageBytes) => {

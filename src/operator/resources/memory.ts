@@ -10,7 +10,7 @@ import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
 
 const MIB = 2 ** 20;
 /** The memory that a member can address, minus its reserve. */
-const MOST_DATA_BYTES = 27 * 1024 * MIB;
+const MAX_DATA_BYTES = 27 * 1024 * MIB;
 
 /** The volume space for the transaction log, in addition to two snapshots. */
 export const LOG_BUDGET_BYTES = 512 * MIB;
@@ -20,8 +20,8 @@ export const LOG_BUDGET_BYTES = 512 * MIB;
  */
 const SEMI_SPACE_MIB = 32;
 /** The minimum memory limit of a data member. It leaves at least 32 MiB for data. */
-export const LEAST_DATA_MEMORY_BYTES = 320 * MIB;
-export const LEAST_LOG_MEMORY_BYTES = 128 * MIB;
+export const MIN_DATA_MEMORY_BYTES = 320 * MIB;
+export const MIN_LOG_MEMORY_BYTES = 128 * MIB;
 
 /** The resources of a node type, as Kubernetes quantities. */
 export interface NodeType {
@@ -58,7 +58,7 @@ export function dataResources(
     const known = Object.keys(nodeTypes).join(', ') || 'none';
     return { refused: 'NodeTypeUnknown', message: `nodeType ${nodeType} is not one of: ${known}` };
   }
-  return checked(containerResources(spec.resources, row ?? DEFAULT_DATA), LEAST_DATA_MEMORY_BYTES);
+  return checked(containerResources(spec.resources, row ?? DEFAULT_DATA), MIN_DATA_MEMORY_BYTES);
 }
 
 /** Returns a log member's resources: `spec.transactionLog.resources`, or else 50m and 192Mi. */
@@ -66,7 +66,7 @@ export function logResources(
   spec: Pick<MemoryClusterSpec, 'transactionLog'>,
 ): ContainerResources | ResourceRefusal {
   const resources = containerResources(spec.transactionLog.resources, DEFAULT_LOG);
-  return checked(resources, LEAST_LOG_MEMORY_BYTES);
+  return checked(resources, MIN_LOG_MEMORY_BYTES);
 }
 
 function containerResources(
@@ -106,7 +106,7 @@ export interface MemoryPlan {
  * @param storageBytes the smallest volume of any member, including log members.
  */
 export function planMemory(memoryLimitBytes: number, storageBytes: number): MemoryPlan {
-  const byMemory = Math.min(MOST_DATA_BYTES, wholeMib(maxmemoryFor(memoryLimitBytes)));
+  const byMemory = Math.min(MAX_DATA_BYTES, wholeMib(maxmemoryFor(memoryLimitBytes)));
   const wantedStorageBytes = 2 * byMemory + LOG_BUDGET_BYTES;
   const storageFits = storageBytes >= wantedStorageBytes;
   const logBytes = Math.min(LOG_BUDGET_BYTES, storageBytes / 2);

@@ -391,11 +391,11 @@ test('the policy admits the namespace with open-access, any client with an ACL, 
       ingress: { ports: { port: number }[]; from?: unknown }[];
     };
     const rule = ingress.find(({ ports }) => ports[0].port === 6379);
-    return rule === undefined ? 'nobody' : (rule.from ?? 'anyone');
+    return rule === undefined ? 'none' : (rule.from ?? 'anyone');
   };
   expect(client({})).toEqual([{ podSelector: {} }]);
   expect(client({ aclName: 'mine' })).toBe('anyone');
-  expect(client({ access: { from: [] } })).toBe('nobody');
+  expect(client({ access: { from: [] } })).toBe('none');
   const from = [
     { namespaceSelector: {} },
     { podSelector: { matchLabels: { app: 'web' } }, ipBlock: null },

@@ -4,13 +4,13 @@
  */
 
 /** MemoryDB's bounds. */
-const LEAST_BYTES = 16;
-const MOST_BYTES = 128;
+const MIN_BYTES = 16;
+const MAX_BYTES = 128;
 
 /** Returns why the password is invalid, or null if it is valid. */
 export function passwordProblem({ length }: Uint8Array): string | null {
-  if (length >= LEAST_BYTES && length <= MOST_BYTES) return null;
-  return `a password has ${LEAST_BYTES} to ${MOST_BYTES} bytes, not ${length}`;
+  if (length >= MIN_BYTES && length <= MAX_BYTES) return null;
+  return `a password has ${MIN_BYTES} to ${MAX_BYTES} bytes, not ${length}`;
 }
 
 /** Returns a warning about bytes that probably came from the Secret's source file by accident, or null. */

@@ -40,7 +40,7 @@ export function networkPolicy(context: ClusterContext): Manifest {
   const clients = clientPeers(context.spec);
   const clientPorts = [context.spec.port, ...(hasSentinel(context.spec) ? [SENTINEL_PORT] : [])];
   const ingress = [
-    ...(clients === 'nobody' ? [] : clientPorts.map((port) => allow(port, clients))),
+    ...(clients === 'none' ? [] : clientPorts.map((port) => allow(port, clients))),
     allow(PEER_PORT, [members]),
     allow(HEARTBEAT_PORT, [members]),
     allow(METRICS_PORT, []),
@@ -63,9 +63,9 @@ export function networkPolicy(context: ClusterContext): Manifest {
 }
 
 /** An empty list of peers allows all sources, as in the Kubernetes API, so denying all needs its own value. */
-function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] | 'nobody' {
+function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] | 'none' {
   if (access.from === undefined) return aclName === OPEN_ACCESS ? [{ podSelector: {} }] : [];
-  if (access.from.length === 0) return 'nobody';
+  if (access.from.length === 0) return 'none';
   return access.from.map((peer) =>
     Object.fromEntries(
       Object.entries(peer).map(([name, part]: [string, object]) => [name, withoutEmpty(part)]),
@@ -76,7 +76,7 @@ function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] 
 /** Describes where clients can connect from. A network policy drops other connections silently, so they time out. */
 export function reachableFrom({ spec, namespace }: ClusterContext): string {
   const clients = clientPeers(spec);
-  if (clients === 'nobody') return 'nowhere: access.from is empty';
+  if (clients === 'none') return 'nowhere: access.from is empty';
   if (clients.length === 0) return 'anywhere';
   const elsewhere = 'connections from elsewhere time out';
   return spec.access.from === undefined

@@ -96,7 +96,7 @@ test('resharding from 3 to 5 to 2 shards migrates the minimum in any order and k
   const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
   const random = new Prng(seed);
   for (let round = 0; round < 2; round++) {
-    const told = `seed ${seed}, round ${round}`;
+    const label = `seed ${seed}, round ${round}`;
     let shards = formed(3);
     for (const count of [5, 2]) {
       const names = Array.from({ length: count }, (_, at) => `s${at + 1}`);
@@ -112,9 +112,9 @@ test('resharding from 3 to 5 to 2 shards migrates the minimum in any order and k
       const ranges = shards.reduce((sum, { slots }) => sum + slots.length, 0);
       const isEven = Math.max(...sizes) - Math.min(...sizes) <= 1;
       const isWhole = sizes.reduce((sum, size) => sum + size, 0) === SLOT_COUNT;
-      const result = { told, moved, isEven, isWhole, isInFewRanges: ranges <= 3 * count };
+      const result = { label, moved, isEven, isWhole, isInFewRanges: ranges <= 3 * count };
       expect(result).toEqual({
-        told,
+        label,
         moved: least,
         isEven: true,
         isWhole: true,

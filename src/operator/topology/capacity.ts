@@ -6,7 +6,7 @@ import type { MemberStatus } from '#admin-client/wire.ts';
 
 type Fill = Pick<MemberStatus, 'memoryBytes' | 'maxmemoryBytes'>;
 
-const MOST_FILLED = 0.8;
+const MAX_FILLED = 0.8;
 /** More shards are recommended above this usage. Fewer are recommended only if they would be at most half full. */
 const FULL = 0.7;
 const HALF_FULL = 0.5;
@@ -14,18 +14,18 @@ const HALF_FULL = 0.5;
 /** Returns why the data does not fit into `count` shards, or '' if it fits. */
 export function whyTooFew(primaries: readonly Fill[], count: number): string {
   const { used, least } = sumOf(primaries);
-  const capacity = Math.floor(least * count * MOST_FILLED);
+  const capacity = Math.floor(least * count * MAX_FILLED);
   if (least === 0 || used <= capacity) return '';
-  const ofEach = `${MOST_FILLED * 100} % of maxmemory, ${mib(least)} each`;
+  const ofEach = `${MAX_FILLED * 100} % of maxmemory, ${mib(least)} each`;
   return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
 }
 
 /** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */
 export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): string {
   const used = Math.max(0, ...members.map(({ memoryBytes }) => memoryBytes));
-  const capacity = Math.floor(maxmemoryBytes * MOST_FILLED);
+  const capacity = Math.floor(maxmemoryBytes * MAX_FILLED);
   if (used <= capacity) return '';
-  const ofIt = `${MOST_FILLED * 100} % of maxmemory, ${mib(maxmemoryBytes)}`;
+  const ofIt = `${MAX_FILLED * 100} % of maxmemory, ${mib(maxmemoryBytes)}`;
   return `a shard has ${mib(used)} of data, and a member would have room for ${mib(capacity)} (${ofIt})`;
 }
 

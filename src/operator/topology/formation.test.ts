@@ -110,8 +110,8 @@ test('no record is created if a disk ever belonged to a shard, and the message o
       'it, or remove the disks to start empty',
   });
   const disk = { everFormed: true, healthy: true, freeBytes: 1, totalBytes: 1 };
-  const setAside = view(members((at) => (at === 1 ? { disk } : {}))).formation;
-  expect(setAside).toMatchObject({ step: 'blocked', reason: 'ForeignVolume' });
+  const archived = view(members((at) => (at === 1 ? { disk } : {}))).formation;
+  expect(archived).toMatchObject({ step: 'blocked', reason: 'ForeignVolume' });
 });
 
 test('the members that a record names receive it, even if others do not respond', () => {

@@ -132,6 +132,6 @@ test('the survivor with the newest log is listed first, with the command to run'
     'of 5 voters there is only s-2 (log up to entry 100 of term 3), s-1 (log up to entry 300 of term 2)',
   );
   expect(text).toContain('For s-2: type 0001/s-2:100');
-  const nobody = remainderOf(shard([member('s-1', null)]));
-  expect(nobody).toEqual({ voters: 3, survivors: [], damaged: [] });
+  const empty = remainderOf(shard([member('s-1', null)]));
+  expect(empty).toEqual({ voters: 3, survivors: [], damaged: [] });
 });

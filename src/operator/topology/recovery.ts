@@ -102,14 +102,15 @@ export function planRecovery(
   shards: readonly LostShard[],
   before: readonly { readonly name: string; readonly slots: readonly string[] }[],
 ): RecoveryPlan {
-  const [, shardName = '', who = '', index = ''] = /^([^/]+)\/([^:]+):(\d+)$/.exec(argument) ?? [];
-  if (who === '') return { refused: `${argument || 'nothing'} is not SHARD/MEMBER:INDEX` };
+  const [, shardName = '', survivorName = '', index = ''] =
+    /^([^/]+)\/([^:]+):(\d+)$/.exec(argument) ?? [];
+  if (survivorName === '') return { refused: `${argument || 'nothing'} is not SHARD/MEMBER:INDEX` };
   const shard = shards.find(({ name }) => name === shardName);
   if (shard === undefined) return { refused: `there is no shard ${shardName}` };
   const isMeant = ({ name, status }: SeenMember): boolean =>
-    name === who || status?.memberId === who;
+    name === survivorName || status?.memberId === survivorName;
   const named = shard.members.find(isMeant);
-  if (named === undefined) return { refused: `shard ${shardName} has no member ${who}` };
+  if (named === undefined) return { refused: `shard ${shardName} has no member ${survivorName}` };
   const remainder = remainderOf(shard);
   if (remainder === null) {
     // The recovery may have succeeded even though its response was lost.

@@ -58,8 +58,10 @@ test('no slots migrate to a shard that is not serving or has older settings', ()
 });
 
 test('an obsolete migration goal is cleared', () => {
-  const told = shard('1', ['0-8191'], { slotsToGo: 100 });
-  expect(planResharding([told, shard('2', ['8192-16383'])], 1).goals).toEqual(new Map([['1', []]]));
+  const exporting = shard('1', ['0-8191'], { slotsToGo: 100 });
+  expect(planResharding([exporting, shard('2', ['8192-16383'])], 1).goals).toEqual(
+    new Map([['1', []]]),
+  );
 });
 
 test('a leaving shard is empty only if it is not importing slots either', () => {
@@ -92,9 +94,9 @@ test('slots count as unowned only if they were also unowned in the previous stat
 });
 
 test('during a pause, migration goals are cleared and no shard is removed', () => {
-  const told = shard('1', ['0-16383'], { slotsToGo: 100 });
+  const exporting = shard('1', ['0-16383'], { slotsToGo: 100 });
   const empty = shard('3', [], {}, { leaving: true });
-  expect(planResharding([told, shard('2', []), empty], 1, 'a backup is made')).toEqual({
+  expect(planResharding([exporting, shard('2', []), empty], 1, 'a backup is made')).toEqual({
     goals: new Map([['1', []]]),
     slotsToGo: 8192,
     empty: [],

@@ -23,10 +23,10 @@ function formed(numShards: number, status: Partial<MemberStatus> = {}): Observed
     }),
   );
   const empty = { moves: null, memoryBytes: 0, maxmemoryBytes: 64 * MIB };
-  const says = { role: 'primary', lease: true, term: 1, formed: true, ...empty, ...status };
+  const reported = { role: 'primary', lease: true, term: 1, formed: true, ...empty, ...status };
   const members = clusterMembers('shop', shape(numShards)).map((member) => ({
     ...member,
-    status: member.kind === 'data' ? (says as unknown as MemberStatus) : null,
+    status: member.kind === 'data' ? (reported as unknown as MemberStatus) : null,
   }));
   return {
     records: { formed: records, retiring: new Set(), retired: [], held: [], isAdopted: false },

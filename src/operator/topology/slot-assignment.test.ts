@@ -95,7 +95,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
   const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
   const random = new Prng(seed);
   for (let round = 0; round < 6; round++) {
-    const told = `seed ${seed}, round ${round}`;
+    const label = `seed ${seed}, round ${round}`;
     const bytes = new Float64Array(SLOT_COUNT);
     const spread = 1 + random.below(12);
     for (let slot = 0; slot < SLOT_COUNT; slot++) bytes[slot] = 2 ** random.below(spread * 2);
@@ -113,7 +113,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
       const largest = (Math.max(...bytes) * count) / bytes.reduce((sum, size) => sum + size, 0);
       const parts = partsOf(division, bytes);
       const result = {
-        told,
+        label,
         isEven: Math.max(...parts) < Math.max(1, largest) * 1.25,
         slots: countSlots(shards.flatMap(({ slots }) => slots)),
         hasEmpty: shards.some(({ slots }) => slots.length === 0),
@@ -122,7 +122,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
         isGivenBack: [...gifts].some(([source, to]) => to.some(({ shard }) => shard === source)),
       };
       expect(result).toEqual({
-        told,
+        label,
         isEven: true,
         slots: SLOT_COUNT,
         hasEmpty: false,

@@ -82,9 +82,9 @@ class Lane {
     const slot = await client.cluster('KEYSLOT', this.key);
     const [host, port] = client.slots[slot][0].split(':');
     const subscriber = new Redis({ ...connection, host, port: Number(port), retryStrategy: null });
-    const heard = [];
-    this.seen.subscriptions.push(heard);
-    subscriber.on('error', () => undefined).on('smessage', (_, n) => heard.push(Number(n)));
+    const delivered = [];
+    this.seen.subscriptions.push(delivered);
+    subscriber.on('error', () => undefined).on('smessage', (_, n) => delivered.push(Number(n)));
     try {
       await subscriber.ssubscribe(this.key);
       while (going()) {

@@ -70,8 +70,8 @@ class Lane:
     def listen(self, _):
         """Subscribes on the slot's primary until it ends the subscription or messages stop arriving."""
         node = client.get_node_from_key(self.key)
-        heard = []
-        self.seen["subscriptions"].append(heard)
+        delivered = []
+        self.seen["subscriptions"].append(delivered)
         member = Redis(host=node.host, port=node.port, retry=Retry(NoBackoff(), 0), **SETTINGS)
         with member, member.pubsub() as news:
             try:
@@ -81,7 +81,7 @@ class Lane:
                     if message is None or message["type"] == "sunsubscribe":
                         return
                     if message["type"] == "smessage":
-                        heard.append(int(message["data"]))
+                        delivered.append(int(message["data"]))
             except MovedError:
                 time.sleep(PACE)
 

@@ -45,7 +45,7 @@ createInterface({ input: process.stdin }).once('line', () => {
 const going = () => !stopping;
 const now = () => performance.now();
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-const say = (line, written) => process.stdout.write(`${JSON.stringify(line)}\n`, written);
+const printLine = (line, written) => process.stdout.write(`${JSON.stringify(line)}\n`, written);
 
 /** Returns the reply, or rejects on timeout. The command may still take effect after a timeout. */
 function within(promise) {
@@ -62,11 +62,11 @@ async function write(key, value) {
   const startMs = now();
   try {
     await within(client.set(key, String(value)));
-    say({ op: 'write', key, value, startMs, ackMs: now() });
+    printLine({ op: 'write', key, value, startMs, ackMs: now() });
     acknowledged.set(key, value);
     return true;
   } catch (error) {
-    say({ op: 'write', key, value, startMs, ackMs: null, error: String(error.message) });
+    printLine({ op: 'write', key, value, startMs, ackMs: null, error: String(error.message) });
     return false;
   }
 }
@@ -76,7 +76,7 @@ async function read(key, final = false) {
   try {
     // ioredis may send GET to a replica while it knows no primary. It routes GETEX as a write.
     const value = await within(client.getex(key));
-    say({ op: 'read', key, value: Number(value ?? 0), startMs, endMs: now(), final });
+    printLine({ op: 'read', key, value: Number(value ?? 0), startMs, endMs: now(), final });
     return true;
   } catch {
     return !final;
@@ -126,4 +126,4 @@ for (let attempt = 0; attempt < 300 && missing.size > 0; attempt++) {
 }
 client.disconnect();
 // Flush before exiting. If a slow reader has let the pipe fill, buffered output would be lost.
-say({ op: 'end', unread: missing.size }, () => process.exit(0));
+printLine({ op: 'end', unread: missing.size }, () => process.exit(0));

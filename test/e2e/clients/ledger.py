@@ -28,7 +28,7 @@ def now():
     return time.monotonic() * 1000
 
 
-def say(line):
+def print_line(line):
     with output:
         sys.stdout.write(json.dumps(line) + "\n")
 
@@ -61,9 +61,9 @@ def write(client, key, value):
     try:
         client.set(key, str(value))
     except Exception as error:
-        say({"op": "write", "key": key, "value": value, "startMs": start, "ackMs": None, "error": str(error)[:200]})
+        print_line({"op": "write", "key": key, "value": value, "startMs": start, "ackMs": None, "error": str(error)[:200]})
         return False
-    say({"op": "write", "key": key, "value": value, "startMs": start, "ackMs": now()})
+    print_line({"op": "write", "key": key, "value": value, "startMs": start, "ackMs": now()})
     acknowledged[key] = value
     return True
 
@@ -74,7 +74,7 @@ def read(client, key, final=False):
         value = client.get(key)
     except Exception:
         return not final
-    say({"op": "read", "key": key, "value": int(value or 0), "startMs": start, "endMs": now(), "final": final})
+    print_line({"op": "read", "key": key, "value": int(value or 0), "startMs": start, "endMs": now(), "final": final})
     return True
 
 
@@ -113,7 +113,7 @@ def main():
         if not missing:
             break
         time.sleep(0.2)
-    say({"op": "end", "unread": len(missing)})
+    print_line({"op": "end", "unread": len(missing)})
 
 
 def connect_again():

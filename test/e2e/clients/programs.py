@@ -67,7 +67,7 @@ def twice(things):
     return [thing for thing, count in Counter(things).items() if count > 1]
 
 
-def say(line):
+def print_line(line):
     print(json.dumps(line), flush=True)
 
 
@@ -76,19 +76,19 @@ class Rounds:
 
     def __init__(self):
         self.lock = threading.Lock()
-        self.everybody = set()
+        self.all_names = set()
         self.late = set()
 
     def expect(self, names):
-        self.everybody.update(names)
+        self.all_names.update(names)
         self.late.update(names)
 
     def got_on(self, name):
         with self.lock:
             self.late.discard(name)
             if not self.late:
-                self.late = set(self.everybody)
-                say({"primary": cluster.get_node_from_key(Queue.KEY).name})
+                self.late = set(self.all_names)
+                print_line({"primary": cluster.get_node_from_key(Queue.KEY).name})
 
 
 rounds = Rounds()
@@ -121,7 +121,7 @@ class Queue:
                 self.taken.append(job)
                 rounds.got_on(own)
 
-    def verdict(self):
+    def outcome(self):
         kept = [job for key in [self.KEY, *self.WORKERS] for job in cluster.lrange(key, 0, -1)]
         return {
             "added": len(self.added),
@@ -138,12 +138,12 @@ class News:
     def __init__(self):
         publishers, subscribers = cluster.get_primaries(), cluster.get_nodes()
         self.sent = defaultdict(list)
-        self.heard = defaultdict(list)
+        self.delivered = defaultdict(list)
         # Publishers and subscribers whose connection broke, and which may therefore have missed messages.
         self.broken = set()
         self.pairs = [(publisher.name, subscriber.name) for publisher in publishers for subscriber in subscribers]
         self.producers = [lambda node=node: self.publish(node) for node in publishers]
-        self.consumers = [lambda node=node, news=self.subscribe(node): self.hear(node, news) for node in subscribers]
+        self.consumers = [lambda node=node, news=self.subscribe(node): self.receive_messages(node, news) for node in subscribers]
         rounds.expect(self.pairs)
 
     def publish(self, node):
@@ -160,7 +160,7 @@ class News:
         assert news.get_message(timeout=5)["type"] == "subscribe"
         return news
 
-    def hear(self, node, news):
+    def receive_messages(self, node, news):
         message = None
         while message is not None or not produced.is_set():
             try:
@@ -172,21 +172,21 @@ class News:
                 continue
             if message is not None and message["type"] == "message":
                 publisher, n = message["data"].split(" ")
-                self.heard[publisher, node.name].append(int(n))
+                self.delivered[publisher, node.name].append(int(n))
                 rounds.got_on((publisher, node.name))
 
-    def verdict(self):
+    def outcome(self):
         whole = [
             (publisher, subscriber)
             for publisher, subscriber in self.pairs
             if not self.broken & {("publisher", publisher), ("subscriber", subscriber)}
         ]
-        missed = [(*pair, sorted({*self.sent[pair[0]]} - {*self.heard[pair]})) for pair in whole]
+        missed = [(*pair, sorted({*self.sent[pair[0]]} - {*self.delivered[pair]})) for pair in whole]
         return {
             "sent": sum(map(len, self.sent.values())),
             "whole": len(whole),
             "missed": [one for one in missed if one[2]],
-            "disordered": [pair for pair in self.pairs if self.heard[pair] != sorted({*self.heard[pair]})],
+            "disordered": [pair for pair in self.pairs if self.delivered[pair] != sorted({*self.delivered[pair]})],
         }
 
 
@@ -248,7 +248,7 @@ class Orders:
         self.again += [entry for entry in ids if self.done[group].get(entry, asked) < asked]
         return ids
 
-    def verdict(self):
+    def outcome(self):
         return {
             "added": len(self.added),
             "takenOver": self.taken_over,
@@ -315,13 +315,13 @@ class Prices:
         node = cluster.get_node_from_key(self.KEY)
         self.news = connect(node, protocol=2).pubsub()
         self.news.execute_command("CLIENT", "ID")
-        told = self.news.parse_response()
+        listener_id = self.news.parse_response()
         self.news.subscribe("__redis__:invalidate")
         client = connect(node, single_connection_client=True)
-        client.client_tracking_on(clientid=told)
+        client.client_tracking_on(clientid=listener_id)
         self.client = client
 
-    def verdict(self):
+    def outcome(self):
         return {"written": len(self.written), "remembered": self.remembered, "behindMs": round(self.behind * 1000)}
 
 
@@ -352,7 +352,7 @@ def main():
     produced.set()
     for thread in consumers:
         thread.join()
-    say({"late": late, **{name: part.verdict() for name, part in parts.items()}})
+    print_line({"late": late, **{name: part.outcome() for name, part in parts.items()}})
 
 
 main()

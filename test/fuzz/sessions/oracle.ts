@@ -43,7 +43,7 @@ export interface Watcher {
 interface Running {
   readonly context: CommandContext;
   readonly spec: CommandSpec;
-  readonly place: number;
+  readonly physicalDb: number;
   /** The stored name of the last key that the command looked up. */
   key: Uint8Array | null;
 }
@@ -67,7 +67,7 @@ function violation(rule: string, context: CommandContext): void {
 function watched<T>(context: CommandContext, spec: CommandSpec, run: () => T): T {
   const outer = running;
   const { awaitedBatch } = context.keyspace;
-  running = { context, spec, place: context.physicalDb, key: null };
+  running = { context, spec, physicalDb: context.physicalDb, key: null };
   context.keyspace.awaitedBatch = awaitedBatch;
   try {
     return run();
@@ -136,7 +136,10 @@ function checkLookUp(now: Running, key: Uint8Array, usedTable: number): string |
   if (table < SLOT_COUNT && !watcher?.memberOf(now.context.keyspace).host.owns(table)) {
     return 'the shard owns the slot of a key';
   }
-  if (physicalDbOfKey(key, 0, key.length) !== now.place && !ACROSS_DATABASES.has(now.spec.name)) {
+  if (
+    physicalDbOfKey(key, 0, key.length) !== now.physicalDb &&
+    !ACROSS_DATABASES.has(now.spec.name)
+  ) {
     return 'a key is in the database of its connection';
   }
   return mayAccess(now, key, 0) ? null : 'the user may access the key';

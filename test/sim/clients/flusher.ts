@@ -40,7 +40,7 @@ export function flusher(crew: MigrationClients, moments: MigrationTriggers | nul
         if (!isBegun) flush(shard);
         isBegun = true;
       };
-      moments.arm('verdict', (_from, { shard }) =>
+      moments.arm('decision', (_from, { shard }) =>
         world.after(world.between(0, 3), () => begin(shard)),
       );
       world.after(500, () => begin(anywhere));

@@ -85,7 +85,7 @@ export class Listeners extends SideClients {
     connection.onReply = (reply) => {
       if (!Array.isArray(reply) || reply[0] !== 'message') return;
       const [, channel, key] = reply;
-      rule(channel === CHANNEL && typeof key === 'string', 'messages are whole', () => reply);
+      rule(channel === CHANNEL && typeof key === 'string', 'messages are intact', () => reply);
       this.messages++;
       this.#received.add(key);
     };

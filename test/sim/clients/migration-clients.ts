@@ -174,11 +174,11 @@ export function watchClients(crew: MigrationClients, key: string): void {
   for (let i = 0; i < 2; i++) {
     crew.join(10, (client, next) => {
       const least = highest;
-      const look = [
+      const probe = [
         ['WATCH', key],
         ['GET', key],
       ];
-      client.sendAll(look, (seen) => {
+      client.sendAll(probe, (seen) => {
         if (seen === undefined) {
           next();
           return;
@@ -268,8 +268,8 @@ export function expiryClient(crew: MigrationClients, key: string, slackMs: numbe
         return;
       }
       const setMs = world.nowMs;
-      let leastMs = Infinity;
-      const look = (): void => {
+      let minMs = Infinity;
+      const probe = (): void => {
         const askedMs = world.nowMs;
         const question = [
           ['GET', key],
@@ -278,9 +278,9 @@ export function expiryClient(crew: MigrationClients, key: string, slackMs: numbe
         client.sendAll(question, (answers) => {
           const [found, leftMs] = answers ?? [];
           const isGone = found === null;
-          if (crew.isCalm && Number(leftMs) > leastMs)
+          if (crew.isCalm && Number(leftMs) > minMs)
             crew.reportViolation(`the TTL of ${key} increased`);
-          if (Number(leftMs) >= 0) leastMs = Number(leftMs);
+          if (Number(leftMs) >= 0) minMs = Number(leftMs);
           if (isGone && world.nowMs < begunMs + forMs - slackMs) {
             if (!crew.flushing && crew.flushes === flushes)
               crew.reportViolation(`${key} expired too early`);
@@ -292,10 +292,10 @@ export function expiryClient(crew: MigrationClients, key: string, slackMs: numbe
           }
           if (isGone) pollsLeft--;
           if (pollsLeft === 0 || found === undefined) next();
-          else world.after(world.between(0, 15), look);
+          else world.after(world.between(0, 15), probe);
         });
       };
-      look();
+      probe();
     });
   });
 }

@@ -59,8 +59,11 @@ export class Readers extends SideClients {
 
   #raisedTo(answer: readonly Reply[], floor: number): void {
     const [a, b] = answer.map(Number);
-    rule(a === b, 'an EXEC raises both of a pair', () => answer);
-    rule(a > floor, 'what a member has shown was committed', () => ({ answer, shown: floor }));
+    rule(a === b, 'an EXEC increments both counters of a pair', () => answer);
+    rule(a > floor, 'a value that a member returned was committed', () => ({
+      answer,
+      shown: floor,
+    }));
     this.#shown = Math.max(this.#shown, a);
     this.raised++;
   }
@@ -92,8 +95,8 @@ export class Readers extends SideClients {
 
   #read(reply: readonly Reply[], last: number): number {
     const [a, b] = reply.map((item) => Number(item ?? 0));
-    rule(a === b, 'a member shows units whole', () => reply);
-    rule(a >= last, 'reads of a member do not go back', () => ({ reply, last }));
+    rule(a === b, 'a member never exposes part of an execution unit', () => reply);
+    rule(a >= last, 'reads from one member are monotonic', () => ({ reply, last }));
     this.#shown = Math.max(this.#shown, a);
     this.reads++;
     return a;

@@ -81,7 +81,7 @@ export abstract class SideClients {
     };
     ask();
     const done = world.runUntilDone(() => answer !== null, maxMs);
-    rule(done, 'a mended shard answers', () => commands);
+    rule(done, 'a repaired shard replies', () => commands);
     return answer ?? [];
   }
 }

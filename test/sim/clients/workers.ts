@@ -90,7 +90,7 @@ export class Workers extends SideClients {
   }
 
   #handedOut(worker: number, job: string): void {
-    rule(!this.handedOut.has(job), 'no job is handed out twice', () => job);
+    rule(!this.handedOut.has(job), 'no job is delivered twice', () => job);
     this.handedOut.add(job);
     this.#served.add(worker);
   }
@@ -100,7 +100,7 @@ export class Workers extends SideClients {
     const { world } = this.shard;
     this.#served.clear();
     const served = world.runUntilDone(() => this.#served.size === WORKERS, maxMs);
-    rule(served, 'who waits for a key is served or sent away', () => [...this.#served]);
+    rule(served, 'a blocked client is served or disconnected', () => [...this.#served]);
     this.running = false;
     world.runUntil(world.nowMs + 600);
     const lists = this.askPrimary(
@@ -117,11 +117,11 @@ export class Workers extends SideClients {
     const [waiting, done] = lists.map((list) => (Array.isArray(list) ? list.map(String) : []));
     const all = new Set([...waiting, ...done]);
     const twice = all.size < waiting.length + done.length;
-    rule(!twice, 'a job that was moved is in one place', () => [waiting, done]);
+    rule(!twice, 'a moved job is in only one list', () => [waiting, done]);
     const lost = [...this.added].filter((job) => !all.has(job));
     rule(lost.length === 0, 'no job that was added is lost', () => lost);
     const kept = new Set(done);
     const back = [...this.handedOut].filter((job) => !kept.has(job));
-    rule(back.length === 0, 'what was handed out stays so', () => back);
+    rule(back.length === 0, 'a delivered job stays delivered', () => back);
   }
 }

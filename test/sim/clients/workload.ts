@@ -469,10 +469,7 @@ function answersOf(pending: Pending, replies: readonly Reply[]): readonly Answer
     return [answerOf(pending.commands[0], last)];
   }
   if (last === null) return [];
-  rule(Array.isArray(last), 'what runs as one answers with an array', () => [
-    pending.sent,
-    replies,
-  ]);
+  rule(Array.isArray(last), 'an atomic unit replies with an array', () => [pending.sent, replies]);
   // EXPECT exists only in the model, and was not sent.
   const asked = pending.commands.filter(([name]) => name !== 'EXPECT');
   const expected = pending.commands.slice(asked.length).map(() => 'OK');

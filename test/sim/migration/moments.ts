@@ -9,7 +9,7 @@ import type { SimMember } from '../parts/member.ts';
 import type { SimShard } from '../parts/shard.ts';
 
 /** The target's acknowledgment of data, and all frames of a migration's final phase. */
-export const MOMENTS = ['taken', 'prepare', 'prepared', 'verdict', 'ended'] as const;
+export const MOMENTS = ['taken', 'prepare', 'prepared', 'decision', 'ended'] as const;
 
 const ARMED_MS = 1500;
 

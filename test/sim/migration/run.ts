@@ -168,7 +168,7 @@ class MigrationRun {
       if (random.chance(0.5) && !isCalm) this.#disturb();
       if (owners.faults.length + crew.faults.length > 0) return [...owners.faults, ...crew.faults];
     }
-    this.#mend();
+    this.#heal();
     const settled = cluster.world.runUntilDone(() => isSettled(cluster), 30_000);
     if (!settled) return [`not settled: ${describeState(cluster)}`];
     crew.end();
@@ -273,8 +273,8 @@ class MigrationRun {
       return;
     }
     this.moments.arm(one(random, MOMENTS), (from, to) => {
-      const whom = random.chance(0.5) ? from : to;
-      this.#strike(kind, whom.shard, whom.node);
+      const victim = random.chance(0.5) ? from : to;
+      this.#strike(kind, victim.shard, victim.node);
     });
   }
 
@@ -325,7 +325,7 @@ class MigrationRun {
     }
   }
 
-  #mend(): void {
+  #heal(): void {
     const { network, shards } = this.cluster;
     this.cluster.lateChance = 0;
     this.moments.disarm();
@@ -359,7 +359,14 @@ export function runMigrationSeed(
   }
   const { events, nowMs } = run.cluster.world;
   const { acknowledged } = run.crew;
-  const nothing = { elections: 0, tainted: 0, replicaReads: 0, told: 0, messages: 0, jobs: 0 };
+  const nothing = {
+    elections: 0,
+    tainted: 0,
+    replicaReads: 0,
+    invalidations: 0,
+    messages: 0,
+    jobs: 0,
+  };
   return {
     seed,
     failure,
@@ -386,21 +393,21 @@ function crash(shard: SimShard, node: SimMember, power: boolean): void {
 /** Returns true if no migration is requested, running or waiting for its decision to be confirmed. */
 function isSettled({ shards }: SimCluster): boolean {
   return shards.every(({ primary }) => {
-    const moves = primary?.member?.slotMigration;
-    if (moves === undefined) return false;
-    const { moving, slotsToGo } = moves.status();
+    const migrations = primary?.member?.slotMigration;
+    if (migrations === undefined) return false;
+    const { moving, slotsToGo } = migrations.status();
     if (moving !== null || slotsToGo > 0) return false;
-    return moves.ledger.leaving.size === 0 && moves.ledger.coming.size === 0;
+    return migrations.ledger.leaving.size === 0 && migrations.ledger.coming.size === 0;
   });
 }
 
 function describeState({ shards }: SimCluster): string {
   return JSON.stringify(
     shards.map(({ name, primary }) => {
-      const moves = primary?.member?.slotMigration;
-      const { leaving, coming } = moves?.ledger ?? {};
+      const migrations = primary?.member?.slotMigration;
+      const { leaving, coming } = migrations?.ledger ?? {};
       const ways = [...(leaving?.values() ?? []), ...(coming?.values() ?? [])];
-      return [name, primary?.name, moves?.status(), ways];
+      return [name, primary?.name, migrations?.status(), ways];
     }),
   );
 }

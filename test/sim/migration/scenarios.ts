@@ -84,7 +84,7 @@ export function notifyDeposedPrimary(
   if (world.runUntilDone(hasAnother, TIMEOUT_MS)) {
     world.runUntil(world.nowMs + 50);
     moments.arm('prepared', (from, to) => network.cut(to.node.id, from.node.id));
-    moments.arm('verdict', ({ node }) => source.crash(node, false));
+    moments.arm('decision', ({ node }) => source.crash(node, false));
     const [[slot] = [0]] = first.member?.ownership.spans ?? [];
     const goal = [{ shard: target.name, slots: [[slot, slot + 99]] as const }];
     first.member?.slotMigration.migrations.setGoal(goal);
@@ -130,7 +130,7 @@ export function offerAgain(
   const source = shards.find((shard) => owns(shard, slot));
   if (source === undefined) return;
   const [target] = shards.filter((shard) => shard !== source);
-  moments.lose('verdict');
+  moments.lose('decision');
   moments.arm('prepare', ({ node }) => {
     source.crash(node, false);
     source.start(node);

@@ -48,13 +48,13 @@ export class Operator {
   }
 
   /** Returns true if every membership that any member may use keeps a majority without this member's disk. */
-  mayLose(place: SimMember): boolean {
-    if (place.lost || place.retired) return false;
-    const gone = new Set([place.id]);
+  mayLose(node: SimMember): boolean {
+    if (node.lost || node.retired) return false;
+    const gone = new Set([node.id]);
     for (const { id, lost, damaged } of this.#shard.members) if (lost || damaged) gone.add(id);
     for (const { voters, learners } of this.#shard.memberships()) {
       // A learner may be promoted before its loss is detected.
-      const all = learners.includes(place.id) ? [...voters, place.id] : voters;
+      const all = learners.includes(node.id) ? [...voters, node.id] : voters;
       const left = all.filter((id) => !gone.has(id)).length;
       if (left < majorityOf(all.length)) return false;
     }
@@ -72,11 +72,11 @@ export class Operator {
   }
 
   /** Plans the removal of a member. */
-  shrink(place: SimMember): boolean {
-    if (this.#leaving !== null || place.lost || !this.idle) return false;
-    const others = this.members.filter((other) => other !== place);
+  shrink(node: SimMember): boolean {
+    if (this.#leaving !== null || node.lost || !this.idle) return false;
+    const others = this.members.filter((other) => other !== node);
     if (others.length < 3 || !others.some(({ kind }) => kind === 'data')) return false;
-    this.#leaving = place;
+    this.#leaving = node;
     return true;
   }
 
@@ -84,24 +84,24 @@ export class Operator {
   step(): void {
     const leader = this.#leader();
     if (leader === null) return;
-    for (const place of this.#withLostLog()) this.#giveUp(place, 'was set back, and goes');
+    for (const node of this.#withLostLog()) this.#giveUp(node, 'lost log entries and is replaced');
     // Do not admit a member with a damaged disk. Together with the lost members, it could cost the majority.
-    for (const place of [this.#joining, ...this.#replacements.values()]) {
-      if (place?.damaged === true && !this.#votes(place))
-        this.#giveUp(place, 'is damaged, and goes');
+    for (const node of [this.#joining, ...this.#replacements.values()]) {
+      if (node?.damaged === true && !this.#votes(node))
+        this.#giveUp(node, 'is damaged and is replaced');
     }
-    for (const place of this.members) if (place.lost) this.#replace(leader, place);
+    for (const node of this.members) if (node.lost) this.#replace(leader, node);
     if (this.#joining !== null && this.#admit(leader, this.#joining)) this.#joining = null;
     const leaving = this.#leaving;
     if (leaving !== null && !leaving.lost && this.#dismiss(leader, leaving)) this.#leaving = null;
     if (leaving?.lost === true) this.#leaving = null;
   }
 
-  #giveUp(place: SimMember, why: string): void {
-    if (place.lost) return;
-    place.lost = true;
-    this.#shard.observer.note(place, why);
-    this.#shard.crash(place);
+  #giveUp(node: SimMember, why: string): void {
+    if (node.lost) return;
+    node.lost = true;
+    this.#shard.observer.note(node, why);
+    this.#shard.crash(node);
   }
 
   #votes({ id }: SimMember): boolean {
@@ -117,56 +117,56 @@ export class Operator {
       for (const [old, by] of this.#replacements) if (by === lost) this.#replacements.delete(old);
       return;
     }
-    let place = this.#replacements.get(lost);
-    if (place?.lost === true) return;
-    if (place === undefined) {
-      place = this.#shard.add(lost.kind);
-      this.#replacements.set(lost, place);
-      this.#shard.start(place);
+    let node = this.#replacements.get(lost);
+    if (node?.lost === true) return;
+    if (node === undefined) {
+      node = this.#shard.add(lost.kind);
+      this.#replacements.set(lost, node);
+      this.#shard.start(node);
     }
-    if (this.#admit(leader, place) && this.#dismiss(leader, lost)) this.#replacements.delete(lost);
+    if (this.#admit(leader, node) && this.#dismiss(leader, lost)) this.#replacements.delete(lost);
   }
 
   /** Takes the next step to add a member. Returns true once it is a committed voter. */
-  #admit(leader: SimMember, place: SimMember): boolean {
+  #admit(leader: SimMember, node: SimMember): boolean {
     const { raft } = leader.member ?? { raft: null };
     if (raft === null) return false;
     const { voters, learners } = raft.membership;
-    if (voters.includes(place.id)) return raft.configIndex <= raft.commitIndex;
-    const kind = learners.includes(place.id) ? 'promote' : 'add-learner';
-    this.#propose(leader, { kind, id: place.id });
+    if (voters.includes(node.id)) return raft.configIndex <= raft.commitIndex;
+    const kind = learners.includes(node.id) ? 'promote' : 'add-learner';
+    this.#propose(leader, { kind, id: node.id });
     return false;
   }
 
   /** Takes the next step to remove a member. Returns true once it is removed. */
-  #dismiss(leader: SimMember, place: SimMember): boolean {
+  #dismiss(leader: SimMember, node: SimMember): boolean {
     const { raft } = leader.member ?? { raft: null };
     if (raft === null) return false;
     const { voters, learners } = raft.membership;
-    if (!voters.includes(place.id) && !learners.includes(place.id)) {
-      if (raft.configIndex > raft.commitIndex || this.#isKnown(place)) return false;
-      this.#retire(place);
+    if (!voters.includes(node.id) && !learners.includes(node.id)) {
+      if (raft.configIndex > raft.commitIndex || this.#isKnown(node)) return false;
+      this.#retire(node);
       return true;
     }
-    if (leader === place) this.#switchover(leader);
-    else this.#propose(leader, { kind: 'remove', id: place.id });
+    if (leader === node) this.#switchover(leader);
+    else this.#propose(leader, { kind: 'remove', id: node.id });
     return false;
   }
 
   /** Returns true if another member still has this one in its membership. */
-  #isKnown(place: SimMember): boolean {
-    const { id } = place;
+  #isKnown(node: SimMember): boolean {
+    const { id } = node;
     return this.#shard
-      .memberships(place)
+      .memberships(node)
       .some(({ voters, learners }) => voters.includes(id) || learners.includes(id));
   }
 
   /** Retires a member. It keeps running briefly, like a pod that is being deleted. */
-  #retire(place: SimMember): void {
-    place.retired = true;
+  #retire(node: SimMember): void {
+    node.retired = true;
     const { world } = this.#shard;
     world.after(world.between(0, 400), () => {
-      if (place.member !== null) this.#shard.crash(place, false);
+      if (node.member !== null) this.#shard.crash(node, false);
     });
   }
 
@@ -194,9 +194,9 @@ export class Operator {
   #leader(): SimMember | null {
     const { nowMs } = this.#shard.world;
     let newest: SimMember | null = null;
-    for (const place of this.#shard.members) {
-      if (place.pausedUntilMs > nowMs || place.member?.raft.ownTermCommitted !== true) continue;
-      if (place.member.raft.term > (newest?.member?.raft.term ?? 0)) newest = place;
+    for (const node of this.#shard.members) {
+      if (node.pausedUntilMs > nowMs || node.member?.raft.ownTermCommitted !== true) continue;
+      if (node.member.raft.term > (newest?.member?.raft.term ?? 0)) newest = node;
     }
     return newest;
   }

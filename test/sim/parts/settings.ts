@@ -27,7 +27,7 @@ export const SESSION_LIMITS: SessionLimits = {
   unauthenticatedQueryBufferBytes: 1 << 20,
   pendingReplyBytes: 1 << 20,
   pushes: PUSH_LIMITS,
-  mostUnreadBytes: Number.POSITIVE_INFINITY,
+  maxUnreadBytes: Number.POSITIVE_INFINITY,
   subscriptionBytes: 1 << 20,
 };
 

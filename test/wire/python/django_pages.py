@@ -8,7 +8,7 @@ import time
 
 import django
 from django.conf import settings
-from ending import ending, say_verdict
+from ending import ending, print_result
 
 settings.configure(
     CACHES={
@@ -55,4 +55,4 @@ lost = [
 ]
 assert cache.get("visits") >= len(sessions)
 assert cache.delete_pattern("page-*") >= len(sessions)
-say_verdict(lost, [])
+print_result(lost, [])

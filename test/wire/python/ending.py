@@ -15,6 +15,6 @@ def listen() -> None:
 Thread(target=listen, daemon=True).start()
 
 
-def say_verdict(lost: list, twice: list) -> None:
+def print_result(lost: list, twice: list) -> None:
     """Prints the result, which must be the last line of output."""
     print(json.dumps({"lost": lost, "twice": twice}), flush=True)

@@ -9,7 +9,7 @@ import time
 from collections import Counter
 from itertools import count
 
-from ending import ending, say_verdict
+from ending import ending, print_result
 from kombu.exceptions import OperationalError
 from redis import Redis
 from redis.exceptions import ConnectionError, TimeoutError
@@ -17,7 +17,7 @@ from rq import Queue
 from shipping import SHIPPED_FILE
 from shop_tasks import ship
 
-MOST_OPEN = 10
+MAX_OPEN = 10
 #: The remaining orders count as lost if no order is shipped for this many seconds.
 PATIENCE_S = 20
 
@@ -58,7 +58,7 @@ def poll() -> bool:
 
 shipped_at = time.monotonic()
 while not ending.is_set() or (open_orders and time.monotonic() - shipped_at < PATIENCE_S):
-    if not ending.is_set() and len(open_orders) < MOST_OPEN:
+    if not ending.is_set() and len(open_orders) < MAX_OPEN:
         take_next()
     if poll() or not ending.is_set():
         shipped_at = time.monotonic()
@@ -66,4 +66,4 @@ while not ending.is_set() or (open_orders and time.monotonic() - shipped_at < PA
 with open(SHIPPED_FILE, encoding="utf-8") as shipped:
     times = Counter(shipped.read().split())
 lost = [f"{order} was shipped, its result is lost" if str(order) in times else order for order in open_orders]
-say_verdict(lost, [order for order, number in times.items() if number > 1])
+print_result(lost, [order for order, number in times.items() if number > 1])

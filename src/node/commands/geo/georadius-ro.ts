@@ -5,7 +5,7 @@ import { search } from './search.ts';
 import { GEORADIUS_COUNT_ARGUMENT, ORDER_ARGUMENT, WITH_ARGUMENTS } from './search-arguments.ts';
 
 function run(context: CommandContext): void {
-  search(context, { center: 'place', sourceAt: 1 });
+  search(context, { center: 'coordinates', sourceAt: 1 });
 }
 
 export const georadiusRo: CommandSpec = {

@@ -11,7 +11,7 @@ import {
 } from './search-arguments.ts';
 
 function run(context: CommandContext): void {
-  search(context, { center: 'place', sourceAt: 1, mayStore: true });
+  search(context, { center: 'coordinates', sourceAt: 1, mayStore: true });
 }
 
 export const georadius: CommandSpec = {

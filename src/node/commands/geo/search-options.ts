@@ -12,7 +12,7 @@ export interface SearchForm {
    * How the center is given: as a position or a member after the key, followed by a radius, or entirely through
    * options.
    */
-  readonly center: 'place' | 'member' | 'options';
+  readonly center: 'coordinates' | 'member' | 'options';
   /** The argument index of the key to search. */
   readonly sourceAt: 1 | 2;
   /** The command accepts `STORE key` and `STOREDIST key`. */
@@ -42,7 +42,7 @@ export class SearchOptions {
   /** The argument index of the destination key, or 0 if there is none. */
   storeAt = 0;
   storesDistance = false;
-  #centerKind: 'member' | 'place' | null = null;
+  #centerKind: 'member' | 'coordinates' | null = null;
   #hasShape: 'circle' | 'box' | null = null;
 
   /**
@@ -89,7 +89,7 @@ export class SearchOptions {
     keyExists: boolean,
   ): number {
     if (center === 'options') return sourceAt + 1;
-    if (center === 'place') {
+    if (center === 'coordinates') {
       if (!readPosition(context, 2, this.shape)) return -1;
       return this.#readRadius(context, 4) ? 6 : -1;
     }
@@ -143,12 +143,12 @@ export class SearchOptions {
   #readSearchOption(context: CommandContext, i: number, keyExists: boolean): number {
     const { args, reply } = context;
     const left = args.count - i - 1;
-    if (args.equalsIgnoreCase(i, 'FROMMEMBER') && left >= 1 && this.#centerKind !== 'place') {
+    if (args.equalsIgnoreCase(i, 'FROMMEMBER') && left >= 1 && this.#centerKind !== 'coordinates') {
       this.#centerKind = 'member';
       return !keyExists || this.#goToMember(context, i + 1) ? i + 2 : -1;
     }
     if (args.equalsIgnoreCase(i, 'FROMLONLAT') && left >= 2 && this.#centerKind !== 'member') {
-      this.#centerKind = 'place';
+      this.#centerKind = 'coordinates';
       return readPosition(context, i + 1, this.shape) ? i + 3 : -1;
     }
     if (args.equalsIgnoreCase(i, 'BYRADIUS') && left >= 2 && this.#hasShape !== 'box') {

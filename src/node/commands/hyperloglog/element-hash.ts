@@ -36,9 +36,9 @@ export function hashElement(bytes: Uint8Array, start: number, end: number): void
   }
   if (whole < end) {
     for (let at = whole; at < end; at++) {
-      const place = at - whole;
-      if (place < 4) low ^= bytes[at] << (8 * place);
-      else high ^= bytes[at] << (8 * (place - 4));
+      const position = at - whole;
+      if (position < 4) low ^= bytes[at] << (8 * position);
+      else high ^= bytes[at] << (8 * (position - 4));
     }
     high = timesHigh(high, low);
     low = Math.imul(low, M_LOW);
@@ -46,10 +46,10 @@ export function hashElement(bytes: Uint8Array, start: number, end: number): void
   low ^= high >>> 15;
   high = timesHigh(high, low);
   low = Math.imul(low, M_LOW);
-  place(high, low ^ (high >>> 15));
+  locate(high, low ^ (high >>> 15));
 }
 
-function place(high: number, low: number): void {
+function locate(high: number, low: number): void {
   const next = (low >>> REGISTER_BITS) | (high << (32 - REGISTER_BITS));
   // A sentinel bit above the hash limits the run length.
   const rest = (high >>> REGISTER_BITS) | (1 << (32 - REGISTER_BITS));

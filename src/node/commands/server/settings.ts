@@ -33,7 +33,7 @@ const PERCENTILES = 'latency-tracking-info-percentiles';
 /** The minimum and maximum of a number or size, as in Redis. */
 type Bounds = readonly [least: number, most: number | bigint];
 const INT: Bounds = [0, 2_147_483_647];
-const MOST = 9_223_372_036_854_775_807n;
+const MAX_INT64 = 9_223_372_036_854_775_807n;
 
 /** Each setting's kind, default and bounds. Omitted bounds are 0 and the maximum 64-bit integer. */
 const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
@@ -50,7 +50,7 @@ const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
     'output-buffers',
     'normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60',
   ],
-  'client-query-buffer-limit': ['bytes', '1073741824', [1_048_576, MOST]],
+  'client-query-buffer-limit': ['bytes', '1073741824', [1_048_576, MAX_INT64]],
   'cluster-allow-pubsubshard-when-down': ['switch', 'yes'],
   'cluster-allow-reads-when-down': ['switch', 'no'],
   'cluster-enabled': ['switch', 'yes'],
@@ -87,7 +87,7 @@ const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
   'min-replicas-to-write': ['number', '0', INT],
   'notify-keyspace-events': ['events', ''],
   port: ['number', '6379', [0, 65_535]],
-  'proto-max-bulk-len': ['bytes', '536870912', [1_048_576, MOST]],
+  'proto-max-bulk-len': ['bytes', '536870912', [1_048_576, MAX_INT64]],
   rdbcompression: ['switch', 'yes'],
   'rdb-key-save-delay': ['number', '0'],
   'repl-timeout': ['number', '60', [1, 2_147_483_647]],
@@ -99,7 +99,7 @@ const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
   'set-max-intset-entries': ['number', '512'],
   'set-max-listpack-entries': ['number', '128'],
   'set-max-listpack-value': ['number', '64'],
-  'slowlog-log-slower-than': ['number', '10000', [-1, MOST]],
+  'slowlog-log-slower-than': ['number', '10000', [-1, MAX_INT64]],
   'slowlog-max-len': ['number', '128'],
   'stop-writes-on-bgsave-error': ['switch', 'yes'],
   'stream-node-max-bytes': ['bytes', '4096'],
@@ -280,7 +280,7 @@ function bytesRule(value: string, bounds?: Bounds): string | null {
     : boundsRule(BigInt(bytes), bounds);
 }
 
-function boundsRule(value: bigint, [least, most]: Bounds = [0, MOST]): string | null {
+function boundsRule(value: bigint, [least, most]: Bounds = [0, MAX_INT64]): string | null {
   if (value >= least && value <= most) return null;
   return `argument must be between ${least} and ${most} inclusive`;
 }

@@ -33,12 +33,12 @@ test('intersection, union and difference match a reference model', () => {
       SDIFF: [...first].filter((member) => !isIn(others, member)),
     };
     for (const [name, members] of Object.entries(right)) {
-      const told = { seed, name };
-      const wanted = { ...told, members: members.sort() };
-      expect({ ...told, members: items(engine.call(name, ...keys)).sort() }).toEqual(wanted);
+      const label = { seed, name };
+      const wanted = { ...label, members: members.sort() };
+      expect({ ...label, members: items(engine.call(name, ...keys)).sort() }).toEqual(wanted);
       const stored = engine.call(`${name}STORE`, '{s}to', ...keys);
-      expect({ ...told, stored }).toEqual({ ...told, stored: `:${members.length}\r\n` });
-      expect({ ...told, members: items(engine.call('SMEMBERS', '{s}to')).sort() }).toEqual(wanted);
+      expect({ ...label, stored }).toEqual({ ...label, stored: `:${members.length}\r\n` });
+      expect({ ...label, members: items(engine.call('SMEMBERS', '{s}to')).sort() }).toEqual(wanted);
     }
     const count = `${keys.length}`;
     const shared = right.SINTER.length;

@@ -345,14 +345,14 @@ export class ScoreTree {
   }
 
   /**
-   * Frees up to about `mostLeaves` leaves from the right end and returns the number freed. The caller frees the
+   * Frees up to about `maxLeaves` leaves from the right end and returns the number freed. The caller frees the
    * entries. The remaining tree can only be freed further. It is completely freed when word 4 of the root is 0.
    */
-  freeSlice(root: number, mostLeaves: number): number {
+  freeSlice(root: number, maxLeaves: number): number {
     const nodes = this.#nodes;
     const height = this.#treePath.height(root);
     let freed = 0;
-    while (freed < mostLeaves && this.#treePath.top(root) !== 0) {
+    while (freed < maxLeaves && this.#treePath.top(root) !== 0) {
       let node = this.#treePath.top(root);
       let level = 0;
       for (; nodes.isInner(node); level++) {

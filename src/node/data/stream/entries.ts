@@ -243,14 +243,14 @@ export class StreamEntries {
     maxLength: number,
     minId: StreamId | null,
     exactly: boolean,
-    mostDeleted: number,
+    maxDeleted: number,
   ): number {
     const chain = this.#chain;
     let count = 0;
     for (let node = chain.first(anchor); node !== 0; node = chain.next(node)) {
       const here = chain.word(node, COUNT);
       if (minId === null && length - count <= maxLength) break;
-      if (mostDeleted > 0 && count + here > mostDeleted) break;
+      if (maxDeleted > 0 && count + here > maxDeleted) break;
       let goes = length - count - here >= maxLength;
       if (minId !== null) {
         this.#readHead(node, chain.word(node, LAST_AT));
@@ -546,8 +546,8 @@ export class StreamEntries {
     const chain = this.#chain;
     const most = nodeEntries > 0 ? Math.min(nodeEntries, MAX_NODE_ENTRIES) : MAX_NODE_ENTRIES;
     if (chain.word(node, ADDED_COUNT) >= most) return true;
-    const mostBytes = nodeBytes > 0 ? Math.min(nodeBytes, MAX_NODE_BYTES) : MAX_NODE_BYTES;
-    return chain.word(node, LISTPACK_BYTES) + this.#content.rawBytes >= mostBytes;
+    const maxBytes = nodeBytes > 0 ? Math.min(nodeBytes, MAX_NODE_BYTES) : MAX_NODE_BYTES;
+    return chain.word(node, LISTPACK_BYTES) + this.#content.rawBytes >= maxBytes;
   }
 
   /** Releases the spare capacity of a node that will get no more appends. */

@@ -237,8 +237,8 @@ export class IdChain {
   }
 
   /** Moves nodes out of sparse slabs, starting at index `position`. Returns the next index, or 0 at the end. */
-  compactSlice(anchor: number, position: number, mostElements: number): number {
-    const stop = position + Math.max(1, Math.ceil(mostElements / NODE_COST));
+  compactSlice(anchor: number, position: number, maxElements: number): number {
+    const stop = position + Math.max(1, Math.ceil(maxElements / NODE_COST));
     let at = position;
     let node = this.#nodeAt(anchor, position);
     while (node !== 0 && at < stop) {

@@ -77,10 +77,10 @@ export function heartbeatDueMs(core: Core, leadership: Leadership): number {
 
 function isQuiescent({ log, nowMs, options }: Core, { followers, lease }: Leadership): boolean {
   if (log.commitIndex < log.lastIndex || !lease.valid(nowMs)) return false;
-  const heardSinceMs = nowMs - THREAD_HEARTBEAT_SILENCE * options.electionTimeoutMs;
+  const silenceCutoffMs = nowMs - THREAD_HEARTBEAT_SILENCE * options.electionTimeoutMs;
   for (const { match, sentCommit, threadHeartbeatSentMs, readersUntilMs } of followers) {
     if (match < log.lastIndex || sentCommit < log.commitIndex) return false;
-    if (threadHeartbeatSentMs < heardSinceMs || readersUntilMs > nowMs) return false;
+    if (threadHeartbeatSentMs < silenceCutoffMs || readersUntilMs > nowMs) return false;
   }
   return true;
 }

@@ -26,33 +26,33 @@ export class SimulatedHeartbeatThread implements VotePort {
   readonly #localMs: () => number;
   readonly #send: (message: ThreadHeartbeatMessage) => void;
   readonly #promiseMs: number;
-  readonly #hear: () => void;
+  readonly #poll: () => void;
   // Shared memory written by the command thread.
   #term = 0;
   #leads = false;
   #turnMs = 0;
   // Shared memory written by the heartbeat thread.
   #promisedUntilMs = -Infinity;
-  #heard = { term: 0, atMs: -Infinity };
+  #lastReceived = { term: 0, atMs: -Infinity };
   #acks = new Map<string, { term: number; sentMs: number }>();
   /** Received heartbeats. `begunMs` is set once the promise has been stored. */
   readonly #inbox: { readonly message: ThreadHeartbeatMessage; begunMs: number | null }[] = [];
 
-  /** @param hear called at points where a heartbeat may arrive. */
+  /** @param poll called at points where a heartbeat may arrive. */
   constructor(
     id: string,
     promiseMs: number,
     random: Prng,
     localMs: () => number,
     send: (message: ThreadHeartbeatMessage) => void,
-    hear: () => void,
+    poll: () => void,
   ) {
     this.#id = id;
     this.#promiseMs = promiseMs;
     this.#random = random;
     this.#localMs = localMs;
     this.#send = send;
-    this.#hear = hear;
+    this.#poll = poll;
   }
 
   /** Publishes the term and role after the command thread has run. */
@@ -64,7 +64,7 @@ export class SimulatedHeartbeatThread implements VotePort {
 
   /** Passes the heartbeat thread's results to the Raft core. */
   reportTo(raft: Raft, nowMs: number): void {
-    raft.threadHeartbeatReceived(this.#heard.term, this.#heard.atMs, nowMs);
+    raft.threadHeartbeatReceived(this.#lastReceived.term, this.#lastReceived.atMs, nowMs);
     for (const [id, { term, sentMs }] of this.#acks) {
       if (term === raft.term) raft.threadHeartbeatAcked(id, sentMs, nowMs);
     }
@@ -120,12 +120,12 @@ export class SimulatedHeartbeatThread implements VotePort {
     }
     this.#inbox.splice(at, 1);
     if (item.begunMs === null || term !== this.#term) return;
-    this.#heard = { term, atMs: item.begunMs };
+    this.#lastReceived = { term, atMs: item.begunMs };
     this.#send({ answer: true, from: this.#id, to: from, term, sentMs });
   }
 
   #meanwhile(): void {
-    if (this.#random.chance(0.3)) this.#hear();
+    if (this.#random.chance(0.3)) this.#poll();
     for (let steps = this.#random.below(4); steps > 0; steps--) this.work();
   }
 }

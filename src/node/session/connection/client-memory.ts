@@ -35,9 +35,9 @@ const FIXED_SHARE = 1.4;
 /** The part of the budget that buffers may always take. */
 const BUFFER_SHARE = 1 / 4;
 /** The part that buffers may take: two of the largest values. */
-const MOST_BUFFER_SHARE = 4 / 5;
+const MAX_BUFFER_SHARE = 4 / 5;
 /** Buffers may take this much however little memory is free. */
-const LEAST_BUFFER_BYTES = 8 * KIB * KIB;
+const MIN_BUFFER_BYTES = 8 * KIB * KIB;
 /** With less free memory than this, only a few connections are accepted. */
 const CONNECTION_RESERVE_BYTES = 16 * KIB * KIB;
 /** Free memory is measured again after buffers have grown by this much, because one tick can serve all connections. */
@@ -192,13 +192,13 @@ export class ClientMemory {
 
   /** The size of the largest reply that fits in the free memory now. */
   get affordableReplyBytes(): number {
-    return Math.max(LEAST_BUFFER_BYTES, Math.floor(this.freeBytes / REPLY_COPIES));
+    return Math.max(MIN_BUFFER_BYTES, Math.floor(this.freeBytes / REPLY_COPIES));
   }
 
   /** Do more connections with these fixed costs fit? */
   hasCapacityFor(bytes: number): boolean {
     const { clientBytes, unusedBytes, sharedBytes } = this.#limits();
-    const isOneOfMany = this.#fixedBytes + bytes > LEAST_BUFFER_BYTES;
+    const isOneOfMany = this.#fixedBytes + bytes > MIN_BUFFER_BYTES;
     if (isOneOfMany && this.freeBytes - bytes < CONNECTION_RESERVE_BYTES) return false;
     const freeSpace = clientBytes * FIXED_SHARE + unusedBytes * BORROWED_SHARE;
     return this.#fixedBytes + sharedBytes + bytes <= freeSpace;
@@ -217,7 +217,7 @@ export class ClientMemory {
       clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes * BORROWED_SHARE - fixedBytes;
     this.#bufferLimitBytes = Math.max(
       clientBytes * BUFFER_SHARE,
-      Math.min(leftBytes, clientBytes * MOST_BUFFER_SHARE + unusedBytes * BORROWED_BUFFER_SHARE),
+      Math.min(leftBytes, clientBytes * MAX_BUFFER_SHARE + unusedBytes * BORROWED_BUFFER_SHARE),
     );
     this.#bufferLimitBytes = Math.min(this.#bufferLimitBytes, this.#affordableBytes(replyBytes));
     this.#replyBytes = replyBytes;
@@ -239,7 +239,7 @@ export class ClientMemory {
     if (this.#bufferBytes - this.#evictedBytes > this.#bufferLimitBytes) this.#evictLargest();
   }
 
-  /** Lets waiting connections continue for as long as there is room. */
+  /** Lets waiting connections continue for as long as memory is available. */
   resumeWaiting(): void {
     if (this.waiting.size === 0) return;
     for (const share of this.waiting) {
@@ -301,7 +301,7 @@ export class ClientMemory {
       0,
     );
     const forLargest = Math.min(largest, Math.max(0, freeBytes + largest) / REQUEST_COPIES);
-    return Math.max(withReserve, LEAST_BUFFER_BYTES + forLargest);
+    return Math.max(withReserve, MIN_BUFFER_BYTES + forLargest);
   }
 
   #unlist(share: MemoryShare): void {

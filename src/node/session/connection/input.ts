@@ -7,7 +7,7 @@ import type { ClientConnection } from './connection.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 
 /** A waiting connection's socket is paused when more than this is buffered. */
-const MOST_WAITING_BYTES = 64 * 1024;
+const MAX_WAITING_BYTES = 64 * 1024;
 
 export class Input {
   readonly decoder = new RequestDecoder();
@@ -32,7 +32,7 @@ export class Input {
 
   /** Stops consuming requests, but keeps reading while little is buffered, so that a disconnect is detected. */
   wait(): void {
-    if (this.decoder.heldBytes > MOST_WAITING_BYTES) {
+    if (this.decoder.heldBytes > MAX_WAITING_BYTES) {
       this.stop();
       return;
     }

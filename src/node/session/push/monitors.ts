@@ -86,10 +86,10 @@ function quote(
   bytes: Uint8Array,
   start: number,
   end: number,
-  mostBytes: number,
+  maxBytes: number,
 ): void {
   line.uint8(QUOTE);
-  for (let at = start; at < end && line.length <= mostBytes; at++) {
+  for (let at = start; at < end && line.length <= maxBytes; at++) {
     const byte = bytes[at];
     if (byte >= SPACE && byte <= LAST_PRINTABLE && byte !== QUOTE && byte !== BACKSLASH) {
       line.uint8(byte);

@@ -27,17 +27,17 @@ export class Publisher {
   readonly subscriptions = new Subscriptions<Listener>();
   readonly #pushes: Pushes;
   readonly #relay: Relay;
-  readonly #mostBytes: number;
+  readonly #maxBytes: number;
 
-  /** @param mostBytes the memory limit for all subscriptions. */
-  constructor(pushes: Pushes, relay: Relay, mostBytes: number) {
+  /** @param maxBytes the memory limit for all subscriptions. */
+  constructor(pushes: Pushes, relay: Relay, maxBytes: number) {
     this.#pushes = pushes;
     this.#relay = relay;
-    this.#mostBytes = mostBytes;
+    this.#maxBytes = maxBytes;
   }
 
   hasCapacity(count: number, nameBytes: number): boolean {
-    return this.subscriptions.bytes + Subscriptions.bytesOf(count, nameBytes) <= this.#mostBytes;
+    return this.subscriptions.bytes + Subscriptions.bytesOf(count, nameBytes) <= this.#maxBytes;
   }
 
   /**

@@ -236,9 +236,9 @@ export class FunctionTable implements FunctionsPort {
   }
 
   /** Compiles a library. Returns an error line on failure. */
-  #compile(library: Library, mostMs: number): Loaded | string {
+  #compile(library: Library, maxMs: number): Loaded | string {
     const engine = this.#engineOfNow();
-    this.#runner.scripts.limitLoading(mostMs);
+    this.#runner.scripts.limitLoading(maxMs);
     const { clock } = this.#host;
     const startMs = clock.monotonicMs();
     if (engine.load(codeOf(library.source))) {

@@ -18,7 +18,7 @@ type CacheHost = Pick<ShardState, 'limits' | 'lua'>;
 
 /** The limit on scripts cached only by EVAL (as in Redis 7.4), and the limit on all scripts. */
 const MAX_EVAL_SCRIPTS = 500;
-const MOST_SCRIPTS = 10_000;
+const MAX_SCRIPTS = 10_000;
 
 interface Script extends Shebang {
   readonly sha1: string;
@@ -124,7 +124,7 @@ export class ScriptCache implements ScriptsPort {
     this.#texts.remember(script.source, script);
     if (!isLoaded) this.#evalOnlyCount++;
     if (this.#evalOnlyCount > MAX_EVAL_SCRIPTS) this.#forgetOldest(true);
-    else if (this.#scripts.size > MOST_SCRIPTS) this.#forgetOldest(false);
+    else if (this.#scripts.size > MAX_SCRIPTS) this.#forgetOldest(false);
     this.textBytes += source.length;
     while (this.textBytes > this.#runner.scripts.limitBytes) this.#forgetOldest(false);
     return script;

@@ -63,8 +63,8 @@ interface CommandRunner {
 }
 
 /** An interpreter may use one eighth of `maxmemory`, clamped to these bounds. It does not count toward `maxmemory`. */
-const LEAST_LIMIT_BYTES = 8 * 1024 * 1024;
-const MOST_LIMIT_BYTES = 64 * 1024 * 1024;
+const MIN_LIMIT_BYTES = 8 * 1024 * 1024;
+const MAX_LIMIT_BYTES = 64 * 1024 * 1024;
 
 const NO_WRITES = 1 << SCRIPT_FLAGS.indexOf('no-writes');
 const ALLOW_OOM = 1 << SCRIPT_FLAGS.indexOf('allow-oom');
@@ -147,14 +147,14 @@ export class ScriptRunner implements LuaHost {
   constructor(host: ScriptHost, runner: CommandRunner) {
     this.#host = host;
     this.#runner = runner;
-    this.reply = new ReplyWriter(Math.min(MOST_LIMIT_BYTES, host.limits.replyBytes));
+    this.reply = new ReplyWriter(Math.min(MAX_LIMIT_BYTES, host.limits.replyBytes));
     this.#budget = new ScriptBudget(host);
   }
 
   /** The memory limit of an interpreter, in bytes. It depends on `maxmemory`. */
   get limitBytes(): number {
     const eighth = (this.#host.node.settings.maxmemoryBytes || Infinity) / 8;
-    return Math.floor(Math.max(LEAST_LIMIT_BYTES, Math.min(MOST_LIMIT_BYTES, eighth)));
+    return Math.floor(Math.max(MIN_LIMIT_BYTES, Math.min(MAX_LIMIT_BYTES, eighth)));
   }
 
   /** Creates an interpreter. Requires lua.wasm. */
@@ -443,8 +443,8 @@ export class ScriptRunner implements LuaHost {
   }
 
   /** Limits the compilation, or the loading of a library, that follows. */
-  limitLoading(mostMs: number): void {
-    this.#loadingEndsMs = this.#host.clock.monotonicMs() + mostMs;
+  limitLoading(maxMs: number): void {
+    this.#loadingEndsMs = this.#host.clock.monotonicMs() + maxMs;
   }
 
   check(): 'go-on' | 'kill' | 'pause' {

@@ -6,7 +6,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 const LF = 0x0a;
 const FLAGS = 'flags=';
 /** The maximum length of a shebang line. */
-const MOST_BYTES = 4096;
+const MAX_BYTES = 4096;
 
 export interface Shebang {
   /** Bits of {@link SCRIPT_FLAGS}; null if there is no shebang line. */
@@ -19,7 +19,7 @@ export interface Shebang {
 export function parseShebang(source: Uint8Array): Shebang | string {
   if (source[0] !== 0x23 || source[1] !== 0x21) return { flags: null, from: 0 };
   const from = source.indexOf(LF);
-  if (from < 0 || from > MOST_BYTES) return ERRORS.invalidShebang;
+  if (from < 0 || from > MAX_BYTES) return ERRORS.invalidShebang;
   const [engine, ...options] = latin1(source, 0, from)
     .split(/\s+/)
     .filter((word) => word !== '');

@@ -166,7 +166,7 @@ export class TestHost implements SessionHost, RunnerHost {
     unauthenticatedQueryBufferBytes: 1 << 16,
     pendingReplyBytes: 1 << 20,
     pushes: PUSH_LIMITS,
-    mostUnreadBytes: Number.POSITIVE_INFINITY,
+    maxUnreadBytes: Number.POSITIVE_INFINITY,
     subscriptionBytes: 1 << 20,
     scriptStallMs: 2500,
   };

@@ -48,7 +48,7 @@ export function applySettings(
     ...host.limits,
     pushes: { hardBytes, softBytes, softMs: softSeconds * 1000 },
     ...commandLimitsOf(budget),
-    mostUnreadBytes: settings.replyLimit.hardBytes || Number.POSITIVE_INFINITY,
+    maxUnreadBytes: settings.replyLimit.hardBytes || Number.POSITIVE_INFINITY,
   };
   clientTimeouts.limit = settings.replyLimit;
   clientTimeouts.timeoutMs = settings.number('timeout') * 1000;
@@ -61,7 +61,7 @@ export function updateMemoryLimits(host: SettingsHost): void {
   replies.maxBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
   const replyBytes = replies.maxBytes;
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
-  relays.mostBytes = Math.min(
+  relays.maxBytes = Math.min(
     budget.valueBytes / 2,
     Math.max(MIB, clientMemory.freeBytes / RELAY_COPIES),
   );

@@ -60,7 +60,7 @@ export class Proxying implements ForwardedClients {
   readonly #host: ProxyHost;
   readonly #ports: MemberPorts;
   /** How long a command waits for a primary. */
-  readonly #mostParkedMs: number;
+  readonly #maxParkedMs: number;
   readonly #attempts = new Map<Session, Attempt>();
   /** The connections that this member is proxying, with the memberId of the member that serves each. */
   readonly #outbound = new Map<UpstreamConnection, string>();
@@ -72,11 +72,11 @@ export class Proxying implements ForwardedClients {
   #leaderId = '';
   #leaderSinceMs = 0;
 
-  constructor(member: ProxyMember, host: ProxyHost, ports: MemberPorts, mostParkedMs: number) {
+  constructor(member: ProxyMember, host: ProxyHost, ports: MemberPorts, maxParkedMs: number) {
     this.#member = member;
     this.#host = host;
     this.#ports = ports;
-    this.#mostParkedMs = mostParkedMs;
+    this.#maxParkedMs = maxParkedMs;
   }
 
   /** The number of connections that this member is proxying. */
@@ -117,7 +117,7 @@ export class Proxying implements ForwardedClients {
       this.#attempts.set(session, attempt);
     }
     if (attempt.upstream !== null || nowMs < attempt.retryAtMs) return true;
-    if (nowMs - attempt.sinceMs > this.#mostParkedMs) {
+    if (nowMs - attempt.sinceMs > this.#maxParkedMs) {
       this.#attempts.delete(session);
       return false;
     }

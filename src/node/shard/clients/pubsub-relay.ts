@@ -17,13 +17,13 @@ const TO_SHARD = 2;
 const HEADER_BYTES = 5;
 
 /** The memory limit for messages that wait for a commit, on a member with enough memory. */
-const MOST_WAITING_BYTES = 64 * 1024 * 1024;
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 
 export class PubSubRelay {
   /** The number of messages dropped because this queue was full. */
   dropped = 0;
   /** The memory that waiting messages may take on this member. */
-  mostBytes = MOST_WAITING_BYTES;
+  maxBytes = MAX_WAITING_BYTES;
   readonly #pushes: Pushes;
   readonly #peers: Peers;
   readonly #waiting = new PushQueue();
@@ -37,7 +37,7 @@ export class PubSubRelay {
   relay(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): void {
     if (!this.#peers.hasRelayTargets) return;
     const bytes = channel.length + payload.length;
-    if (this.#waiting.ownBytes + bytes > Math.min(MOST_WAITING_BYTES, this.mostBytes)) {
+    if (this.#waiting.ownBytes + bytes > Math.min(MAX_WAITING_BYTES, this.maxBytes)) {
       this.dropped++;
       return;
     }

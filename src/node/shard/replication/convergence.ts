@@ -25,7 +25,7 @@ interface ConvergingMember
 /** How often a request for a checkpoint is repeated: it does not survive a failover or a lost frame. */
 const REQUEST_EVERY_MS = 5000;
 /** The most conflicts that are logged between two comparisons. The metric counts all. */
-const MOST_LOGGED = 100;
+const MAX_LOGGED = 100;
 const NO_PAYLOAD = new Uint8Array(0);
 
 export class Convergence {
@@ -59,7 +59,7 @@ export class Convergence {
     const index = this.#member.applier.appliedIndex + 1;
     this.conflicts++;
     this.#uncheckedIndex = index;
-    if (this.#logged++ >= MOST_LOGGED) return;
+    if (this.#logged++ >= MAX_LOGGED) return;
     this.#events.conflict(
       index,
       key?.subarray(clientNameStart(key, 0, key.length)) ?? null,

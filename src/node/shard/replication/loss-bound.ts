@@ -19,7 +19,7 @@ const BATCH_PART = 0.02;
  * A shorter interval is not used. Without client input only the tick closes a batch, which would be too late for a
  * small bound.
  */
-const LEAST_APART_MS = 10;
+const MIN_APART_MS = 10;
 /** A batch of this size closes immediately. A larger one would save almost nothing and would not fit the CPU cache. */
 const LARGE_BATCH_BYTES = 256 * 1024;
 
@@ -37,7 +37,7 @@ export class LossBound {
     this.#batches = batches;
     this.#boundMs = boundMs;
     const apartMs = boundMs * BATCH_PART;
-    this.#apartMs = apartMs < LEAST_APART_MS ? 0 : apartMs;
+    this.#apartMs = apartMs < MIN_APART_MS ? 0 : apartMs;
   }
 
   /** Whether the open batch, which has `openBytes`, should keep collecting effects. */

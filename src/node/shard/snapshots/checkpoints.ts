@@ -61,7 +61,7 @@ export interface CheckpointOwner {
   /** Bytes of log after which the next checkpoint is due. */
   readonly checkpointBytes: number;
   /** The minimum bytes of log between checkpoints, except for requested ones. */
-  readonly leastCheckpointBytes: number;
+  readonly minCheckpointBytes: number;
   /** The next checkpoint may be delayed for this long after the last snapshot, even if the log is large enough. */
   readonly checkpointRestMs: number;
   /** The disk is almost too full for writes. */
@@ -245,7 +245,7 @@ export class Checkpoints {
   get #headroomBytes(): number {
     const { totalBytes } = this.#parts.ports.disk;
     return Math.min(
-      HEADROOM_LOGS * this.#owner.leastCheckpointBytes,
+      HEADROOM_LOGS * this.#owner.minCheckpointBytes,
       MAX_HEADROOM_FRACTION * totalBytes,
     );
   }
@@ -256,9 +256,9 @@ export class Checkpoints {
     const isRequested = this.#requestedIndex > this.snapshots.confirmedIndex;
     if (isRequested) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
-    const { checkpointBytes, leastCheckpointBytes } = this.#owner;
+    const { checkpointBytes, minCheckpointBytes } = this.#owner;
     if (bytesSinceCheckpoint >= checkpointBytes && !this.#rests) return true;
-    return bytesSinceCheckpoint >= leastCheckpointBytes && this.#isShort;
+    return bytesSinceCheckpoint >= minCheckpointBytes && this.#isShort;
   }
 
   /**
@@ -267,12 +267,10 @@ export class Checkpoints {
    */
   get #rests(): boolean {
     const { applier, raft, ports } = this.#parts;
-    const { checkpointRestMs, leastCheckpointBytes } = this.#owner;
+    const { checkpointRestMs, minCheckpointBytes } = this.#owner;
     if (ports.clock.monotonicMs() - this.snapshots.lastMadeMs >= checkpointRestMs) return false;
-    const allowedBytes = RESTED_FREE_FRACTION * raft.leastFreeBytes();
-    return (
-      applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * leastCheckpointBytes, allowedBytes)
-    );
+    const allowedBytes = RESTED_FREE_FRACTION * raft.minFreeBytes();
+    return applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * minCheckpointBytes, allowedBytes);
   }
 
   #proposeCheckpoint(nowMs: number): void {

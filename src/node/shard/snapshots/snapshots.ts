@@ -98,7 +98,7 @@ interface Making {
   readonly sink: SnapshotSink;
   readonly startedMs: number;
   readonly sizeBytes: () => number;
-  state: 'walking' | 'walked' | 'publishing';
+  state: 'scanning' | 'scanned' | 'publishing';
 }
 
 export class Snapshots {
@@ -136,7 +136,7 @@ export class Snapshots {
 
   /** A scan is in progress. */
   get scanning(): boolean {
-    return this.#making?.state === 'walking';
+    return this.#making?.state === 'scanning';
   }
 
   /** A fetch is in progress; ticks request its chunks. */
@@ -171,7 +171,7 @@ export class Snapshots {
   /** The digest of a finished scan, which the leader must log; null if no scan waits for confirmation. */
   get unconfirmed(): CheckpointDigest | null {
     const making = this.#making;
-    if (making?.state !== 'walked') return null;
+    if (making?.state !== 'scanned') return null;
     return { index: making.head.index, digest: making.writer.digest };
   }
 
@@ -181,7 +181,7 @@ export class Snapshots {
     if (keyspace === null || this.#making?.head.index === head.index) return;
     if (this.#options.keyspaceDiffers()) return;
     // A snapshot that is being scanned or published continues. One that was never confirmed is replaced.
-    if (this.#making !== null && this.#making.state !== 'walked') return;
+    if (this.#making !== null && this.#making.state !== 'scanned') return;
     this.#abandonMaking('superseded by a later checkpoint');
     this.#freeSpace();
     const sink = files.create(head.index, head.term);
@@ -197,7 +197,7 @@ export class Snapshots {
       sink,
       startedMs: clock.monotonicMs(),
       sizeBytes: () => sizeBytes,
-      state: 'walking',
+      state: 'scanning',
     };
     this.#making = making;
     writer.begin(keyspace);
@@ -238,7 +238,7 @@ export class Snapshots {
   }
 
   tick(nowMs: number): void {
-    if (this.#making?.state === 'walking') this.#scan(this.#making);
+    if (this.#making?.state === 'scanning') this.#scan(this.#making);
     if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);
     this.#fetch?.tick(nowMs);
     if (this.#readers.size > 0) this.#forgetReaders(nowMs);
@@ -268,7 +268,7 @@ export class Snapshots {
     let records = ticks * SCAN_RECORDS_IN_TICK;
     while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
       if (making.writer.step(SCAN_RECORDS)) {
-        making.state = 'walked';
+        making.state = 'scanned';
         return;
       }
       records -= SCAN_RECORDS;
@@ -293,7 +293,7 @@ export class Snapshots {
 
   #publishIfConfirmed(): void {
     const making = this.#making;
-    if (making?.state !== 'walked' || this.#digest.index !== making.head.index) return;
+    if (making?.state !== 'scanned' || this.#digest.index !== making.head.index) return;
     if (making.writer.digest !== this.#digest.digest) {
       this.mismatches++;
       this.#events.differs(making.head.index);

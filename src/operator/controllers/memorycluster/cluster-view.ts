@@ -87,13 +87,13 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const restoration = isNew
     ? planRestoration(observed, context, { clusterId, maxmemoryBytes, now })
     : null;
-  const seeds = restoration?.snapshotDigests ?? new Map();
+  const snapshotDigests = restoration?.snapshotDigests ?? new Map();
   const shards = viewShards(observed, {
     context,
     clusterId,
     planned,
     memberList,
-    snapshotDigests: seeds,
+    snapshotDigests,
     now,
   });
   const pause = pauseOf(observed) || whyUnreachableByClients({ observed, context }, shards, now);

@@ -77,11 +77,11 @@ export class MemoryClusterController {
         previous: previous === undefined ? undefined : withCommands(previous, ran.values()),
         othersCalm: this.#fleet.isCalm(others),
       };
-      const { actions, status, events, context, requeueAfterMs, finalizers, standing } = plan(
+      const { actions, status, events, context, requeueAfterMs, finalizers, upgradeState } = plan(
         observed,
         now,
       );
-      this.#fleet.record(key, standing);
+      this.#fleet.record(key, upgradeState);
       const outcome = context === null ? null : await this.#act(key, context, observed, actions);
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
       // Record the Events for actions now. The next round, or the reconcile after a conflict, may not plan these

@@ -398,7 +398,7 @@ test('a spec that violates the schema is rejected, and the rest of the status is
 
 test('an object name that is already in use sets Stalled', () => {
   const taken = { reason: 'NameTaken', message: 'Service shop exists' } as const;
-  const obstacles = [{ object: 'Service/shop', ...taken }];
-  const result = plan({ ...running(), applyErrors: obstacles }, NOW);
+  const errors = [{ object: 'Service/shop', ...taken }];
+  const result = plan({ ...running(), applyErrors: errors }, NOW);
   expect(condition(result.status, 'Stalled')).toMatchObject({ status: 'True', ...taken });
 });

@@ -42,12 +42,12 @@ export interface Plan {
   /** The new value of `metadata.finalizers`; null if unchanged. */
   readonly finalizers: readonly string[] | null;
   /** This cluster's state, which the upgrade plans of other clusters depend on. */
-  readonly standing: UpgradeState;
+  readonly upgradeState: UpgradeState;
 }
 
 /** Requeue delay while a change is in progress. */
 const BUSY_MS = 500;
-const LEAST_IDLE_MS = 2000;
+const MIN_IDLE_MS = 2000;
 /** The idle delay grows with the number of members, because polling a large cluster costs more. */
 const IDLE_PER_MEMBER_MS = 100;
 const INACTIVE_MS = 30_000;
@@ -67,14 +67,14 @@ export function plan(observed: Observed, now: string): Plan {
       context: null,
       requeueAfterMs: INACTIVE_MS,
       finalizers,
-      standing: 'aside',
+      upgradeState: 'excluded',
     };
   }
   const settings = planSettings(view);
   const operations = planOperations(view);
   const rollout = planRollout(view, operations.restarts, now);
   const upgrade = planUpgrade(view, rollout, now);
-  const standing = upgradeStateOf(view, rollout, upgrade);
+  const upgradeState = upgradeStateOf(view, rollout, upgrade);
   const status = report(
     { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion },
     now,
@@ -90,9 +90,9 @@ export function plan(observed: Observed, now: string): Plan {
   if (deleting || context.spec.paused || view.intent.waits) {
     const events = statusEvents(observed, status);
     // The spec may be waiting for a Secret, and Secrets are not watched.
-    const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? LEAST_IDLE_MS : INACTIVE_MS;
+    const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? MIN_IDLE_MS : INACTIVE_MS;
     const { actions } = deletion;
-    return { actions, status, events, context, requeueAfterMs, finalizers, standing };
+    return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
   }
   const gone = goneVolumes(view, now);
   const volumes = planVolumes(view, rollout, operations);
@@ -115,7 +115,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const requeueAfterMs = follows ? BUSY_MS : requeueAfter(view, status);
-  return { actions, status, events, context, requeueAfterMs, finalizers, standing };
+  return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
 }
 
 function certificateActions(view: ClusterView): readonly Action[] {
@@ -167,7 +167,7 @@ function keepersOfCa({ observed, members, claimGenerations, context }: ClusterVi
 
 function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
   if (view.context.spec.suspend) return INACTIVE_MS;
-  const idleMs = Math.max(LEAST_IDLE_MS, view.members.length * IDLE_PER_MEMBER_MS);
+  const idleMs = Math.max(MIN_IDLE_MS, view.members.length * IDLE_PER_MEMBER_MS);
   const calm = status.conditions.every(
     ({ type, status, reason }) =>
       (type !== 'Reconciling' && type !== 'MembersReachable') ||

@@ -154,8 +154,8 @@ test("a cluster without a backup location uses the operator's default", async ()
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
   await reconcile();
   expect(ready()).toContain('NoPlace');
-  const place = parseDefaultLocation({ s3: { bucket: 'for-all' } });
-  const backups = place.ok ? place.value : null;
+  const location = parseDefaultLocation({ s3: { bucket: 'for-all' } });
+  const backups = location.ok ? location.value : null;
   controller = new SnapshotController(env, { ...observed.operator, backups });
   await reconcile();
   expect(atob(stringAt(at('Secret', BACKUP_JOB), 'data', 'task.json'))).toContain('"for-all"');

@@ -282,8 +282,9 @@ test('the status lists data that an RDB file cannot represent', () => {
     status: complete(),
     backupJob: { state: 'done', result },
   } as const;
-  const said = 'True Written: the RDB file is complete; omitted: when fields of 2 hashes expire';
-  expect(condition(planSnapshot(observed(input), LATER), 'Exported')).toBe(said);
+  const expected =
+    'True Written: the RDB file is complete; omitted: when fields of 2 hashes expire';
+  expect(condition(planSnapshot(observed(input), LATER), 'Exported')).toBe(expected);
 });
 
 test('a failed export keeps its message until the export is requested again', () => {

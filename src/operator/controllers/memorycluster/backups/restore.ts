@@ -31,7 +31,7 @@ export interface Restoration {
 /** Delay before a failed restore is retried. */
 const RETRY_MS = 300_000;
 /** Maximum number of entries in `status.restore.leftOut`. */
-const MOST_LEFT_OUT = 20;
+const MAX_LEFT_OUT = 20;
 
 /** A shard that has no bootstrap record yet. */
 interface NewShard {
@@ -180,7 +180,7 @@ export function reportRestore({
   const { job } = restore.backupJob;
   const percentage = job.state === 'busy' ? job.percentage : null;
   const isDone = job.state === 'done' && job.result.type === 'restored';
-  const leftOut = isDone ? job.result.leftOut.slice(0, MOST_LEFT_OUT) : [];
+  const leftOut = isDone ? job.result.leftOut.slice(0, MAX_LEFT_OUT) : [];
   return {
     restore: {
       place: describeLocation(origin.backups),

@@ -15,7 +15,7 @@ import type { SnapshotSummary } from '#operator/controllers/memorycluster/observ
 
 const DAY_MS = 86_400_000;
 /** Maximum number of attempts in one window. */
-const MOST_TRIES = 3;
+const MAX_TRIES = 3;
 const BETWEEN_TRIES_MS = 600_000;
 /** Age at which the newest Snapshot is overdue: a whole window has passed without one. */
 const OVERDUE_MS = 2 * DAY_MS;
@@ -86,7 +86,7 @@ function isDue(tries: readonly SnapshotSummary[], now: string): boolean {
   const [last] = tries;
   if (last === undefined) return true;
   const restedMs = Date.parse(now) - Date.parse(last.createdAt);
-  return last.phase === 'failed' && tries.length < MOST_TRIES && restedMs >= BETWEEN_TRIES_MS;
+  return last.phase === 'failed' && tries.length < MAX_TRIES && restedMs >= BETWEEN_TRIES_MS;
 }
 
 /** The name of the next attempt. Skips names that other Snapshots have, such as those of an earlier cluster. */
@@ -119,8 +119,8 @@ function automatic({ observed, clusterId }: ClusterView): {
   return { originals, copies };
 }
 
-function isGood({ phase, verification: verdict }: SnapshotSummary): boolean {
-  return phase === 'available' && verdict.reason !== 'NotWhole';
+function isGood({ phase, verification: check }: SnapshotSummary): boolean {
+  return phase === 'available' && check.reason !== 'NotWhole';
 }
 
 function expired(
@@ -188,8 +188,8 @@ export function backupHealth(view: ClusterView, now: string): Health {
     const message = `automatic snapshots are overdue: the last one is ${last.name}`;
     return { status: 'False', reason: 'Overdue', message };
   }
-  const read = originals.find(({ verification: verdict }) =>
-    ['Whole', 'NotWhole'].includes(verdict.reason),
+  const read = originals.find(({ verification: check }) =>
+    ['Whole', 'NotWhole'].includes(check.reason),
   );
   if (read?.verification.reason === 'NotWhole') {
     const message = `${read.name} failed verification: ${read.verification.message}`;

@@ -50,7 +50,7 @@ export function rebuildEvents(view: ClusterView): readonly EventInput[] {
 }
 
 /** A shard with two voters cannot lose either, so its disruption budget is computed as if it had three. */
-export const LEAST_VOTERS = 3;
+export const MIN_VOTERS = 3;
 
 /**
  * Returns the number of pods that the disruption budget counts; a drain may evict only one of them. The number rises
@@ -65,7 +65,7 @@ export function votersToProtect({
 }: Pick<ShardView, 'members' | 'voters' | 'departed' | 'membership'>): number {
   if (voters.length === 0) return members.length;
   const promoting = membership?.step === 'change' && membership.change === 'promote' ? 1 : 0;
-  return Math.max(LEAST_VOTERS, voters.length + promoting + departed.length);
+  return Math.max(MIN_VOTERS, voters.length + promoting + departed.length);
 }
 
 /** Describes the shard's membership change in progress; null if there is none. */

@@ -5,9 +5,10 @@
  */
 
 /**
- * `calm`: healthy and not updating. `aside`: suspended, being deleted or not formed yet; no other cluster waits for it.
+ * `calm`: healthy and not updating. `excluded`: suspended, being deleted or not formed yet; no other cluster waits for
+ * it.
  */
-export type UpgradeState = 'calm' | 'updating' | 'unhealthy' | 'aside';
+export type UpgradeState = 'calm' | 'updating' | 'unhealthy' | 'excluded';
 
 export class Fleet {
   readonly #states = new Map<string, UpgradeState>();
@@ -25,6 +26,6 @@ export class Fleet {
    * as unhealthy.
    */
   isCalm(others: readonly string[]): boolean {
-    return others.every((other) => ['calm', 'aside'].includes(this.#states.get(other) ?? ''));
+    return others.every((other) => ['calm', 'excluded'].includes(this.#states.get(other) ?? ''));
   }
 }

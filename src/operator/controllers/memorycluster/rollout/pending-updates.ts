@@ -12,7 +12,7 @@ import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/und
 type Pending = NonNullable<MemoryClusterStatus['pendingUpdates']>;
 
 /** The schema's limit for `pendingUpdates.members`. Further members are listed as these are updated. */
-const MOST_PENDING = 500;
+const MAX_PENDING = 500;
 
 /** @param now RFC 3339 */
 export function pendingUpdates(
@@ -31,7 +31,7 @@ export function pendingUpdates(
   return {
     pendingUpdates: {
       ...(resharding === undefined ? {} : { resharding }),
-      members: members.slice(0, MOST_PENDING),
+      members: members.slice(0, MAX_PENDING),
       ...(image === undefined ? {} : { image }),
       ...(waitingFor === '' ? {} : { waitingFor }),
       ...(waitingFor === 'MaintenanceWindow' ? { notBefore } : {}),

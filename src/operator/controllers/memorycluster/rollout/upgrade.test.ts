@@ -44,14 +44,14 @@ test("in its window a cluster pins the operator's image, then restarts one membe
   const first = plan(observed, IN_WINDOW);
   expect(plannedChanges(first)).toEqual([]);
   expect(first.status.effective?.image).toBe('holdfast:2');
-  expect(first.standing).toBe('updating');
+  expect(first.upgradeState).toBe('updating');
   expect(first.events).toMatchObject([{ reason: 'ImageChanged' }]);
   const second = plan({ ...observed, previous: first.status, othersCalm: false }, LATER);
   expect(plannedChanges(second)).toEqual([
     'apply StatefulSet shop-0001-l01',
     'restart-pod shop-0001-l01-0',
   ]);
-  expect(second.standing).toBe('updating');
+  expect(second.upgradeState).toBe('updating');
 });
 
 test('a cluster without a window gets a default one, so that an upgrade never restarts all clusters at once', () => {
@@ -91,11 +91,11 @@ test('a cluster waits until its own members and all other clusters are healthy',
   const ill = withMember(observed, changed(observed, 'shop-0001-002', { ready: false }));
   expect(plan(ill, IN_WINDOW)).toMatchObject({
     status: { pendingUpdates: { waitingFor: 'MembersHealthy' } },
-    standing: 'unhealthy',
+    upgradeState: 'unhealthy',
   });
   expect(plan({ ...observed, othersCalm: false }, IN_WINDOW)).toMatchObject({
     status: { effective: { image: 'holdfast:1' }, pendingUpdates: { waitingFor: 'OtherClusters' } },
-    standing: 'calm',
+    upgradeState: 'calm',
   });
 });
 
@@ -140,7 +140,7 @@ test('a cluster may upgrade only after every other cluster was observed to be id
   expect(fleet.isCalm([])).toBe(true);
   expect(fleet.isCalm(['app/a'])).toBe(false);
   fleet.record('app/a', 'calm');
-  fleet.record('app/b', 'aside');
+  fleet.record('app/b', 'excluded');
   expect(fleet.isCalm(['app/a', 'app/b'])).toBe(true);
   fleet.record('app/b', 'updating');
   expect(fleet.isCalm(['app/a', 'app/b'])).toBe(false);

@@ -71,7 +71,7 @@ export function upgradeStateOf(
   const { observed, context, intent, shards, members } = view;
   const { paused, suspend } = context.spec;
   const isDeleting = observed.object.metadata.deletionTimestamp !== undefined;
-  if (isDeleting || suspend || intent.waits || !hasServed(observed.previous)) return 'aside';
+  if (isDeleting || suspend || intent.waits || !hasServed(observed.previous)) return 'excluded';
   const isChanging = rollout.outdated.length > 0 || shards.some(isReshaping) || isResharding(view);
   if (!paused && (isChanging || upgrade.image !== intent.image)) return 'updating';
   const isServing = shards.every(({ serves }) => serves);

@@ -16,7 +16,7 @@ interface Entry {
 
 const FIRST_WAIT_MS = 2000;
 /** Maximum retry delay. An administrator's fix is noticed within this time. */
-const MOST_WAIT_MS = 30_000;
+const MAX_WAIT_MS = 30_000;
 
 export class ApplyErrorTracker {
   readonly #entries = new Map<string, Entry>();
@@ -49,7 +49,7 @@ export class ApplyErrorTracker {
    */
   record(applyError: ApplyError, form: string, mayBeTransient: boolean): void {
     const before = this.#entries.get(applyError.object);
-    const backoff = before?.backoff ?? new Backoff(FIRST_WAIT_MS, MOST_WAIT_MS);
+    const backoff = before?.backoff ?? new Backoff(FIRST_WAIT_MS, MAX_WAIT_MS);
     if (before !== undefined && before.form !== form) backoff.reset();
     const retryAtMs = this.#nowMs() + backoff.nextMs();
     const isReported = !mayBeTransient || before !== undefined;

@@ -474,10 +474,10 @@ function stalled(findings: Findings): ClusterIntent | null {
   if (unrestored !== '') {
     return { type, status: 'True', reason: 'RestoreFailed', message: unrestored };
   }
-  const [trouble] = view.observed.podFailures;
-  if (trouble !== undefined) {
-    const message = `${trouble.member} is not running: ${trouble.message}`;
-    return { type, status: 'True', reason: trouble.reason, message };
+  const [podFailure] = view.observed.podFailures;
+  if (podFailure !== undefined) {
+    const message = `${podFailure.member} is not running: ${podFailure.message}`;
+    return { type, status: 'True', reason: podFailure.reason, message };
   }
   for (const { name } of view.members) {
     const pod = view.observed.members.get(name)?.pod ?? null;

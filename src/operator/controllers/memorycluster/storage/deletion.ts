@@ -36,9 +36,9 @@ export function planDeletion(observed: Observed, view: ClusterView | null): Dele
   const { finalizers = [], deletionTimestamp } = object.metadata;
   // An invalid field elsewhere in the spec must not switch off either safeguard.
   const isProtected = fieldAt(object, 'spec', 'deletionProtection') === true;
-  const hasPlace = view === null || hasLocation(view.context.spec.backups);
+  const canBackUp = view === null || hasLocation(view.context.spec.backups);
   // Without a backup location there is no final Snapshot, and status.inactiveFields reports that.
-  const name = hasPlace ? stringAt(object, 'spec', 'finalSnapshotName') : '';
+  const name = canBackUp ? stringAt(object, 'spec', 'finalSnapshotName') : '';
   if (deletionTimestamp === undefined) {
     const wanted = [
       ...(isProtected ? [FINALIZERS.deletionProtection] : []),

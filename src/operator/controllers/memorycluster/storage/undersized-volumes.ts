@@ -22,7 +22,7 @@ import {
 } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
-import { LEAST_VOTERS } from '#operator/controllers/memorycluster/membership/membership.ts';
+import { MIN_VOTERS } from '#operator/controllers/memorycluster/membership/membership.ts';
 import { volumeSizeOf } from '#operator/controllers/memorycluster/objects.ts';
 import type { ApplyError } from '#operator/controllers/memorycluster/observed.ts';
 import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
@@ -55,7 +55,7 @@ export function outgrownVolumes(view: ClusterView): readonly Volume[] {
   const refused = new Set(refusals.map(({ object }) => observed.live.get(object)));
   const staying = view.members.filter(({ leaving = false }) => !leaving);
   const shards = [...Map.groupBy(staying, ({ shard }) => shard).values()];
-  const spared = shards.filter(({ length }) => length >= LEAST_VOTERS).flat();
+  const spared = shards.filter(({ length }) => length >= MIN_VOTERS).flat();
   return spared.flatMap((member) => {
     const claim = claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
     if (claim?.metadata.annotations?.[PROVISIONER] === undefined || !refused.has(claim)) return [];
