@@ -121,26 +121,26 @@ function largeMigration() {
     expect(migrations.status(0).lastFailure).toBeNull();
     return frames;
   };
-  return { moments, client, move: migrate };
+  return { moments, client, migrate };
 }
 
 test('a large value is digested at both ends before writes are held back', () => {
-  const { client, moments, move } = largeMigration();
+  const { client, moments, migrate } = largeMigration();
   moments.arm('digest', () => client.send(['INCR', '{k}beside'], () => {}));
-  expect(move()).toEqual(['digested', 'prepare!']);
+  expect(migrate()).toEqual(['digested', 'prepare!']);
 });
 
 test('a large value that changes after it was digested is digested again, also incrementally', () => {
-  const { client, moments, move } = largeMigration();
+  const { client, moments, migrate } = largeMigration();
   moments.arm('digest', () => client.send(['SETRANGE', 'k', '0', 'y'], () => {}));
-  expect(move()).toContain('digested!');
+  expect(migrate()).toContain('digested!');
   expect(client.ask('GETRANGE', 'k', '0', '0')).toBe('y');
 });
 
 test('a large value migrates to a shard whose version does not digest in advance', () => {
-  const { moments, move } = largeMigration();
+  const { moments, migrate } = largeMigration();
   moments.lose('digest');
-  expect(move()).toEqual(['prepare!']);
+  expect(migrate()).toEqual(['prepare!']);
 });
 
 test('slots migrate back and forth while clients increment counters, and no increment is lost', () => {

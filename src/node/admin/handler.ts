@@ -5,7 +5,7 @@
  * A refusal is a return value with an HTTP status: 400 for an invalid request, 404 for a missing object, 409 for a
  * conflict with the member's current state, and 503 for a request that can be retried later.
  */
-import type { MovesStatus } from '#node/shard/slots/migration.ts';
+import type { MigrationStatus } from '#node/shard/slots/migration.ts';
 
 /** The response of GET /v1/status. Continuously changing numbers are in the metrics instead. */
 export interface MemberStatus {
@@ -69,7 +69,7 @@ export interface MemberStatus {
   /** RFC 3339 times; '' without TLS. */
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
   /** On the primary, the slot migrations to and from this shard. Null on other members. */
-  readonly moves: MovesStatus | null;
+  readonly moves: MigrationStatus | null;
   /** The shard no longer accepts slots. */
   readonly retired: boolean;
   /** The stored initial snapshot; null if there is none or the member already belongs to a shard. */

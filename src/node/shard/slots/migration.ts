@@ -41,7 +41,7 @@ interface MigratingMember
   >;
 }
 
-export type { MigrationStatus as MovesStatus } from '#node/migration/migrations.ts';
+export type { MigrationStatus } from '#node/migration/migrations.ts';
 
 const NO_LIBRARIES = new Uint8Array(0);
 /** The format level that slot migration entries require. */
