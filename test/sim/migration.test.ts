@@ -96,7 +96,7 @@ test('a target discards staged keys if the source is down for long, and resumes 
 });
 
 /**
- * Prepares the migration of a 4 MB string. `move` returns the types of the digest and prepare frames, with `!` if
+ * Prepares the migration of a 4 MB string. `migrate` returns the types of the digest and prepare frames, with `!` if
  * writes were held at the time.
  */
 function largeMigration() {

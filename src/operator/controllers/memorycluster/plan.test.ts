@@ -293,7 +293,7 @@ test('a switchover does not wait for DNS if the target advertises its Service', 
     const readySince = new Date(Date.parse(NOW) - 5000).toISOString();
     const back = { ...observedMember, pod: pod && { ...pod, specHash, readySince } };
     return plannedChanges(plan(withMember(applied, back), NOW)).filter((line) =>
-      line.startsWith('hand'),
+      line.startsWith('switchover'),
     );
   };
   expect(after('shop-0001-002-0.shop-nodes.app.svc.cluster.local')).toEqual([]);
