@@ -7,8 +7,8 @@ import {
   renderComparison,
   type Row,
 } from '#bench/load/comparison.ts';
-import { connectWaiters } from '#bench/load/run.ts';
 import type { Observed } from '#bench/load/measurement.ts';
+import { connectWaiters } from '#bench/load/run.ts';
 import { request } from '#bench/servers/request.ts';
 import { startAll, stopAll } from '#bench/servers/server.ts';
 import type { Group, GroupContext } from './group.ts';

@@ -11,9 +11,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { utf8 } from '#base/bytes.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { fill } from '#bench/load/run.ts';
+import { clientPrefix } from '#bench/measure/cpus.ts';
 import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
-import { clientPrefix } from '#bench/measure/cpus.ts';
 import {
   type Shard,
   type ShardPair,

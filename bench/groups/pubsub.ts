@@ -8,8 +8,8 @@ import {
   renderComparison,
   type Row,
 } from '#bench/load/comparison.ts';
-import { connectSubscribers } from '#bench/load/run.ts';
 import type { Observed } from '#bench/load/measurement.ts';
+import { connectSubscribers } from '#bench/load/run.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';

@@ -3,8 +3,8 @@
  * each they do not fit in memory together. Cache misses increase with size in every server, so compare the growth
  * between servers.
  */
-import { isFailure, withCpu, type Outcome } from '#bench/load/measurement.ts';
 import { middle } from '#bench/load/comparison.ts';
+import { isFailure, withCpu, type Outcome } from '#bench/load/measurement.ts';
 import { PacedBenchmark } from '#bench/load/paced.ts';
 import { fill } from '#bench/load/run.ts';
 import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';

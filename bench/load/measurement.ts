@@ -1,6 +1,6 @@
 /** Defines the result of one benchmark run against one server. */
-import { type Server } from '#bench/servers/server.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
+import { type Server } from '#bench/servers/server.ts';
 
 /** The results that the load generator measures itself. */
 export interface Observed {

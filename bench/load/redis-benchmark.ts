@@ -1,8 +1,8 @@
 /** Runs `redis-benchmark`, Redis' own load generator, and parses its output. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { endedChildrenSeconds } from '#bench/measure/process-cpu.ts';
 import { clientPrefix } from '#bench/measure/cpus.ts';
+import { endedChildrenSeconds } from '#bench/measure/process-cpu.ts';
 import { type Server } from '#bench/servers/server.ts';
 import type { Observed } from './measurement.ts';
 

@@ -1,9 +1,9 @@
 /** Starts Holdfast for benchmarks: one shard in local mode, without a memory limit. */
 import { readFileSync } from 'node:fs';
-import type { Options } from '#node/config/options.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import type { Options } from '#node/config/options.ts';
 import type { ReplicatedServer, Server, ServerKind } from './server.ts';
 
 export interface HoldfastServer extends Server {

@@ -4,11 +4,11 @@
  */
 import { aclRootRules, aclSpec, aclStatus } from './acl.ts';
 import type { AclSpec, AclStatus } from './acl.ts';
+import { memoryClusterSpec } from './memorycluster.ts';
+import type { MemoryClusterSpec } from './memorycluster.ts';
 import { memoryClusterRules } from './memorycluster-rules.ts';
 import { memoryClusterStatus } from './memorycluster-status.ts';
 import type { MemoryClusterStatus } from './memorycluster-status.ts';
-import { memoryClusterSpec } from './memorycluster.ts';
-import type { MemoryClusterSpec } from './memorycluster.ts';
 import type { Resource } from './object.ts';
 import { nameRule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';

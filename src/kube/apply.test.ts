@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Applier, mergeDifference, ownedBy } from './apply.ts';
 import { KubeClient } from './client.ts';
 import { errorCode } from './errors.ts';
-import { FakeApiServer, mergePatch } from './testing/fake-api-server.ts';
 import type { KubeObject } from './object.ts';
+import { FakeApiServer, mergePatch } from './testing/fake-api-server.ts';
 
 const COLLECTION = '/api/v1/namespaces/app/configmaps';
 const quiet = { debug: () => undefined };

@@ -3,12 +3,12 @@
  * and never overwrites an object with another owner. It also patches a status if it differs.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { invariant } from '#base/invariant.ts';
 import type { KubeClient } from './client.ts';
 import { PATCH } from './client.ts';
 import { isNotFound, LeftoverError, NameTakenError } from './errors.ts';
 import { isKindName, pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
-import { invariant } from '#base/invariant.ts';
 import { controllerOf, fieldAt, isRecord } from './object.ts';
 import type { KubeObject, ObjectMeta } from './object.ts';
 import { applyNeeded } from './owned-fields.ts';

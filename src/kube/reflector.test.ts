@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from './client.ts';
-import { fail, FakeApiServer } from './testing/fake-api-server.ts';
 import type { KubeObject } from './object.ts';
 import { Reflector } from './reflector.ts';
+import { fail, FakeApiServer } from './testing/fake-api-server.ts';
 
 const COLLECTION = '/api/v1/namespaces/app/configmaps';
 const quiet = { debug: () => undefined, warn: () => undefined };

@@ -5,7 +5,6 @@
  * - Events from a stopped loop are ignored.
  * - A deletion that no watch reported is found and reported by the next list.
  */
-import { backoffFor, isExpired } from './reflector-errors.ts';
 import { Backoff, delay, jittered } from './backoff.ts';
 import type { Random } from './backoff.ts';
 import { Cache, trimmed } from './cache.ts';
@@ -16,6 +15,7 @@ import { pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
 import { keyOf } from './object.ts';
 import type { KubeObject } from './object.ts';
+import { backoffFor, isExpired } from './reflector-errors.ts';
 
 /** Called when `object` is added, changed or removed. `before` is the previously cached version. */
 export type ChangeListener = (

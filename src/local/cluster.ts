@@ -5,8 +5,6 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
-import type { Options } from '#node/config/options.ts';
 import type { NodeClient } from '#admin-client/client.ts';
 import type {
   SwitchoverResult,
@@ -14,20 +12,22 @@ import type {
   MemberStatus,
   UserSetting,
 } from '#admin-client/wire.ts';
+import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
+import type { Options } from '#node/config/options.ts';
 import { type Member, shardNames } from '#operator/topology/members.ts';
-import { decideClusterMode } from '#operator/topology/shard-count.ts';
 import { type Primary, primaryOf } from '#operator/topology/shard.ts';
+import { decideClusterMode } from '#operator/topology/shard-count.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
-import { type BackupSource, sourceOf } from './member-access.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';
 import { liveChange } from './live-change.ts';
+import { type BackupSource, sourceOf } from './member-access.ts';
+import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { type LocalMember, Processes, type RunningMember } from './processes.ts';
 import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
-import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
 import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './snapshots.ts';
 import { type ClusterState, LiveState, loadState } from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';

@@ -3,18 +3,18 @@
  * digests, and the certificate of `spec.tls.secretName`. Problems that the operator reports as conditions (a missing
  * Secret, an unknown ACL) are errors here, before anything starts.
  */
+import type { UserSetting } from '#admin-client/wire.ts';
+import { OPEN_ACCESS } from '#api/acl.ts';
+import { inactiveFields } from '#api/inactive.ts';
+import type { MemoryCluster, User } from '#api/kinds.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
 import { sha256 } from '#node/acl/sha256.ts';
 import { DEFAULT_USER } from '#node/acl/users.ts';
 import { checkParameters, inactiveParameters } from '#node/config/parameters.ts';
-import { OPEN_ACCESS } from '#api/acl.ts';
-import { inactiveFields } from '#api/inactive.ts';
-import type { MemoryCluster, User } from '#api/kinds.ts';
-import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import type { UserSetting } from '#admin-client/wire.ts';
-import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { pairProblem } from '#operator/pki/inspect.ts';
+import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { dataResources, logResources } from '#operator/resources/memory.ts';
 import { passwordWarning, passwordProblem } from '#operator/resources/password.ts';
 import {

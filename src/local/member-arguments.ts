@@ -3,9 +3,9 @@
  * this machine's paths and ports.
  */
 import { fileURLToPath } from 'node:url';
+import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Options } from '#node/config/options.ts';
-import { parseQuantity } from '#api/schema/quantity.ts';
 import { nodeOptions } from '#operator/resources/member.ts';
 import {
   dataResources,

@@ -4,8 +4,8 @@
  */
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { OPTIONS, type Options } from '#node/config/options.ts';
 import { NodeClient } from '#admin-client/client.ts';
+import { OPTIONS, type Options } from '#node/config/options.ts';
 import { type Member, parseMemberName } from '#operator/topology/members.ts';
 import type { ClusterCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';

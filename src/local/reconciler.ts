@@ -3,15 +3,14 @@
  * needs, and performs the next step. The caller starts and stops the members' processes.
  */
 import { join } from 'node:path';
-import { SLOT_COUNT } from '#base/slot.ts';
-import { unreachable } from '#base/invariant.ts';
-import { effectiveParameters } from '#node/config/parameters.ts';
 import type { NodeClient } from '#admin-client/client.ts';
 import { NodeClientError } from '#admin-client/errors.ts';
 import { surveySlots } from '#admin-client/slot-survey.ts';
 import type { PeerHint, Settings } from '#admin-client/wire.ts';
+import { unreachable } from '#base/invariant.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { effectiveParameters } from '#node/config/parameters.ts';
 import { countSlots } from '#operator/topology/balance.ts';
-import { divide } from '#operator/topology/slot-assignment.ts';
 import { commonInitialSnapshot, type FormationStep } from '#operator/topology/formation.ts';
 import { viewShards } from '#operator/topology/initial-slots.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -26,14 +25,15 @@ import {
   viewShard,
 } from '#operator/topology/shard.ts';
 import type { PlannedShard } from '#operator/topology/shards.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
 import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, createFile } from './files.ts';
+import { type MemberList, memberListFor } from './member-list.ts';
 import { LOOPBACK } from './ports.ts';
 import type { LocalMember } from './processes.ts';
 import { markShard, readRecord } from './records.ts';
 import { describeLoss, Recovery } from './recovery.ts';
-import { type MemberList, memberListFor } from './member-list.ts';
 import type { LiveState } from './state.ts';
 
 export interface ReconciledMember {

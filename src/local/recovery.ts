@@ -3,9 +3,9 @@
  * request. The request is stored in a file, so it can be made while the cluster is running or stopped.
  */
 import { rmSync } from 'node:fs';
-import { truncatedList } from '#api/truncated-list.ts';
 import type { NodeClient } from '#admin-client/client.ts';
 import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#operator/topology/recovery.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';

@@ -5,14 +5,14 @@
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { BackupTask, Report, StoreLocation } from '#backup/catalog/task.ts';
 import { type BackupLocation, hasLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
+import type { BackupTask, Report, StoreLocation } from '#backup/catalog/task.ts';
 import { accessTo } from '#operator/resources/backup-location.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
-import type { BackupSource } from './member-access.ts';
 import { type ClusterFiles, writeFile } from './files.ts';
 import type { Manifests } from './manifest/manifest.ts';
+import type { BackupSource } from './member-access.ts';
 import { BACKUP_MAIN, EXIT_WITH_PARENT } from './programs.ts';
 
 export interface SnapshotDefinition {

@@ -12,10 +12,10 @@ import { pino } from 'pino';
 import type { BackupLocation } from '#api/backups.ts';
 import { parseDefaultLocation } from '#api/default-location.ts';
 import { describeErrors } from '#api/schema/parse.ts';
-import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
 import { errorMessage } from '#kube/errors.ts';
-import { Metrics } from '#operator/runtime/metrics.ts';
+import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
+import { Metrics } from '#operator/runtime/metrics.ts';
 
 /** The liveness probe fails if the API server has not responded for this long. */
 const SILENT_MS = 600_000;

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ACL_CATEGORIES } from '#node/acl/categories.ts';
 import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { OPEN_USER, request, TestHost } from '#node/session/testing/host.ts';
-import { parseReply, type ReplyValue } from './reply-parser.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
+import { parseReply, type ReplyValue } from './reply-parser.ts';
 
 const servers = new Map<OracleName, RedisServer>();
 const connections = new Map<OracleName, RedisConnection>();

@@ -8,8 +8,8 @@ import { CommandIndex } from '#node/commands/command-index.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
-import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 import { type Plain, readPlain, textOf } from './plain-reply.ts';
+import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 
 const servers = new Map<OracleName, RedisServer>();
 

@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Draw, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
-import { openStandalonePair } from './standalone-pair.ts';
 import { RedisConnection, type RedisServer, startReplicated } from './redis-server.ts';
 import { compareReplies } from './replies.ts';
 import { SideBySide } from './side-by-side.ts';
+import { openStandalonePair } from './standalone-pair.ts';
 
 let server: RedisServer;
 

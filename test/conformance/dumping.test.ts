@@ -13,8 +13,8 @@ import { isKnownDifference } from './differences.ts';
 import { Draw, KEYS, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
-import { bulkContent } from './reply-parser.ts';
 import { RedisConnection, type RedisServer, request, startRedis } from './redis-server.ts';
+import { bulkContent } from './reply-parser.ts';
 
 const servers = new Map<OracleName, RedisServer>();
 /** The newest RDB version that each reference server accepts. */

@@ -1,7 +1,7 @@
 /** Generates random commands, occasionally malformed, from all command families for the conformance tests. */
 import type { Draw, Line } from './draw.ts';
-import type { Family } from './families/family.ts';
 import { bits } from './families/bits.ts';
+import type { Family } from './families/family.ts';
 import { generic } from './families/generic.ts';
 import { geo } from './families/geo.ts';
 import { hashes } from './families/hashes.ts';

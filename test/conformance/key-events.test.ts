@@ -12,8 +12,8 @@ import { Draw, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { RedisConnection, type RedisServer, request, startRedis } from './redis-server.ts';
-import { SideBySide } from './side-by-side.ts';
 import { bulkContent, parseReply } from './reply-parser.ts';
+import { SideBySide } from './side-by-side.ts';
 
 const servers = new Map<OracleName, RedisServer>();
 /** The channel of a marker message that separates the events of one command from those of the next. */

@@ -6,8 +6,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openStandalonePair } from './standalone-pair.ts';
 import { startReplicated } from './redis-server.ts';
+import { openStandalonePair } from './standalone-pair.ts';
 
 const FILE = join(import.meta.dirname, '../../../shared/prototypes/scripting/compare/cases.txt');
 const ARGUMENTS = ['2', 'k1', 'k2', 'a1', 'a\0\u00ff'];

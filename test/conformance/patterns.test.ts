@@ -7,8 +7,8 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import { Prng } from '#base/prng.ts';
 import { ORACLES } from './oracles.ts';
-import { RedisConnection, startRedis } from './redis-server.ts';
 import { readPlain } from './plain-reply.ts';
+import { RedisConnection, startRedis } from './redis-server.ts';
 
 const LETTERS = 'abAZ-z[]^\\*?|\0\x7f\x80\xe0\xff';
 const TEXTS = 400;

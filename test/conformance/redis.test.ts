@@ -9,10 +9,10 @@ import { Engine } from '#node/commands/testing/engine.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Draw, KEYS, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
-import { bulkContent, parseReply } from './reply-parser.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { RedisConnection, type RedisServer, request, startRedis } from './redis-server.ts';
 import { compareReplies } from './replies.ts';
+import { bulkContent, parseReply } from './reply-parser.ts';
 
 const servers = new Map<OracleName, RedisServer>();
 

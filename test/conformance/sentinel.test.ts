@@ -1,9 +1,9 @@
 /** Sends the same requests to Holdfast's Sentinel port and to a real Sentinel, and compares the replies. */
-import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import { Sentinel } from '#node/sentinel/sentinel.ts';
+import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import {
   RedisConnection,
   type RedisServer,

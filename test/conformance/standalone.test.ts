@@ -7,9 +7,9 @@ import { Prng } from '#base/prng.ts';
 import { OPEN_USER } from '#node/session/testing/host.ts';
 import { Draw, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
-import { openStandalonePair, type StandalonePair } from './standalone-pair.ts';
 import { type RedisServer, startReplicated } from './redis-server.ts';
 import { compareReplies } from './replies.ts';
+import { openStandalonePair, type StandalonePair } from './standalone-pair.ts';
 
 let server: RedisServer;
 

@@ -3,8 +3,8 @@
  * in cases where the counts must agree. Redis 7.0 is not used because it lacks WAITAOF.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { SimShard } from '../sim/parts/shard.ts';
 import { type Reply, ReplyError, type SimConnection } from '../sim/clients/client.ts';
+import { SimShard } from '../sim/parts/shard.ts';
 import { ORACLES } from './oracles.ts';
 import { RedisConnection, type RedisServer, startReplicated } from './redis-server.ts';
 

@@ -16,11 +16,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import { Prng } from '#base/prng.ts';
 import type { Access, BackupTask, Report, Task } from '#backup/catalog/task.ts';
 import { run } from '#backup/job/run-task.ts';
-import { clusterForTests } from '../wire/cluster.ts';
+import { Prng } from '#base/prng.ts';
 import { BACKUP_MAIN } from '#local/programs.ts';
+import { clusterForTests } from '../wire/cluster.ts';
 
 /** A few by default; set `CRASH_ROUNDS=30` for a thorough run. */
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 6);

@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Options } from '#node/config/options.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import type { Options } from '#node/config/options.ts';
 import { Ledger } from './ledger.ts';
 import { Load } from './load.ts';
 

@@ -9,8 +9,6 @@ import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
 import { parse } from 'yaml';
 import { CONDITIONS } from '#api/conditions/page.ts';
 import { CATEGORY, type KindDefinition, KINDS } from '#api/kinds.ts';
-import type { Node } from '#api/schema/schema.ts';
-import { IMPLEMENTED_COMMANDS } from '#operator/controllers/memorycluster/commands.ts';
 import {
   clientServiceName,
   LABELS,
@@ -19,6 +17,8 @@ import {
   podName,
   primaryServiceName,
 } from '#api/names.ts';
+import type { Node } from '#api/schema/schema.ts';
+import { IMPLEMENTED_COMMANDS } from '#operator/controllers/memorycluster/commands.ts';
 import { readCommandLine } from '../../src/cli/command-line.ts';
 import { CHART, chartValueFaults } from './chart.ts';
 import { manifestFaults, specFaults } from './manifest-faults.ts';

@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { status } from '#cli/commands/status.ts';
 import type { Observed, PodFailure } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
@@ -13,7 +14,6 @@ import {
   serving,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { status } from '#cli/commands/status.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES, ROOT } from './pages.ts';
 

@@ -1,7 +1,7 @@
 /** Compares the command table and the sample output on the page of the kubectl plugin with the CLI. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { SUBCOMMANDS } from '../../src/cli/command-line.ts';
 import { status } from '#cli/commands/status.ts';
+import { SUBCOMMANDS } from '../../src/cli/command-line.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES } from './pages.ts';
 

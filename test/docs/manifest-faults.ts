@@ -1,6 +1,6 @@
 /** Validates the YAML blocks of the manual against the CRD schemas and rules, the chart values and the metrics. */
-import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { API_VERSION, isKind, type Kind } from '#api/kinds.ts';
+import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { manifestDocuments } from '#local/manifest/yaml.ts';
 import { isKnownMetric, metricsIn } from '../metrics/known-metrics.ts';
 import { chartValueFaults } from './chart.ts';

@@ -4,15 +4,15 @@
  * unavailable.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
-import { driver } from './choose-driver.ts';
 import type { Node } from './driver.ts';
 import type { LedgerResult } from './ledger.ts';
 import { knownMembers, type Load, underLoad as runUnderLoad } from './load.ts';
+import { SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl } from './shell.ts';
 import { Terms } from './terms.ts';
-import { SYSTEM_NAMESPACE } from './setup.ts';
 
 const PASSWORD = 'app-user-password-0123456789';
 

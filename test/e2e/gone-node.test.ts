@@ -3,9 +3,9 @@
  * rebuild the member on a new volume on another node without manual action. No acknowledged write may be lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { driver } from './choose-driver.ts';
 import { underLoad } from './load.ts';
 import { eventually, kubectl, sleep } from './shell.ts';
 

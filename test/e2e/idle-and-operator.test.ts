@@ -4,8 +4,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { farWindow } from './far-window.ts';
-import { eventually, kubectl, sleep } from './shell.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
+import { eventually, kubectl, sleep } from './shell.ts';
 
 /** Set IDLE_MINUTES=10 for the full-length test. */
 const IDLE_MS = Number(process.env['IDLE_MINUTES'] ?? 1) * 60_000;

@@ -4,9 +4,9 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Change, change } from './change.ts';
+import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { driver } from './choose-driver.ts';
 import { withJobs } from './jobs.ts';
 import { underLoad } from './load.ts';
 import { expectShards } from './shape.ts';

@@ -8,8 +8,8 @@ import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { type Load, underLoad } from './load.ts';
-import { StandalonePrograms } from './standalone-programs.ts';
 import { eventually } from './shell.ts';
+import { StandalonePrograms } from './standalone-programs.ts';
 
 const PASSWORD = 'app-user-password-0123456789';
 const SPEC = { clusterMode: false, numShards: 1, numReplicasPerShard: 1, aclName: 'my-app-acl' };

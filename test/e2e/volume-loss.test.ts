@@ -3,9 +3,9 @@
  * action. Every acknowledged key must survive, even after both data members have been replaced.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace, secret } from './cluster.ts';
-import { driver } from './choose-driver.ts';
 import { underLoad } from './load.ts';
 import { eventually } from './shell.ts';
 

@@ -5,9 +5,9 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Change } from './change.ts';
+import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { driver } from './choose-driver.ts';
 import { imageByAnotherName } from './images.ts';
 import { withJobs } from './jobs.ts';
 import { type Load, underLoad } from './load.ts';

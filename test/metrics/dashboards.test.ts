@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Metrics } from '#operator/runtime/metrics.ts';
 import { SHARD_STATES, shardStates } from '#monitoring/dashboards/state.ts';
+import { Metrics } from '#operator/runtime/metrics.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { prometheusForTests } from './prometheus.ts';
 

@@ -12,8 +12,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { NODE_MAIN } from '#local/programs.ts';
+import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 
 /** The offset of the version in the file that stores the term and vote. */
 const VERSION_AT = 8;

@@ -4,8 +4,8 @@
  * ends the run.
  */
 import { levelOf } from '#node/raft/entry.ts';
-import type { Message } from '#node/raft/message.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
+import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { Persist } from '#node/raft/ready.ts';
 import { firstKnown, RaftRules, rule } from '#node/raft/testing/rules.ts';

@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { ask, pass } from './clients/ask.ts';
-import type { SimMember } from './parts/member.ts';
 import { NO_OBSERVER } from './observer.ts';
+import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
 /** A shard with three data members and the key `other`. */

@@ -4,8 +4,8 @@
  * run.
  */
 import type { Moments } from './moments.ts';
-import type { Operator } from './parts/operator.ts';
 import type { SimMember } from './parts/member.ts';
+import type { Operator } from './parts/operator.ts';
 import type { SimShard } from './parts/shard.ts';
 import type { World } from './parts/world.ts';
 

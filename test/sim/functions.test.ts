@@ -1,8 +1,8 @@
 /** Tests that function libraries are kept in the log, in snapshots and on every member. */
 import { expect, test } from 'vitest';
 import { ask } from './clients/ask.ts';
-import { SimCluster } from './parts/cluster.ts';
 import { ClusterClient } from './migration/movers.ts';
+import { SimCluster } from './parts/cluster.ts';
 import { SimShard } from './parts/shard.ts';
 
 function library(name: string, value: number): string {

@@ -5,8 +5,8 @@
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { runSeeds } from './pool.ts';
 import { runMigrationSeed } from './migration/run.ts';
+import { runSeeds } from './pool.ts';
 import { Report } from './report.ts';
 import { runSeed } from './run.ts';
 

@@ -1,15 +1,15 @@
 /** Tests slot migration between simulated shards while clients write, with faults at any stage. */
 import { expect, test } from 'vitest';
-import { slotOfKey } from '#base/slot.ts';
 import { utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { slotOfKey } from '#base/slot.ts';
 import type { Reply } from './clients/client.ts';
-import { SimCluster } from './parts/cluster.ts';
 import { counter, MigrationClients } from './clients/migration-clients.ts';
-import { ClusterClient } from './migration/movers.ts';
 import { MigrationTriggers } from './migration/moments.ts';
+import { ClusterClient } from './migration/movers.ts';
 import { migrateThroughFaults } from './migration/run.ts';
 import { notifyDeposedPrimary } from './migration/scenarios.ts';
+import { SimCluster } from './parts/cluster.ts';
 
 const HALVES = [[[0, 8191]], [[8192, 16383]]] as const;
 

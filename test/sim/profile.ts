@@ -5,9 +5,9 @@
 import type { Prng } from '#base/prng.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
+import type { WorkloadOptions } from './clients/workload.ts';
 import type { Kind } from './parts/member.ts';
 import type { ShardOptions } from './parts/shard.ts';
-import type { WorkloadOptions } from './clients/workload.ts';
 
 export interface Profile {
   readonly shard: ShardOptions;

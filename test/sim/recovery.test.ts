@@ -4,13 +4,13 @@
  */
 import { expect, test } from 'vitest';
 import { generationOf } from '#base/generation.ts';
-import type { RecoveryRequest } from '#node/shard/replication/generations.ts';
 import type { Member } from '#node/shard/member.ts';
+import type { RecoveryRequest } from '#node/shard/replication/generations.ts';
 import { slotsLeftFor } from '#operator/topology/resharding.ts';
 import { ask, pass } from './clients/ask.ts';
+import { ClusterClient } from './migration/movers.ts';
 import { SimCluster } from './parts/cluster.ts';
 import type { Kind, SimMember } from './parts/member.ts';
-import { ClusterClient } from './migration/movers.ts';
 import { SimShard } from './parts/shard.ts';
 
 const ORDERED_MS = Date.UTC(2026, 11, 20);

@@ -2,27 +2,27 @@
  * Runs one simulator seed. A shard with a random profile runs with clients, an operator and faults. Then all faults are
  * healed, and the shard must serve again and hold every acknowledged write.
  */
-import { decodeMessage, MemberIds } from '#node/raft/codec.ts';
 import { Prng } from '#base/prng.ts';
+import { decodeMessage, MemberIds } from '#node/raft/codec.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import { PEER_FRAME_COMMIT, PEER_FRAME_RAFT } from '#node/shard/ports.ts';
 import { Checks } from './checks.ts';
-import type { SimConnection } from './clients/client.ts';
-import { type Fault, SINGLE_FAULTS, type Scene, startAgain } from './faults.ts';
 import { Cachers } from './clients/caching-clients.ts';
+import type { SimConnection } from './clients/client.ts';
 import { Listeners } from './clients/listeners.ts';
-import { Moments } from './moments.ts';
-import { Operator } from './parts/operator.ts';
-import { drawProfile, type Profile } from './profile.ts';
 import { Readers } from './clients/readers.ts';
-import { SCENARIOS } from './scenarios.ts';
+import { Workers } from './clients/workers.ts';
+import { sendBurst, Workload } from './clients/workload.ts';
+import { type Fault, SINGLE_FAULTS, type Scene, startAgain } from './faults.ts';
+import { Moments } from './moments.ts';
 import type { SimMember } from './parts/member.ts';
+import { Operator } from './parts/operator.ts';
 import { SimShard } from './parts/shard.ts';
+import { drawProfile, type Profile } from './profile.ts';
+import { SCENARIOS } from './scenarios.ts';
 import { Taint } from './taint.ts';
 import { Trace, type TraceLevel } from './trace.ts';
-import { sendBurst, Workload } from './clients/workload.ts';
-import { Workers } from './clients/workers.ts';
 
 /** The time that a shard may take to recover after all faults are healed. */
 const RECOVERY_MS = 15_000;

@@ -2,8 +2,8 @@
  * Simulates a member's snapshot files. Published files survive a crash, and unfinished files do not. Damage is detected
  * when a file is read. A start also detects damage to the newest file, and stops using that file.
  */
-import { invariant } from '#base/invariant.ts';
 import { ByteWriter } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
 import type { SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
 import { SimDiskError } from './parts/disk-error.ts';
 import type { World } from './parts/world.ts';

@@ -3,8 +3,8 @@
  * plants it before it loads any product code.
  */
 import { parentPort, workerData } from 'node:worker_threads';
-import type { RunResult } from './run.ts';
 import { plant } from './plant.ts';
+import type { RunResult } from './run.ts';
 
 /** Seeds [first, first + count). */
 export interface SeedRange {

@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { renderMetrics } from '#node/admin/metrics/registry.ts';
-import { renderOptions } from '#node/config/arguments.ts';
-import { renderMetrics as renderOperatorMetrics } from '#operator/runtime/metrics.ts';
 import { generatedFiles as alertFiles } from '#monitoring/alerts/generate.ts';
 import { DASHBOARDS } from '#monitoring/dashboards/all.ts';
 import { renderDashboard } from '#monitoring/dashboards/render.ts';
+import { renderMetrics } from '#node/admin/metrics/registry.ts';
+import { renderOptions } from '#node/config/arguments.ts';
+import { renderMetrics as renderOperatorMetrics } from '#operator/runtime/metrics.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {

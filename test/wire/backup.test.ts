@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
 import type { NodeClient } from '#admin-client/client.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { clusterForTests } from './cluster.ts';
 
 const cluster = clusterForTests(`

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import type { Options } from '#node/config/options.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import type { Options } from '#node/config/options.ts';
 
 /** The user that test applications log in as, if the cluster has users. */
 export const APP = { username: 'app', password: 'app-password-0123456789' };

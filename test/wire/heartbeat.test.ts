@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
-import type { Options } from '#node/config/options.ts';
 import { LocalCluster, type LocalMember } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import type { Options } from '#node/config/options.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1

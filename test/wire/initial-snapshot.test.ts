@@ -8,13 +8,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
 import type { NodeClient } from '#admin-client/client.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1

@@ -1,4 +1,5 @@
 /** Renders the reference page of conditions and reasons, docs/reference/conditions.md. generate.ts writes the file. */
+import type { Kind } from '#api/kinds.ts';
 import { ACL_CONDITIONS, USER_CONDITIONS } from './access.ts';
 import {
   CLUSTER_CONDITIONS,
@@ -7,7 +8,6 @@ import {
   type ReasonInfo,
 } from './conditions.ts';
 import { SNAPSHOT_CONDITIONS } from './snapshot.ts';
-import type { Kind } from '#api/kinds.ts';
 
 export const CONDITIONS: Readonly<Record<Kind, Readonly<Record<string, ConditionInfo>>>> = {
   MemoryCluster: CLUSTER_CONDITIONS,

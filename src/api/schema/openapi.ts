@@ -1,8 +1,8 @@
 /** Builds the CustomResourceDefinitions from the declarations of the kinds. */
-import { unreachable } from '#base/invariant.ts';
 import { CATEGORY, GROUP, VERSION } from '#api/kinds.ts';
 import type { Column, KindDefinition } from '#api/kinds.ts';
 import type { Json } from '#api/object.ts';
+import { unreachable } from '#base/invariant.ts';
 import { QUANTITY_PATTERN } from './quantity.ts';
 import type { Rule } from './rules.ts';
 import type { ListSchema, Node, NumberSchema, StringSchema } from './schema.ts';

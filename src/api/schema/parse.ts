@@ -5,10 +5,10 @@
  *
  * Invariant: a parsed value has every default, including the empty defaults that the CRD omits.
  */
-import { unreachable } from '#base/invariant.ts';
 import { API_VERSION, KINDS } from '#api/kinds.ts';
 import type { Kind, ResourceOf } from '#api/kinds.ts';
 import type { ObjectMeta } from '#api/object.ts';
+import { unreachable } from '#base/invariant.ts';
 import { QUANTITY_PATTERN } from './quantity.ts';
 import type { Rule } from './rules.ts';
 import type {

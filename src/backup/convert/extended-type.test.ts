@@ -1,4 +1,5 @@
 /** Tests snapshot files that contain a value type which this module knows only through the type's declaration. */
+import { expect, onTestFinished, test } from 'vitest';
 import { exportRdb } from '#backup/convert/testing/rdb-file.ts';
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
@@ -8,7 +9,6 @@ import { addLabels, LABELS_TYPE, registerLabelsType } from '#node/keyspace/testi
 import { FileWriter } from '#node/snapshot/file-writer.ts';
 import { RecordFiler } from '#node/snapshot/record-filer.ts';
 import { FileMaker, fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
-import { expect, onTestFinished, test } from 'vitest';
 
 function primaryWithLabels(): Driver {
   const driver = new Driver('primary');

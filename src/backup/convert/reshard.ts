@@ -15,8 +15,8 @@ import {
 } from '#node/snapshot/format.ts';
 import { OpCopier } from '#node/snapshot/op-copier.ts';
 import { OpShifter } from '#node/snapshot/op-shifter.ts';
-import { RecordFiler } from '#node/snapshot/record-filer.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { RecordFiler } from '#node/snapshot/record-filer.ts';
 
 /** A shard for which an initial snapshot is written. */
 export interface NewShard {

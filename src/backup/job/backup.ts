@@ -4,7 +4,7 @@
  * transferred concurrently.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { invariant } from '#base/invariant.ts';
+import { NodeClientError } from '#admin-client/errors.ts';
 import {
   GROUP_COUNT,
   GROUP_SLOTS,
@@ -17,8 +17,8 @@ import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
 import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
+import { invariant } from '#base/invariant.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { NodeClientError } from '#admin-client/errors.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';

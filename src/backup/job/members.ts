@@ -1,8 +1,8 @@
 /** Creates admin API clients for members, using the backup job's certificate. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
 import { NodeClient } from '#admin-client/client.ts';
+import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
 
 /** Returns a client for each member of the shard, in the same order. */
 export function clientsOf(

@@ -2,9 +2,9 @@
  * Selects the RDB files of a restore. A restore loads all the data of its source or refuses it, so this refuses every
  * source with data that would be left out: append-only files (AOF), and RDB files that cannot be read as they are.
  */
-import { latin1 } from '#base/bytes.ts';
 import { isRdbName } from '#backup/catalog/names.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
+import { latin1 } from '#base/bytes.ts';
 import { BackupJobError } from './errors.ts';
 
 /** The files of a Redis AOF folder, the folder's default name, and the single file of Redis 6 and earlier. */

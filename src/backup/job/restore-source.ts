@@ -13,6 +13,7 @@ import {
 import { isRdbSource } from '#backup/catalog/names.ts';
 import type { RestoreTask } from '#backup/catalog/task.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
+import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import {
   importRdb,
   type PartSource,
@@ -22,7 +23,6 @@ import {
   RdbCorruptError,
 } from '#backup/convert/rdb/rdb.ts';
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
-import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';

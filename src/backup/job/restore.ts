@@ -3,10 +3,10 @@ import type { RestoreTask } from '#backup/catalog/task.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { loadableBytes } from '#node/config/budget.ts';
-import { type Content, openContent } from './restore-source.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
+import { type Content, openContent } from './restore-source.ts';
 import { SnapshotDelivery } from './snapshot-delivery.ts';
 
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {

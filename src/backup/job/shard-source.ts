@@ -3,15 +3,15 @@
  * fail or restart in the meantime. The download uses the primary only if no other member has the file.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ByteReader } from '#base/bytes.ts';
-import type { SlotRange } from '#backup/catalog/manifest.ts';
-import type { ShardAccess } from '#backup/catalog/task.ts';
-import { decodeSlots } from '#node/cluster/descriptor.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
+import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { ShardAccess } from '#backup/catalog/task.ts';
+import { ByteReader } from '#base/bytes.ts';
+import { decodeSlots } from '#node/cluster/descriptor.ts';
+import type { SnapshotHead } from '#node/snapshot/format.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 
 /** The backup fails if a shard does not respond or creates no snapshot for this long. */

@@ -1,8 +1,8 @@
 /** Uploads the same initial snapshot in chunks to all first voters of a new shard, and has each of them verify it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ShardAccess } from '#backup/catalog/task.ts';
 import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
+import type { ShardAccess } from '#backup/catalog/task.ts';
 import { BackupJobError } from './errors.ts';
 
 /** If a member is unreachable for this long, the restore fails and must start over. */

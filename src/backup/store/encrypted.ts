@@ -3,7 +3,6 @@
  * truncated or renamed is refused. Unencrypted objects are refused too, because anyone with write access could
  * substitute one for an encrypted object.
  */
-import type { Keys } from './keys.ts';
 import { cut } from './chunks.ts';
 import {
   FRAME_BYTES,
@@ -17,6 +16,7 @@ import {
   SEALED_FRAME_BYTES,
   sealedSizeOf,
 } from './encrypted-format.ts';
+import type { Keys } from './keys.ts';
 import { type Store, StoreError, type StoredObject } from './store.ts';
 
 export class EncryptedStore implements Store {

@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import { EncryptedStore } from './encrypted.ts';
 import { FolderStore } from './folder.ts';
 import { readKeys } from './keys.ts';
-import { EncryptedStore } from './encrypted.ts';
 import { type Store, StoreError } from './store.ts';
 
 /** Rejects with `StoreError` if the location or the keys are invalid. Sends no request yet. */

@@ -10,8 +10,8 @@ import {
   ListMultipartUploadsCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { isBackupObjectName } from '#backup/catalog/names.ts';
 import { crc32 } from 'node:zlib';
+import { isBackupObjectName } from '#backup/catalog/names.ts';
 import { sendInPieces } from './chunks.ts';
 import type { Bucket } from './s3-bucket.ts';
 import { StoreError } from './store.ts';

@@ -12,8 +12,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { SmallDisk, whyNoSmallDisks } from '../../../test/crash/small-disk.ts';
 import { S3Store } from './s3.ts';
-import { FlakyProxy } from './testing/flaky-proxy.ts';
 import { digestOf, noise, pieces, textOf } from './testing/content.ts';
+import { FlakyProxy } from './testing/flaky-proxy.ts';
 import { listen } from './testing/listen.ts';
 import { locationAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
 import { S3Server, VERSITY } from './testing/s3-server.ts';

@@ -14,9 +14,9 @@ import {
   type User,
 } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
+import { oddLines } from './lookalike-characters.ts';
 import { manifestText } from './text.ts';
 import { type ManifestDocument, manifestDocuments } from './yaml.ts';
-import { oddLines } from './lookalike-characters.ts';
 
 export interface Secret {
   readonly name: string;

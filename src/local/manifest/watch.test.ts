@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { defineClusters } from '#local/definition.ts';
-import { canWatch, ManifestWatch } from './watch.ts';
 import { loadManifests } from './manifest.ts';
+import { canWatch, ManifestWatch } from './watch.ts';
 
 const HEAD = 'apiVersion: holdfast.dev/v1alpha1\nkind: MemoryCluster\nmetadata: {name: shop}\n';
 const manifest = (numShards: number) => `${HEAD}spec:\n  numShards: ${numShards}\n`;

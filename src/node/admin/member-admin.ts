@@ -3,8 +3,8 @@
  * member, only a disk with a memberId. The server code creates the member through {@link AdminNode.form}.
  */
 import { generationOf } from '#base/generation.ts';
-import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
 import type { Member } from '#node/shard/member.ts';
+import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
 import type {
   AdminHandler,
   Answer,

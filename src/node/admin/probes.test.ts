@@ -5,9 +5,9 @@ import { afterEach, expect, test } from 'vitest';
 import { Histogram } from '#base/histogram.ts';
 import { METRICS } from './metrics/metrics.ts';
 import type { MetricKey, MetricsSample } from './metrics/metrics.ts';
+import { Metrics, metricName, renderMetrics } from './metrics/registry.ts';
 import { ProbeServer } from './probes.ts';
 import type { ProbeOptions, ProbeSource } from './probes.ts';
-import { Metrics, metricName, renderMetrics } from './metrics/registry.ts';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

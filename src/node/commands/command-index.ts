@@ -3,11 +3,11 @@
  * permissions and statistics), a full name and its flags as booleans. The index also provides the command catalog for
  * `#node/acl`.
  */
+import { invariant } from '#base/invariant.ts';
 import type { AclCommand, CommandCatalog } from '#node/acl/catalog.ts';
 import { ACL_CATEGORIES, type AclCategoryName } from '#node/acl/categories.ts';
 import { catalogOf } from '#node/acl/redis-commands.ts';
 import { KEY_READ, KEY_WRITE } from '#node/acl/selector.ts';
-import { invariant } from '#base/invariant.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { CommandNames } from './command-names.ts';
 import type { CommandContext, CommandSpec, KeyFlag, KeySpec } from './spec.ts';

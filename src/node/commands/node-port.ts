@@ -3,13 +3,13 @@ import type { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
 import type { Subscriber, Subscriptions } from '#node/pubsub/subscriptions.ts';
 import type { CommandIndex } from './command-index.ts';
-import type { EngineIdentity } from './server/version.ts';
-import type { ScriptsPort } from './scripting/scripts-port.ts';
 import type { FunctionsPort } from './scripting/functions-port.ts';
-import type { SessionPort } from './session-port.ts';
+import type { ScriptsPort } from './scripting/scripts-port.ts';
 import type { InfoCommandStatistics, InfoData } from './server/info-data.ts';
 import type { ServerSettings } from './server/settings.ts';
 import type { SlowCommands } from './server/slow-commands.ts';
+import type { EngineIdentity } from './server/version.ts';
+import type { SessionPort } from './session-port.ts';
 
 /** Selects connections for CLIENT KILL and CLIENT LIST. An absent field matches every connection. */
 export interface ClientFilter {

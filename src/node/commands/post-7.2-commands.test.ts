@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CommandIndex } from './command-index.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
+import { CommandIndex } from './command-index.ts';
 import { admittedCommands } from './table.ts';
 
 function connect(level: '7.2' | '7.3'): TestClient {

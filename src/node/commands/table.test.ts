@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
+import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import type { CommandSpec, KeySpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { accessOf, CommandIndex } from './command-index.ts';
-import { findRedisCommand } from './unsupported-commands.ts';
 import type { CheckedCommand } from './permissions.ts';
 import { COMMANDS } from './table.ts';
+import { findRedisCommand } from './unsupported-commands.ts';
 
 const index = new CommandIndex(COMMANDS);
 

@@ -2,9 +2,9 @@
  * Describes the keys and channels of commands that Redis has but Holdfast does not, so that ACL DRYRUN gives the same
  * result for them as Redis.
  */
+import { invariant } from '#base/invariant.ts';
 import type { CommandCatalog } from '#node/acl/catalog.ts';
 import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
-import { invariant } from '#base/invariant.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { CheckedCommand } from './permissions.ts';
 import type { ChannelSpec, KeyFlag, KeySpec } from './spec.ts';

@@ -12,7 +12,6 @@
  *
  * Safety depends on the order of the steps in {@link HeartbeatSide.onHeartbeat}; see `cell.ts`.
  */
-import { MAX_STALL_FACTOR, type CpuWait, StallDetector } from './stall.ts';
 import {
   CONTACT,
   decodeState,
@@ -26,6 +25,7 @@ import {
   type Words,
   writeStamp,
 } from './cell.ts';
+import { MAX_STALL_FACTOR, type CpuWait, StallDetector } from './stall.ts';
 
 export interface HeartbeatTiming {
   /** The minimum election timeout, which is the duration of the promise made by an acknowledgment. */

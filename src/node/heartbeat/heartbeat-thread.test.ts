@@ -9,13 +9,13 @@ import { FRAME_HELLO, writeFrame } from '#node/net/frames.ts';
 import { encodeHello, type PeerIdentity } from '#node/net/hello.ts';
 import { issue, makeCa, type TestCa, writeTls } from '#node/net/testing/certificates.ts';
 import { CLUSTER, identityOf } from '#node/net/testing/identity.ts';
-import { BEAT_BYTES, FRAME_ACK, FRAME_HEARTBEAT } from './message.ts';
 import {
   type HeartbeatEvent,
   type HeartbeatTarget,
   HeartbeatThread,
   type HeartbeatThreadOptions,
 } from './heartbeat.ts';
+import { BEAT_BYTES, FRAME_ACK, FRAME_HEARTBEAT } from './message.ts';
 
 const TIMING = { electionTimeoutMs: 400, heartbeatMs: 20, maxStallMs: 5000 };
 const TERM = 3;

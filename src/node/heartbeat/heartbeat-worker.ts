@@ -10,8 +10,8 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { invariant } from '#base/invariant.ts';
 import { PeerLinks } from '#node/net/peers.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
-import { BEAT_BYTES, decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from './message.ts';
 import { SharedWords } from './cell.ts';
+import { cpuWaitUs } from './cpu-wait.ts';
 import { msSince } from './epoch.ts';
 import type {
   HostedProgram,
@@ -19,8 +19,8 @@ import type {
   HeartbeatWorkerData,
   WorkerEvent,
 } from './heartbeat.ts';
-import { cpuWaitUs } from './cpu-wait.ts';
 import { HeartbeatSide } from './heartbeat-side.ts';
+import { BEAT_BYTES, decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from './message.ts';
 
 invariant(parentPort !== null, 'heartbeat-worker.ts must run as a worker thread');
 const parent = parentPort;

@@ -1,11 +1,11 @@
 /** Tests the command-thread side and the heartbeat-thread side on one shared memory cell, with explicit times. */
 import { expect, test } from 'vitest';
 import { ByteReader } from '#base/bytes.ts';
-import { decodeBeat, encodeBeat } from './message.ts';
 import { CELL_BYTES, SharedWords, SLOTS } from './cell.ts';
 import { CommandSide } from './command-side.ts';
 import { findEpochNs, msSince } from './epoch.ts';
 import { HeartbeatSide } from './heartbeat-side.ts';
+import { decodeBeat, encodeBeat } from './message.ts';
 
 const TIMING = { electionTimeoutMs: 400, heartbeatMs: 50, maxStallMs: 5000 };
 const OTHER = '00000000000000a2';

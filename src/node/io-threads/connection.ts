@@ -1,7 +1,7 @@
 /** Represents, on the command thread, a client connection whose socket is owned by an I/O thread. */
 import { invariant } from '#base/invariant.ts';
-import type { ConnectionIdentity } from '#node/net/connection.ts';
 import type { HeldConnection } from '#node/net/client-socket.ts';
+import type { ConnectionIdentity } from '#node/net/connection.ts';
 import { PENDING_WRITE_BYTES } from '#node/net/raw-stream.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';

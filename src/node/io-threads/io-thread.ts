@@ -11,6 +11,7 @@ import { ByteWriter, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { TakenClient } from '#node/net/clients.ts';
 import type { Certificates } from '#node/net/tls-files.ts';
+import { IoThreadConnection, type IoThreadConnectionOptions } from './connection.ts';
 import {
   BYTES,
   CLOSED,
@@ -24,7 +25,6 @@ import {
   WAKE,
 } from './messages.ts';
 import { PIPE_BYTES, type PipeEvents, PipeReader, PipeWriter } from './pipe.ts';
-import { IoThreadConnection, type IoThreadConnectionOptions } from './connection.ts';
 
 /** Shared by all I/O threads, because their pipes are read one at a time. */
 const SCRATCH = new Uint8Array(64 * 1024);

@@ -7,9 +7,9 @@
  *
  * Invariant: the bytes of prefetched keys do not change until {@link Prefetcher.forget}.
  */
-import { tableOf } from './databases.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';
+import { tableOf } from './databases.ts';
 import { HEADER_BYTES, TYPE_MASK, TYPE_STRING } from './record.ts';
 import type { SlotIndex } from './slot-index.ts';
 

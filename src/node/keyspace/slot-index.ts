@@ -7,9 +7,9 @@
  * and only if it has an expiry or is a hash with an expiring field. The heap may also hold records of dropped slots
  * that are not freed yet.
  */
-import { TABLE_COUNT } from './databases.ts';
 import type { Arena } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';
+import { TABLE_COUNT } from './databases.ts';
 import { ExpiryHeap } from './memory/expiry-heap.ts';
 
 /** Bytes of the root of a table. */

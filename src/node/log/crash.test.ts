@@ -10,6 +10,12 @@ import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
+import { KeyRing, NO_KEYS } from './cipher.ts';
+import { parseKeys } from './key-file.ts';
+import type { Log } from './log.ts';
+import { openLog } from './open.ts';
+import type { RecoveredLog } from './options.ts';
+import { openSnapshots, type SnapshotDirectory } from './snapshot/files.ts';
 import {
   apply,
   assertDescribed,
@@ -22,12 +28,6 @@ import {
   prefixes,
   termAt,
 } from './testing/crash-model.ts';
-import { KeyRing, NO_KEYS } from './cipher.ts';
-import { parseKeys } from './key-file.ts';
-import type { Log } from './log.ts';
-import { openLog } from './open.ts';
-import type { RecoveredLog } from './options.ts';
-import { openSnapshots, type SnapshotDirectory } from './snapshot/files.ts';
 import { SimulatedDisk, systemError } from './testing/simulated-disk.ts';
 
 const SEGMENT_BYTES = 64 * 1024;

@@ -2,8 +2,8 @@
  * The in-memory index of the log on disk: first and last index, terms and entry positions. It is updated from the
  * records of each batch once the batch is durable, both during recovery and while appending.
  */
-import { PositionIndex } from './position-index.ts';
 import type { RecordVisitor } from './format.ts';
+import { PositionIndex } from './position-index.ts';
 import { TermRuns } from './term-runs.ts';
 
 export class LogIndex implements RecordVisitor {

@@ -6,12 +6,12 @@
  * log: it aborts undecided exports and sends the outcomes to their targets.
  */
 import { generationOf } from '#base/generation.ts';
-import { SlotImports } from './slot-imports.ts';
-import { SlotExport, type ExportSlice } from './slot-export.ts';
 import { encodeMigrationEntry, type Span } from './entries.ts';
 import { decodeFrame } from './frames.ts';
 import type { MigrationHost } from './host.ts';
 import type { ExportRecord } from './ledger.ts';
+import { SlotExport, type ExportSlice } from './slot-export.ts';
+import { SlotImports } from './slot-imports.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
 /** The maximum size of a slice in keys and in slots. A slot is never split. */

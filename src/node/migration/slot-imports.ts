@@ -2,7 +2,6 @@
  * Imports slots from other shards; it runs on the target primary. Everything that it has confirmed is in the log, so a
  * new primary can continue the import. Only the source decides the outcome, and the target keeps asking until it has.
  */
-import { importKey, type ImportRecord } from './ledger.ts';
 import { stepDigest } from './digest-round.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';
 import type {
@@ -14,6 +13,7 @@ import type {
   DecisionFrame,
 } from './frames.ts';
 import type { Digesting, MigrationHost } from './host.ts';
+import { importKey, type ImportRecord } from './ledger.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
 /** The target sends `ask` after the source has been silent for this long. */

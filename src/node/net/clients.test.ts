@@ -10,8 +10,8 @@ import { IoThreadPool } from '#node/io-threads/pool.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
 import type { ClientListenerOptions } from './clients.ts';
-import { TlsFiles } from './tls-files.ts';
 import { issue, makeCa, writeTls } from './testing/certificates.ts';
+import { TlsFiles } from './tls-files.ts';
 
 /** The number of I/O threads. With 0, the command thread owns the sockets. */
 let ioThreads = 0;

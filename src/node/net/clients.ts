@@ -9,11 +9,11 @@
 import type { Socket } from 'node:net';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
+import type { HeldConnection } from './client-socket.ts';
 import { Connection, type ConnectionIdentity } from './connection.ts';
-import { Listener, STORM_SOCKETS } from './listener.ts';
 import { FRAME_CLIENT, writeFrame } from './frames.ts';
 import { Handshakes } from './handshakes.ts';
-import type { HeldConnection } from './client-socket.ts';
+import { Listener, STORM_SOCKETS } from './listener.ts';
 import type { Introduction, Origin } from './proxy-handshake.ts';
 import { RawStream } from './raw-stream.ts';
 import type { TlsFiles } from './tls-files.ts';

@@ -10,8 +10,8 @@
  * Invariants: the owner's `up` is called at most once and before any `frame`; `closed` is called exactly once and last.
  */
 import type { Socket } from 'node:net';
-import { invariant } from '#base/invariant.ts';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
 import {
   FRAME_CLIENT,
   FRAME_HELLO,

@@ -17,13 +17,13 @@ import {
 import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
-import { Listener, STORM_SOCKETS } from './listener.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
-import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { memberUri, subjectUris } from './identity.ts';
 import { Link, QUIET_TICKS } from './link.ts';
 import type { LinkOwner } from './link.ts';
+import { Listener, STORM_SOCKETS } from './listener.ts';
+import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { Target } from './target.ts';
 import type { PeerTarget } from './target.ts';
 import { secureContext, type TlsFiles, type TlsMaterial } from './tls-files.ts';

@@ -12,8 +12,8 @@ import type {
   UpstreamConnection,
 } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
-import { ProxiedConnections } from './proxied-connections.ts';
 import { PeerLinks } from './peers.ts';
+import { ProxiedConnections } from './proxied-connections.ts';
 import { issue, makeCa, writeTls } from './testing/certificates.ts';
 import { CLUSTER, identityOf } from './testing/identity.ts';
 import { TlsFiles } from './tls-files.ts';

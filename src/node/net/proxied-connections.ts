@@ -17,11 +17,11 @@ import type {
   UpstreamConnection,
   UpstreamEvents,
 } from '#node/shard/ports.ts';
+import { type HeldConnection, isHeld } from './client-socket.ts';
 import { Connection } from './connection.ts';
 import { FRAME_CLIENT, FRAME_HEADER_BYTES, writeFrame } from './frames.ts';
-import { type HeldConnection, isHeld } from './client-socket.ts';
-import { encodeIntroduction } from './proxy-handshake.ts';
 import type { PeerLinks } from './peers.ts';
+import { encodeIntroduction } from './proxy-handshake.ts';
 
 /** A side is not read while more than this many bytes are buffered for the other. */
 const MAX_WAITING_BYTES = 64 * 1024;

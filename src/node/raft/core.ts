@@ -10,9 +10,9 @@ import { Durability } from './durability.ts';
 import { ENTRY_CONFIG, type Entry } from './entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Leadership } from './leader/leadership.ts';
+import { Tally } from './leader/quorum.ts';
 import { decodeMembership, MembershipHistory } from './membership.ts';
 import { checkRecovered, type RaftOptions, type Recovered } from './options.ts';
-import { Tally } from './leader/quorum.ts';
 import { RaftLog } from './raft-log.ts';
 import type { SnapshotMeta, SnapshotOffer } from './snapshot.ts';
 

@@ -9,8 +9,8 @@
  */
 import type { Core } from './core.ts';
 import { becomeLeader } from './leader/leader.ts';
-import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts';
 import { majorityOf } from './leader/quorum.ts';
+import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts';
 
 /** Handles an election timeout by starting a pre-vote. */
 export function startPreVote(core: Core): void {

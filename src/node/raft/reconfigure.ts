@@ -6,6 +6,7 @@
 import type { Core } from './core.ts';
 import { ENTRY_CONFIG } from './entry.ts';
 import { appendOwn, isCaughtUp } from './leader/leader.ts';
+import { majorityOf } from './leader/quorum.ts';
 import {
   changeMembership,
   encodeMembership,
@@ -13,7 +14,6 @@ import {
   type MembershipOutcome,
   type MembershipRefusal,
 } from './membership.ts';
-import { majorityOf } from './leader/quorum.ts';
 
 /** Appends the config entry that makes `change`, unless a rule forbids it. */
 export function reconfigure(

@@ -1,10 +1,10 @@
 /** Reads quicklists, the Redis encoding that stores a list as a chain of small packed nodes. */
 import { ensure } from './damage.ts';
-import type { RdbInput } from './input.ts';
 import { Listpack } from './encodings/listpack.ts';
+import { Ziplist } from './encodings/ziplist.ts';
+import type { RdbInput } from './input.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
-import { Ziplist } from './encodings/ziplist.ts';
 
 /** A node is either one element that is too large to pack, or a listpack. */
 export const PLAIN_NODE = 1;

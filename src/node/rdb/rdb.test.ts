@@ -7,8 +7,8 @@ import { DamagedError, TooLargeError } from './damage.ts';
 import { RdbInput } from './input.ts';
 import { isPayload, readPayload } from './payload.ts';
 import { drawSamples, payloadOf, type Sample, sealed, string } from './testing/forms.ts';
-import { RDB_TYPE } from './value-types.ts';
 import { readValue, type ValueVisitor } from './value-reader.ts';
+import { RDB_TYPE } from './value-types.ts';
 
 function text({ bytes, start, end }: ByteRange): string {
   return latin1(bytes, start, end);

@@ -7,8 +7,8 @@ import { latin1 } from '#base/bytes.ts';
 import { StreamId } from '#node/data/stream/id.ts';
 import { PartMaker } from '#node/data/stream/parts.ts';
 import { ensure, TooLargeError } from './damage.ts';
-import type { RdbInput } from './input.ts';
 import { Listpack } from './encodings/listpack.ts';
+import type { RdbInput } from './input.ts';
 import { Piece } from './piece.ts';
 import { RDB_TYPE } from './value-types.ts';
 

@@ -6,8 +6,8 @@ import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
 import { StreamId } from '#node/data/stream/id.ts';
 import { PART } from '#node/data/stream/parts.ts';
-import { writeInteger64, writeLength } from './lengths.ts';
 import { ListpackWriter } from './encodings/listpack-writer.ts';
+import { writeInteger64, writeLength } from './lengths.ts';
 
 const ID_BYTES = 16;
 const SAME_FIELDS = 2;

@@ -7,16 +7,16 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { parseAnyDouble } from '#node/resp/number.ts';
 import { ensure, TooLargeError } from './damage.ts';
-import type { RdbInput } from './input.ts';
 import { Intset } from './encodings/intset.ts';
 import { Listpack } from './encodings/listpack.ts';
+import { Ziplist } from './encodings/ziplist.ts';
+import { Zipmap } from './encodings/zipmap.ts';
+import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
 import { type CollectionName, RDB_TYPE } from './value-types.ts';
-import { Ziplist } from './encodings/ziplist.ts';
-import { Zipmap } from './encodings/zipmap.ts';
 
 /** Receives the elements of a collection. The methods that return a boolean return false for a duplicate. */
 export interface CollectionVisitor {

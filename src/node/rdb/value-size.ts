@@ -3,12 +3,12 @@
  * the value may need the count in advance. Normally only the header of each list node is decompressed.
  */
 import { ensure } from './damage.ts';
-import type { RdbInput } from './input.ts';
 import { Listpack } from './encodings/listpack.ts';
+import { Ziplist } from './encodings/ziplist.ts';
+import type { RdbInput } from './input.ts';
 import { PLAIN_NODE } from './lists.ts';
 import { Piece } from './piece.ts';
 import { RDB_TYPE } from './value-types.ts';
-import { Ziplist } from './encodings/ziplist.ts';
 
 /** The count in the header of a node that has at least this many elements. */
 const UNCOUNTED = 0xffff;

@@ -3,8 +3,8 @@
  * shard.
  */
 import { nodeIdOf } from '#node/cluster/descriptor.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import type { ReplyWriter } from '#node/resp/reply.ts';
 import type { Instance, ShardView } from './shard-view.ts';
 
 type Fields = readonly (readonly [string, string | number])[];

@@ -2,10 +2,10 @@
  * Tests what Sentinel clients receive while the primary changes. test/conformance compares the replies with a real
  * Sentinel.
  */
-import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
+import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/shard/ports.ts';
 import { Sentinel } from './sentinel.ts';
 

@@ -11,21 +11,21 @@ import { CLIENT_LISTENER, endpointOf } from '#node/cluster/descriptor.ts';
 import { Gossip } from '#node/cluster/gossip.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Options } from '#node/config/options.ts';
-import type { PeerIdentity } from '#node/net/hello.ts';
-import { ProxiedConnections } from '#node/net/proxied-connections.ts';
-import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';
-import type { PeerTarget } from '#node/net/target.ts';
-import type { TlsFiles } from '#node/net/tls-files.ts';
-import type { Membership } from '#node/raft/membership.ts';
-import type { Raft } from '#node/raft/raft.ts';
 import {
   type HostedProgram,
   type HeartbeatEvent,
   HeartbeatThread,
 } from '#node/heartbeat/heartbeat.ts';
+import type { PeerIdentity } from '#node/net/hello.ts';
+import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';
+import { ProxiedConnections } from '#node/net/proxied-connections.ts';
+import type { PeerTarget } from '#node/net/target.ts';
+import type { TlsFiles } from '#node/net/tls-files.ts';
+import type { Membership } from '#node/raft/membership.ts';
+import type { Raft } from '#node/raft/raft.ts';
 import { Directory } from '#node/shard/directory.ts';
-import type { Ownership } from '#node/shard/slots/ownership.ts';
 import { PEER_FRAME_GOSSIP } from '#node/shard/ports.ts';
+import type { Ownership } from '#node/shard/slots/ownership.ts';
 
 /** What bootstrap records and hints have in common. */
 type Reachable = Pick<PeerHint, 'name' | 'host' | 'address' | 'peerPort'> & {

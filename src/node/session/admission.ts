@@ -18,6 +18,7 @@ import {
   unknownSubcommand,
 } from './checks.ts';
 import type { ClientState } from './connection/client-state.ts';
+import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
 import type { Refusal, Router, ShardState } from './host.ts';
 import { isForThisMember } from './member-commands.ts';
 import {
@@ -29,7 +30,6 @@ import {
   refuseUnknown,
   type RejectionHost,
 } from './rejections.ts';
-import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
 import { keyBytesInEffects } from './transaction.ts';
 
 /** A session whose command can be parked until the host lets it run. */

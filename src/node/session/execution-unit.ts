@@ -9,10 +9,10 @@
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
 import type { ShardState, UnitBoundaries } from './host.ts';
 import type { Pushes } from './push/pushes.ts';
 import type { Session } from './session.ts';
-import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
 
 export interface UnitHost
   extends Pick<ShardState, 'keyspace' | 'newestBatch' | 'waitsForCommit'>,

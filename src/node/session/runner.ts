@@ -20,15 +20,15 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
+import { Waker, type WakerHost } from './blocking/waker.ts';
 import { admitKeys, errorCode } from './checks.ts';
+import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from './host.ts';
 import type { Monitors } from './push/monitors.ts';
 import type { Push } from './push/push-queue.ts';
 import { type ScriptHost, ScriptRunner } from './scripting/script-runner.ts';
 import type { Session } from './session.ts';
 import { withStoredNames } from './stored-names.ts';
-import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
-import { Waker, type WakerHost } from './blocking/waker.ts';
 
 export interface RunnerHost
   extends UnitHost,

@@ -18,23 +18,14 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import type { MemberState } from './member-state.ts';
-import { EntryApplier, type EntryApplierEvents, durableLog } from './replication/entry-applier.ts';
-import { FormatEntries } from './replication/format-level.ts';
-import { Batches } from './replication/batches.ts';
-import { Checkpoints } from './snapshots/checkpoints.ts';
-import { electionDelayOf } from './configure.ts';
+import { ServingHost } from './clients/serving.ts';
+import { type RefusedUser, usersOf } from './clients/users.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
-import { Convergence } from './replication/convergence.ts';
+import { electionDelayOf } from './configure.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
-import { Generations } from './replication/generations.ts';
-import type { SwitchoverRequest, SwitchoverResult } from './replication/switchover.ts';
-import { Lags } from './replication/lags.ts';
-import { encodeSettings, KIND_SETTINGS, type Settings } from './replication/payload.ts';
-import { type RefusedUser, usersOf } from './clients/users.ts';
+import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
-import type { Ownership } from './slots/ownership.ts';
 import {
   PEER_FRAME_COMPARE,
   PEER_FRAME_MESSAGE,
@@ -43,14 +34,23 @@ import {
   PEER_FRAME_READERS,
   PEER_FRAME_SNAPSHOT,
 } from './ports.ts';
-import { Proposals } from './replication/proposals.ts';
+import { Batches } from './replication/batches.ts';
+import { Convergence } from './replication/convergence.ts';
+import { EntryApplier, type EntryApplierEvents, durableLog } from './replication/entry-applier.ts';
+import { FormatEntries } from './replication/format-level.ts';
+import { FormatNegotiation } from './replication/format-negotiation.ts';
+import { Generations } from './replication/generations.ts';
 import { HeartbeatWatch } from './replication/heartbeat-watch.ts';
+import { Lags } from './replication/lags.ts';
+import { encodeSettings, KIND_SETTINGS, type Settings } from './replication/payload.ts';
+import { Proposals } from './replication/proposals.ts';
 import { RaftFrames } from './replication/raft-frames.ts';
 import { READERS_MS } from './replication/readers.ts';
-import { FormatNegotiation } from './replication/format-negotiation.ts';
+import type { SwitchoverRequest, SwitchoverResult } from './replication/switchover.ts';
 import { Role } from './role.ts';
-import { ServingHost } from './clients/serving.ts';
 import { SlotMigration } from './slots/migration.ts';
+import type { Ownership } from './slots/ownership.ts';
+import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
 /** The keys and elements that a tick frees, and those that it scans for compaction: half a millisecond each. */

@@ -1,15 +1,15 @@
 /** Defines what a member receives at startup: its options, limits and ports. */
 import type { Clock } from '#base/clock.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
-import type { InfoData } from '#node/commands/server/info-data.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';
+import type { InfoData } from '#node/commands/server/info-data.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
 import type { LuaParts, SessionLimits } from '#node/session/host.ts';
-import type { MemberEvents } from './info/events.ts';
 import type { MemberIdentity } from './identity.ts';
-import type { Ownership } from './slots/ownership.ts';
+import type { MemberEvents } from './info/events.ts';
 import type { Disk, Forwarder, Peers, HeartbeatPort, SnapshotFiles } from './ports.ts';
+import type { Ownership } from './slots/ownership.ts';
 
 /** The state that decides whether the member runs commands as the primary. */
 export type ServingState =

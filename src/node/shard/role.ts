@@ -10,13 +10,13 @@
 import { invariant } from '#base/invariant.ts';
 import type { ServingView } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';
-import type { Checkpoints } from './snapshots/checkpoints.ts';
+import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import {
   Switchover,
   type SwitchoverRequest,
   type SwitchoverResult,
 } from './replication/switchover.ts';
-import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
+import type { Checkpoints } from './snapshots/checkpoints.ts';
 
 interface RoleMember
   extends Pick<

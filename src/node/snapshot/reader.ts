@@ -5,8 +5,8 @@
  * If the reader throws, the keyspace is partly loaded and the caller must clear it.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
+import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
 import { digestOfLibraries } from '#node/keyspace/libraries.ts';
 import type { RecordPartVisitor } from '#node/keyspace/transfer/record-visitor.ts';

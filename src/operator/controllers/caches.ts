@@ -1,8 +1,8 @@
 /** Creates the caches of the watched Kubernetes objects, with their indexes. */
+import { LABELS } from '#api/names.ts';
 import { Cache } from '#kube/cache.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { LABELS } from '#api/names.ts';
 import { INDEX, WATCHED } from './context.ts';
 import type { WatchedKind } from './context.ts';
 

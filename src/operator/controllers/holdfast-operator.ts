@@ -3,27 +3,27 @@
  * rules for which objects are reconciled after a change. Change handlers only enqueue keys.
  */
 import type { Kind } from '#api/kinds.ts';
+import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
+import { Applier } from '#kube/apply.ts';
+import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
+import { keyOf, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { Reflector } from '#kube/reflector.ts';
+import type { ChangeListener } from '#kube/reflector.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
 import { MemoryClusterController } from '#operator/controllers/memorycluster/controller.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { SnapshotController } from '#operator/controllers/snapshot/controller.ts';
 import { UserController } from '#operator/controllers/user/controller.ts';
-import { Applier } from '#kube/apply.ts';
-import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
 import type { Metrics } from '#operator/runtime/metrics.ts';
-import { keyOf, listAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
 import { OperatorProcess } from '#operator/runtime/operator-process.ts';
 import type { Parts, ProcessOptions } from '#operator/runtime/operator-process.ts';
 import { Recorder } from '#operator/runtime/recorder.ts';
-import { Reflector } from '#kube/reflector.ts';
-import type { ChangeListener } from '#kube/reflector.ts';
 import { WorkQueue } from '#operator/runtime/workqueue.ts';
-import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import { emptyCaches } from './caches.ts';
-import { SecretReader } from './secrets.ts';
 import { clustersOfUser, INDEX, WATCHED } from './context.ts';
 import type { WatchedKind, ControllerEnv } from './context.ts';
+import { SecretReader } from './secrets.ts';
 
 export interface HoldfastOptions extends ProcessOptions {
   readonly operator: OperatorConfig;

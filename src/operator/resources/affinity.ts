@@ -2,8 +2,8 @@
  * Builds the affinity of a member's pod. The operator chooses the zone instead of the scheduler, because a volume is
  * created where its first pod runs, and the data then stays in that zone permanently.
  */
-import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { LABELS } from '#api/names.ts';
+import type { ZoneSpread } from '#operator/topology/zones.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const HOST = 'kubernetes.io/hostname';

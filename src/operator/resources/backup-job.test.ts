@@ -1,11 +1,11 @@
 /** Tests the pod of a backup job: its mounts, its network access and its restrictions. */
 import { expect, test } from 'vitest';
 import type { BackupLocation } from '#api/backups.ts';
+import { backupJobName } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { accessTo } from './backup-location.ts';
 import { backupJobObjects } from './backup-job.ts';
 import type { BackupJobRequest } from './backup-job.ts';
-import { backupJobName } from '#api/names.ts';
+import { accessTo } from './backup-location.ts';
 
 function location(backups: object): BackupLocation {
   const parsed = parseManifest('Snapshot', {

@@ -4,16 +4,16 @@
  * If the pod fails or its node is lost, Kubernetes retries it a few times with backoff. Its pods pass Pod Security
  * `restricted`.
  */
-import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
 import type { BackupLocation } from '#api/backups.ts';
-import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { API_VERSION } from '#api/kinds.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { ADMIN_PORT, ANNOTATIONS, LABELS, memberHost, OPERATOR_NAME, PATHS } from '#api/names.ts';
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
-import { contentHash } from './content-hash.ts';
+import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
 import { locationParts } from './backup-location.ts';
+import { contentHash } from './content-hash.ts';
 import { clusterSelector, withoutEmpty } from './manifest.ts';
 import type { Manifest, ManifestMetadata } from './manifest.ts';
-import { ADMIN_PORT, ANNOTATIONS, LABELS, memberHost, OPERATOR_NAME, PATHS } from '#api/names.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';

@@ -2,11 +2,11 @@
  * Translates a backup location into what a backup job needs to reach it: the description in its task, and its pod's
  * mounts and environment. A copy job has two locations.
  */
-import type { Access, StoreLocation } from '#backup/catalog/task.ts';
 import { isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
-import { ENCRYPTION_KEY } from './encryption-key.ts';
 import { PATHS } from '#api/names.ts';
+import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import { ENCRYPTION_KEY } from './encryption-key.ts';
 import { mount, secretVolume } from './pod-parts.ts';
 
 const CA_FILE = 'ca.crt';

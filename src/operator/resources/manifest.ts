@@ -4,10 +4,10 @@
  */
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import type { OwnerReference } from '#api/object.ts';
-import type { Member } from '#operator/topology/members.ts';
 import { APP_NAME, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import type { ClusterDnsScope } from '#api/names.ts';
+import type { OwnerReference } from '#api/object.ts';
+import type { Member } from '#operator/topology/members.ts';
 
 /** The cluster details from which its objects are built. */
 export interface ClusterContext extends ClusterDnsScope {

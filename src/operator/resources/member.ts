@@ -5,21 +5,7 @@
  * the same inputs differently therefore restarts no member, and a new input that is unset changes no hash. The pods
  * pass Pod Security `restricted`.
  */
-import type { Options } from '#node/config/options.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import type { Member } from '#operator/topology/members.ts';
-import type { ZoneSpread } from '#operator/topology/zones.ts';
-import { affinity } from './affinity.ts';
-import { ENCRYPTION_KEY } from './encryption-key.ts';
-import type { ClusterContext, Manifest } from './manifest.ts';
-import {
-  clusterLabels,
-  memberLabels,
-  ownedMetadata,
-  ownerReference,
-  withoutEmpty,
-} from './manifest.ts';
-import { type ContainerResources, v8Options } from './memory.ts';
 import {
   ADMIN_PORT,
   ANNOTATIONS,
@@ -35,7 +21,21 @@ import {
   HEARTBEAT_PORT,
   servingSecretName,
 } from '#api/names.ts';
+import type { Options } from '#node/config/options.ts';
+import type { Member } from '#operator/topology/members.ts';
+import type { ZoneSpread } from '#operator/topology/zones.ts';
+import { affinity } from './affinity.ts';
 import { contentHash } from './content-hash.ts';
+import { ENCRYPTION_KEY } from './encryption-key.ts';
+import type { ClusterContext, Manifest } from './manifest.ts';
+import {
+  clusterLabels,
+  memberLabels,
+  ownedMetadata,
+  ownerReference,
+  withoutEmpty,
+} from './manifest.ts';
+import { type ContainerResources, v8Options } from './memory.ts';
 import { nodeArguments } from './node-arguments.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
 import { startupProbe } from './startup-probe.ts';

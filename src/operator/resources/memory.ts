@@ -4,9 +4,9 @@
  * Invariants: the memory request equals the limit, so a member is not the first to be evicted under memory pressure;
  * maxmemory plus all overhead stays below the limit; a volume holds two snapshots and the log.
  */
-import { maxmemoryFor } from '#node/config/budget.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
+import { maxmemoryFor } from '#node/config/budget.ts';
 
 const MIB = 2 ** 20;
 /** The memory that a member can address, minus its reserve. */

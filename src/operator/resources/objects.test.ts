@@ -3,11 +3,6 @@ import type { PeerCertificate } from 'node:tls';
 import { assert, property, stringMatching } from 'fast-check';
 import { expect, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
-import { parseManifest } from '#api/schema/parse.ts';
-import { isName } from '#api/schema/rules.ts';
-import { clusterMembers, shardName } from '#operator/topology/members.ts';
-import type { ClusterContext } from './manifest.ts';
-import { replicaSelector, selectorText } from './manifest.ts';
 import {
   caConfigMapName,
   caSecretName,
@@ -28,6 +23,11 @@ import {
   servingNames,
   servingSecretName,
 } from '#api/names.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import { isName } from '#api/schema/rules.ts';
+import { clusterMembers, shardName } from '#operator/topology/members.ts';
+import type { ClusterContext } from './manifest.ts';
+import { replicaSelector, selectorText } from './manifest.ts';
 import { disruptionBudget, networkPolicy, reachableFrom, serviceAccount } from './policies.ts';
 import {
   caConfigMap,

@@ -1,8 +1,6 @@
 /** Builds a cluster's disruption budgets, network policy and ServiceAccount. */
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import type { ClusterContext, Manifest } from './manifest.ts';
-import { clusterSelector, ownedMetadata, shardLabels, withoutEmpty } from './manifest.ts';
 import {
   ADMIN_PORT,
   disruptionBudgetName,
@@ -13,6 +11,8 @@ import {
   HEARTBEAT_PORT,
   SENTINEL_PORT,
 } from '#api/names.ts';
+import type { ClusterContext, Manifest } from './manifest.ts';
+import { clusterSelector, ownedMetadata, shardLabels, withoutEmpty } from './manifest.ts';
 import { hasSentinel } from './services.ts';
 
 /**

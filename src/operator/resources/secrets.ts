@@ -1,8 +1,4 @@
 /** Builds a cluster's Secrets and ConfigMaps: certificates, connection details and bootstrap records. */
-import type { Json } from '#api/object.ts';
-import type { Member } from '#operator/topology/members.ts';
-import type { ClusterContext, Manifest } from './manifest.ts';
-import { memberLabels, ownedMetadata, shardLabels } from './manifest.ts';
 import {
   caConfigMapName,
   caSecretName,
@@ -13,6 +9,10 @@ import {
   peerTlsSecretName,
   servingSecretName,
 } from '#api/names.ts';
+import type { Json } from '#api/object.ts';
+import type { Member } from '#operator/topology/members.ts';
+import type { ClusterContext, Manifest } from './manifest.ts';
+import { memberLabels, ownedMetadata, shardLabels } from './manifest.ts';
 import { primaryHost } from './services.ts';
 
 /** A certificate and its key, PEM. */

@@ -3,9 +3,6 @@
  * each data member, which keeps the member's address stable when its pod is recreated.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import type { ClusterContext, Manifest } from './manifest.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { clusterLabels, clusterSelector, memberLabels, ownedMetadata } from './manifest.ts';
 import {
   ADMIN_PORT,
   clientServiceName,
@@ -20,6 +17,9 @@ import {
   SENTINEL_PORT,
   serviceHost,
 } from '#api/names.ts';
+import type { Member } from '#operator/topology/members.ts';
+import type { ClusterContext, Manifest } from './manifest.ts';
+import { clusterLabels, clusterSelector, memberLabels, ownedMetadata } from './manifest.ts';
 
 /** The Services of the cluster as a whole. */
 export function services(context: ClusterContext): readonly Manifest[] {

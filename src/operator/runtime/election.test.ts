@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
-import { Election, microTime } from './election.ts';
-import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { stringAt } from '#kube/object.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { Election, microTime } from './election.ts';
 
 const LEASE = '/apis/coordination.k8s.io/v1/namespaces/ops/leases/operator';
 const quiet = { info: () => undefined };

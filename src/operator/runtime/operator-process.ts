@@ -8,11 +8,11 @@ import skeleton from '@dot-i/k8s-operator';
 import type { OperatorLogger, ResourceMeta } from '@dot-i/k8s-operator';
 import { KubeClient, PATCH } from '#kube/client.ts';
 import type { RequestObserver } from '#kube/client.ts';
-import { Election } from './election.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Reflector } from '#kube/reflector.ts';
+import { Election } from './election.ts';
 import type { WorkQueue } from './workqueue.ts';
 
 export interface OperatorLog {

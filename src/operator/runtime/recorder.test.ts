@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
-import { type EventInput, Recorder } from './recorder.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { type EventInput, Recorder } from './recorder.ts';
 
 const EVENT: EventInput = {
   type: 'Normal',

@@ -7,9 +7,9 @@ import { createHash } from 'node:crypto';
 import type { KubeClient } from '#kube/client.ts';
 import { PATCH } from '#kube/client.ts';
 import { errorCode, isNotFound } from '#kube/errors.ts';
-import { microTime } from './election.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
+import { microTime } from './election.ts';
 
 export interface EventInput {
   readonly type: 'Normal' | 'Warning';

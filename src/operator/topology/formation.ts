@@ -6,8 +6,8 @@
  * is created, and only the members that it names are bootstrapped, even if every disk of the shard is lost. Creating
  * the record is the commit point; all earlier steps can be repeated.
  */
-import { truncatedList } from '#api/truncated-list.ts';
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { leaderAmong } from './membership.ts';
 import type { SeenMember, ShardInputs } from './shard.ts';
 

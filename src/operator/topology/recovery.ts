@@ -6,9 +6,9 @@
  * The request names the shard, the member and the last entry of that member's log, as reported here, so a wrong or
  * stale request matches no member.
  */
-import { generationOf } from '#base/generation.ts';
-import { truncatedList } from '#api/truncated-list.ts';
 import type { MemberStatus, RecoverRequest } from '#admin-client/wire.ts';
+import { truncatedList } from '#api/truncated-list.ts';
+import { generationOf } from '#base/generation.ts';
 import { leaderAmong } from './membership.ts';
 import { slotsLeftFor } from './resharding.ts';
 import type { SeenMember, ShardView } from './shard.ts';

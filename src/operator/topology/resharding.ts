@@ -3,11 +3,11 @@
  * Every reconcile recomputes the plan. The primaries run the migrations, so the caller may crash at any time. The
  * functions are pure.
  */
-import { SLOT_COUNT } from '#base/slot.ts';
 import type { MigrationStatus } from '#admin-client/wire.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
-import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
 import type { SeenMember, ShardView } from './shard.ts';
+import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
 import { parseSlotRange, type SlotRange } from './slots.ts';
 
 export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;

@@ -5,8 +5,8 @@
  * After that, new shards are formed without slots, and slots migrate to them. A name is never reused, because the
  * record of a removed shard is kept.
  */
-import { SLOT_COUNT } from '#base/slot.ts';
 import type { BootstrapRecord } from '#admin-client/wire.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
 import { countSlots } from './balance.ts';
 import { shardName, shardNames, shardNumber } from './members.ts';
 import { equalSlotRanges, type SlotRange } from './slots.ts';

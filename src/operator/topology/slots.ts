@@ -1,6 +1,6 @@
 /** Divides the slots when a cluster is formed. Afterward, the shards' logs record which shard owns each slot. */
-import { SLOT_COUNT } from '#base/slot.ts';
 import { invariant } from '#base/invariant.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
 
 /** First and last slot, inclusive. */
 export type SlotRange = readonly [first: number, last: number];

@@ -1,6 +1,6 @@
 /** One fuzzing connection. It sends single commands, pipelines, transactions and scripts, and ignores the replies. */
-import { slotOfKey } from '#base/slot.ts';
 import { utf8 } from '#base/bytes.ts';
+import { slotOfKey } from '#base/slot.ts';
 import type { SimConnection } from '../../sim/clients/client.ts';
 import type { SimMember } from '../../sim/parts/member.ts';
 import type { SimShard } from '../../sim/parts/shard.ts';

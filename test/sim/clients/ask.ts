@@ -1,6 +1,6 @@
 /** Helpers that let a test advance simulated time and send commands to a shard synchronously. */
-import type { Reply, SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
+import type { Reply, SimConnection } from './client.ts';
 
 const PATIENCE_MS = 5000;
 

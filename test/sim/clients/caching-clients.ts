@@ -3,8 +3,8 @@
  * another keeps writing the same keys. At the end, with no message in flight, no cache may hold a stale value.
  */
 import { rule } from '#node/raft/testing/rules.ts';
-import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
+import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
 import { SideClients } from './side-clients.ts';
 import { connectTo, type Workload } from './workload.ts';
 

@@ -4,11 +4,11 @@
  */
 import { utf8 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
+import type { MigrationTriggers } from '../migration/moments.ts';
+import type { SimMember } from '../parts/member.ts';
+import type { SimShard } from '../parts/shard.ts';
 import { ReplyError } from './client.ts';
 import type { MigrationClients } from './migration-clients.ts';
-import type { SimMember } from '../parts/member.ts';
-import type { MigrationTriggers } from '../migration/moments.ts';
-import type { SimShard } from '../parts/shard.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `flushed${i}`);
 const SLOTS = KEYS.map((key) => slotOfKey(utf8(key), 0, key.length));

@@ -7,8 +7,8 @@
  * stay unchanged.
  */
 import { rule } from '#node/raft/testing/rules.ts';
-import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
+import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
 import { SideClients } from './side-clients.ts';
 import { connectTo, type Workload } from './workload.ts';
 

@@ -3,9 +3,9 @@
  * reports an impossible value immediately.
  */
 import { invariant } from '#base/invariant.ts';
-import type { Reply } from './client.ts';
-import type { SimCluster } from '../parts/cluster.ts';
 import { ClusterClient } from '../migration/movers.ts';
+import type { SimCluster } from '../parts/cluster.ts';
+import type { Reply } from './client.ts';
 
 export class MigrationClients {
   readonly cluster: SimCluster;

@@ -5,8 +5,8 @@
  */
 import { Prng } from '#base/prng.ts';
 import { rule } from '#node/raft/testing/rules.ts';
-import { type Reply, ReplyError, type SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
+import { type Reply, ReplyError, type SimConnection } from './client.ts';
 import { REPLY_TIMEOUT_MS, type Workload } from './workload.ts';
 
 /** A request in flight. It ends when its reply arrives or the client stops waiting. */

@@ -10,8 +10,8 @@ import type { Prng } from '#base/prng.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import { type Answer, CommandModel, type CommandOperation, READS } from '../../history/commands.ts';
 import { checkLinearizable } from '../../history/linear.ts';
-import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
+import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
 
 /** How long a client waits for an answer. */
 export const REPLY_TIMEOUT_MS = 500;

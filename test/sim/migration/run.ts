@@ -5,7 +5,7 @@
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
-import { SimCluster } from '../parts/cluster.ts';
+import { flusher } from '../clients/flusher.ts';
 import {
   transactionClient,
   counter,
@@ -15,9 +15,13 @@ import {
   expiryClient,
   queueClients,
 } from '../clients/migration-clients.ts';
-import { flusher } from '../clients/flusher.ts';
+import { NO_OBSERVER } from '../observer.ts';
+import { SimCluster } from '../parts/cluster.ts';
 import type { Kind, SimMember } from '../parts/member.ts';
+import type { ShardOptions, SimShard } from '../parts/shard.ts';
+import type { RunResult } from '../run.ts';
 import { MOMENTS, MigrationTriggers } from './moments.ts';
+import { Owners } from './owners.ts';
 import {
   answerLate,
   decideSlowly,
@@ -26,10 +30,6 @@ import {
   shrinkAndGrow,
   notifyDeposedPrimary,
 } from './scenarios.ts';
-import { NO_OBSERVER } from '../observer.ts';
-import { Owners } from './owners.ts';
-import type { RunResult } from '../run.ts';
-import type { ShardOptions, SimShard } from '../parts/shard.ts';
 
 const STEPS = 14;
 /** The interval between slot ownership checks. */

@@ -2,14 +2,14 @@
  * Scripted fault sequences for slot migration. Each is a short schedule that targets one rule and that random faults
  * would rarely produce. No other fault is injected meanwhile, and all members are running and connected at the end.
  */
+import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { planShards } from '#operator/topology/shards.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimMember } from '../parts/member.ts';
-import type { MigrationTriggers } from './moments.ts';
 import type { SimShard } from '../parts/shard.ts';
+import type { MigrationTriggers } from './moments.ts';
 
 const PAUSE_MS = 2500;
 /** Writes are held back for 2 s at most. */

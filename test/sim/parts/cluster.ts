@@ -4,8 +4,8 @@
  */
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { shardName } from '#operator/topology/members.ts';
-import { SimNetwork } from './network.ts';
 import { describe } from '../naming.ts';
+import { SimNetwork } from './network.ts';
 import { type ClusterPart, type ShardOptions, SimShard } from './shard.ts';
 import { World } from './world.ts';
 

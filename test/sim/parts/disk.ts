@@ -18,10 +18,10 @@ import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Persist, Recovered } from '#node/raft/raft.ts';
 import type { Disk } from '#node/shard/ports.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
-import type { SimClock } from './clock.ts';
 import { copyOf } from '../copies.ts';
-import { SimDiskError } from './disk-error.ts';
 import { SimSnapshotFiles } from '../snapshots.ts';
+import type { SimClock } from './clock.ts';
+import { SimDiskError } from './disk-error.ts';
 import type { World } from './world.ts';
 
 /** How long a log is idle before it marks its last batch. */

@@ -4,10 +4,10 @@
  * whole events; `src/node/heartbeat/interleaving.test.ts` tests the interleavings within an event.
  */
 import type { Clock } from '#base/clock.ts';
-import { decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from '#node/heartbeat/message.ts';
 import { CELL_BYTES, SharedWords } from '#node/heartbeat/cell.ts';
 import { CommandSide } from '#node/heartbeat/command-side.ts';
 import { HeartbeatSide, type HeartbeatTiming } from '#node/heartbeat/heartbeat-side.ts';
+import { decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from '#node/heartbeat/message.ts';
 import { SimNetwork } from './network.ts';
 import type { World } from './world.ts';
 

@@ -4,8 +4,8 @@
  * have disconnected, and receives commands from clients that it has closed. Replies reach the client immediately,
  * because the rules check them at the time they are sent.
  */
-import { ASK, BYTES, CLOSE, DESTROY } from '#node/io-threads/messages.ts';
 import { IoThreadConnection } from '#node/io-threads/connection.ts';
+import { ASK, BYTES, CLOSE, DESTROY } from '#node/io-threads/messages.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import type { SimConnection } from '../clients/client.ts';
 import type { World } from './world.ts';

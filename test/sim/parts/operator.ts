@@ -3,8 +3,8 @@
  * a new memberId, and occasionally grows or shrinks the shard. Each membership change affects one member. It relies on
  * what leaders report, and may pause and resume at any step.
  */
-import type { MembershipChange } from '#node/raft/membership.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
+import type { MembershipChange } from '#node/raft/membership.ts';
 import type { Kind, SimMember } from './member.ts';
 import type { SimShard } from './shard.ts';
 

@@ -1,7 +1,7 @@
 /** The limits and process information of simulated members that are the same for every seed. */
-import type { MemberLimits, ProcessInfo } from '#node/shard/options.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
+import type { MemberLimits, ProcessInfo } from '#node/shard/options.ts';
 
 export const LIMITS: MemberLimits = {
   maxEntryBytes: 1 << 20,

@@ -18,8 +18,8 @@ import {
 } from '#node/keyspace/record.ts';
 import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#node/rdb/damage.ts';
-import type { RdbInput } from '#node/rdb/input.ts';
 import { Listpack } from '#node/rdb/encodings/listpack.ts';
+import type { RdbInput } from '#node/rdb/input.ts';
 import { isUnpacked, skipElement } from '#node/rdb/loose.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { StreamReader } from '#node/rdb/stream-reader.ts';

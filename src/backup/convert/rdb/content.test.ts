@@ -1,9 +1,9 @@
 /** Tests RDB content other than ordinary keys: module data, databases, metadata, functions and expiring hash fields. */
 import { expect, test } from 'vitest';
+import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1, utf8 } from '#base/bytes.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
-import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const LIBRARY = "#!lua name=mylib\nredis.register_function('f', function() end)";

@@ -3,16 +3,16 @@
  * data.
  */
 import { expect, test } from 'vitest';
+import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
+import { exportRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { drawSamples } from '#node/rdb/testing/forms.ts';
-import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { addEntry, makePending } from '#node/keyspace/testing/stream-model.ts';
-import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
+import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
+import { drawSamples } from '#node/rdb/testing/forms.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { RdbReader } from './reader.ts';
-import { exportRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
 const NO_DAMAGE = /^nothing|outside/;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { PartSource } from './export-plan.ts';
-import { findSharedKey } from './duplicate-keys.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
+import { findSharedKey } from './duplicate-keys.ts';
+import type { PartSource } from './export-plan.ts';
 
 /** A file whose keys are all in one slot. */
 function fileOf(first: number, last: number): PartSource {

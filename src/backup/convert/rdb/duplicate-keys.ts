@@ -5,11 +5,11 @@
  * The first pass counts the keys in each slot, which is enough if no two files share a slot. Further passes compare
  * hashes of the keys in shared slots, a bounded number at a time, and then the keys whose hashes are equal.
  */
+import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { DATABASE_COUNT, clientNameOf, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import { xxh32 } from '#node/snapshot/checksum.ts';
-import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import type { PartSource } from './export-plan.ts';
 import { readRdb } from './rdb.ts';
 

@@ -6,8 +6,8 @@ import type { Library } from '#node/keyspace/libraries.ts';
 import { Crc64 } from '#node/rdb/crc64.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { OPCODE } from './opcodes.ts';
 import type { ExportedPart, RdbPlan, RdbVersion } from './export-plan.ts';
+import { OPCODE } from './opcodes.ts';
 import { RdbRecordWriter } from './record-writer.ts';
 
 /** The size of the end opcode and the checksum. */

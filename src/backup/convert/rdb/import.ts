@@ -3,13 +3,13 @@
  * a backup. The files are read twice, because the backup store needs the size in advance and the caller needs to know
  * which data would be skipped.
  */
+import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
-import { Resharder } from '#backup/convert/reshard.ts';
 
 /**
  * The highest format level that RDB content can require: it may include streams, expiring hash fields and functions.

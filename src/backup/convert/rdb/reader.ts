@@ -6,6 +6,7 @@
  * When it throws, including for a wrong checksum at the end, some records have already been passed to the visitor. The
  * caller must discard them.
  */
+import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1, text } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
@@ -18,13 +19,12 @@ import { DamagedError, EndOfInputError, ensure, TooLargeError } from '#node/rdb/
 import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';
-import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import { type MutableRecordHead, RdbCollections } from './collections.ts';
 import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
+import { RdbWindow } from './input-window.ts';
 import { readModuleType, skipModuleItem } from './modules.ts';
 import { OPCODE } from './opcodes.ts';
-import { RdbWindow } from './input-window.ts';
 
 /** `REDIS` followed by a four-digit version. */
 const HEADER = /^REDIS(\d{4})$/;

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
+import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { Prng } from '#base/prng.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
@@ -7,8 +9,6 @@ import { drawSamples } from '#node/rdb/testing/forms.ts';
 import { load } from '#node/snapshot/testing/file.ts';
 import { importRdb, planImport } from './import.ts';
 import { RdbReader } from './reader.ts';
-import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
-import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 
 /** Splits an RDB file into the initial snapshots of two shards. */
 function initialSnapshotsOf(rdb: Uint8Array): { files: Uint8Array[]; digests: string[] } {

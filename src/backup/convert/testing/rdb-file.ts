@@ -1,18 +1,18 @@
 /** Builds RDB files byte by byte for tests, as other servers and old versions write them. */
-import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
-import { OPCODE } from '#backup/convert/rdb/opcodes.ts';
+import type { RdbContent } from '#backup/convert/rdb/content.ts';
 import { planRdb, writeRdb } from '#backup/convert/rdb/export.ts';
 import type { RdbVersion } from '#backup/convert/rdb/export-plan.ts';
+import { OPCODE } from '#backup/convert/rdb/opcodes.ts';
 import { RdbReader, type RdbTarget } from '#backup/convert/rdb/reader.ts';
+import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
-import type { RdbContent } from '#backup/convert/rdb/content.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';
 import type { Sample } from '#node/rdb/testing/forms.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
+import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
 
 /** The size of the version and checksum that follow the value in a DUMP payload. */
 const VERSION_AND_CHECKSUM = 10;

@@ -6,11 +6,11 @@
 import { createHistogram } from 'node:perf_hooks';
 import { Registry, collectDefaultMetrics } from 'prom-client';
 import type { Metric } from 'prom-client';
+import type { HistogramCounts } from '#base/histogram.ts';
+import { renderCloudWatch } from './cloudwatch.ts';
 import { NEVER_MS, registerLoopLag } from './loop-lag.ts';
 import { METRICS } from './metrics.ts';
 import type { MetricKey, MetricRow, MetricsSample, MetricsSource } from './metrics.ts';
-import type { HistogramCounts } from '#base/histogram.ts';
-import { renderCloudWatch } from './cloudwatch.ts';
 
 export interface MetricsOptions {
   /** The labels of every series: memorycluster, namespace, shard and member. */

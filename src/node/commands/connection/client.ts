@@ -7,15 +7,15 @@ import type { AclCategory, CommandContext, CommandFlag, CommandSpec } from '#nod
 import { ERRORS } from '#node/resp/errors.ts';
 import { clientKill } from './client-kill.ts';
 import { clientList } from './client-list.ts';
+import { isClientName } from './client-name.ts';
 import { clientPause, clientUnpause } from './client-pause.ts';
-import { clientUnblock } from './client-unblock.ts';
 import {
   clientCaching,
   clientGetRedirect,
   clientTracking,
   clientTrackingInfo,
 } from './client-tracking.ts';
-import { isClientName } from './client-name.ts';
+import { clientUnblock } from './client-unblock.ts';
 
 const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const CATEGORIES: readonly AclCategory[] = ['connection'];

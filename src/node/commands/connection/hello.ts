@@ -1,6 +1,6 @@
 /** Implements HELLO, which selects the protocol version and can also authenticate and name the connection. */
-import { ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { isClientName } from './client-name.ts';
 
 function run(context: CommandContext): void {

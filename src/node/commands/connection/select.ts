@@ -1,6 +1,6 @@
 /** Implements SELECT, which switches the connection to another database. Cluster mode has only database 0. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readDatabase } from '#node/commands/database-argument.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 function run(context: CommandContext): void {

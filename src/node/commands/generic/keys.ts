@@ -1,7 +1,7 @@
 /** Implements KEYS, which returns all keys that match a pattern. */
 import { globMatches } from '#base/glob.ts';
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { matchesAll } from '#node/commands/scan-options.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ args, keyspace, physicalDb, reply }: CommandContext): void {
   const pattern = args.bytes;

@@ -1,7 +1,7 @@
 /** Implements OBJECT, which reports a key's encoding, access statistics and reference count. */
+import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { helpOf } from '#node/commands/help.ts';
 import { parseInt64 } from '#node/resp/number.ts';
 
 /** Redis shares one object for each integer below this limit and reports a fixed reference count for it. */

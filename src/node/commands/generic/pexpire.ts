@@ -1,6 +1,6 @@
 /** Implements PEXPIRE, which sets a key to expire after a number of milliseconds. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { TIME_FORMS } from '#node/commands/expiry.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { changeExpiry } from './change-expiry.ts';
 
 function run(context: CommandContext): void {

@@ -1,6 +1,6 @@
 /** Implements PEXPIREAT, which sets a key to expire at a Unix time in milliseconds. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { TIME_FORMS } from '#node/commands/expiry.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { changeExpiry } from './change-expiry.ts';
 
 function run(context: CommandContext): void {

@@ -1,7 +1,7 @@
 /** Implements SCAN, which iterates over the keys of the selected database with a cursor. */
 import { globMatches } from '#base/glob.ts';
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readCursor, readScanOptions } from '#node/commands/scan-options.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, physicalDb, reply } = context;

@@ -6,8 +6,8 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
+import { hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
 
 const STAR = 0x2a;
 const HASH_SIGN = 0x23;

@@ -1,11 +1,11 @@
 /** Implements GEOADD, which stores the positions of members as scores in a sorted set. */
 import { raise } from '#node/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { type Position, scoreOfPosition } from './position-score.ts';
 import { readPosition } from './position-arguments.ts';
+import { type Position, scoreOfPosition } from './position-score.ts';
 
 const NX = 1;
 const XX = 2;

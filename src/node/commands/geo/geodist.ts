@@ -1,10 +1,10 @@
 /** Implements GEODIST, which returns the distance between two members. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { distanceBetween } from './distance.ts';
-import type { Position } from './position-score.ts';
 import { findPosition, metersOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
+import type { Position } from './position-score.ts';
 
 const one: Position = { longitude: 0, latitude: 0 };
 const other: Position = { longitude: 0, latitude: 0 };

@@ -1,6 +1,6 @@
 /** Implements GEOHASH, which returns the positions of members as geohash strings. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findPosition } from './position-arguments.ts';
 import { geohashString, type Position } from './position-score.ts';
 

@@ -1,8 +1,8 @@
 /** Implements GEOPOS, which returns the longitude and latitude of members. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
-import type { Position } from './position-score.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findPosition, replyPosition } from './position-arguments.ts';
+import type { Position } from './position-score.ts';
 
 const position: Position = { longitude: 0, latitude: 0 };
 

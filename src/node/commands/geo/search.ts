@@ -5,13 +5,13 @@
 import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
-import type { CommandContext } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { distanceWithin } from './distance.ts';
-import { type Position, positionOfScore } from './position-score.ts';
 import { replyDistance, replyPosition } from './position-arguments.ts';
+import { type Position, positionOfScore } from './position-score.ts';
 import { SearchCells } from './search-cells.ts';
 import { type SearchForm, SearchOptions } from './search-options.ts';
 

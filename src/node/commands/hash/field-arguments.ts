@@ -1,8 +1,8 @@
 /**
  * Helpers for the hash field expiry commands: parse `FIELDS count field…` and times, and set the expiry of one field.
  */
-import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { TimeForm } from '#node/commands/expiry.ts';
+import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 /** The maximum expiry time of a field, in milliseconds since the epoch. Redis has the same limit. */

@@ -2,9 +2,9 @@
  * Implements HINCRBYFLOAT, which adds a floating-point number to the value of a hash field. The arithmetic is in
  * data/long-double.ts.
  */
+import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
 import {
   addLongDouble,
   formatLongDouble,
@@ -12,8 +12,8 @@ import {
   type LongDouble,
   parseLongDouble,
 } from '#node/data/long-double.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { findField, findHash, setFieldTo } from './find-hash.ts';
-import { fromLatin1, latin1 } from '#base/bytes.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;

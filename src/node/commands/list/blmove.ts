@@ -1,8 +1,8 @@
 /** Implements BLMOVE, the blocking variant of LMOVE. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { readEnd } from './find-list.ts';
 import { blockingMove } from './blocking-move.ts';
+import { readEnd } from './find-list.ts';
 
 function run(context: CommandContext): void {
   const from = readEnd(context.args, 3);

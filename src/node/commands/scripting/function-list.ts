@@ -1,6 +1,6 @@
 /** Implements FUNCTION LIST, which lists the libraries and their functions. */
-import { globMatches } from '#base/glob.ts';
 import { fromLatin1 } from '#base/bytes.ts';
+import { globMatches } from '#base/glob.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { SCRIPT_FLAGS } from '#node/lua/engine.ts';
 import { ERRORS } from '#node/resp/errors.ts';

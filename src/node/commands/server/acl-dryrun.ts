@@ -1,7 +1,7 @@
 /** Implements ACL DRYRUN, which checks whether a user may run a command, without running it. */
-import { findRedisCommand } from '#node/commands/unsupported-commands.ts';
 import { type DeniedAt, checkPermissions, describeDenial } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { findRedisCommand } from '#node/commands/unsupported-commands.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { entryOf, tail } from './command-argument.ts';

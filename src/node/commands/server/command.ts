@@ -9,9 +9,9 @@ import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { entryOf, tail } from './command-argument.ts';
 import { writeCommandDocs } from './command-docs.ts';
 import { writeCommandInfo } from './command-info.ts';
-import { entryOf, tail } from './command-argument.ts';
 
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];
 const SHARED = {

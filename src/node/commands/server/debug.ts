@@ -5,8 +5,8 @@
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { writeHelp } from '#node/commands/help.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { storedNameIn } from '#node/keyspace/databases.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -5,6 +5,9 @@
  * settings are passed to their consumers when they change. Unknown names are stored unchanged.
  */
 import type { EncodingLimits } from '#node/keyspace/encodings.ts';
+import { formatEventClasses, parseEventClasses } from '#node/keyspace/key-events.ts';
+import { EVICTION_POLICIES } from '#node/keyspace/memory/eviction.ts';
+import { LONGEST_BYTES } from '#node/keyspace/record.ts';
 import { bytesOf } from './memory-amount.ts';
 import {
   changeOutputBufferLimits,
@@ -13,9 +16,6 @@ import {
   outputBufferRule,
   setOutputBufferLimit,
 } from './output-buffer-limits.ts';
-import { EVICTION_POLICIES } from '#node/keyspace/memory/eviction.ts';
-import { formatEventClasses, parseEventClasses } from '#node/keyspace/key-events.ts';
-import { LONGEST_BYTES } from '#node/keyspace/record.ts';
 
 const OUTPUT_BUFFERS = 'client-output-buffer-limit';
 

@@ -2,8 +2,8 @@
  * Helpers for consumer group commands: find or create a consumer, and limit how many pending entries one command
  * changes.
  */
-import type { CommandContext } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
 
 /**
  * Selects the consumer named by argument `nameAt` in the current group of the key in argument `keyAt`, creating it if

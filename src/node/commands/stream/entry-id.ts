@@ -1,8 +1,8 @@
 /** Parses the ID argument of XADD (`*`, `ms-*` or an explicit ID) and chooses the ID of the new entry. */
-import { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { isCharacter, readId } from './id-argument.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { isCharacter, readId } from './id-argument.ts';
 
 const STAR = 0x2a;
 const MINUS = 0x2d;

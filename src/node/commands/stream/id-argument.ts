@@ -1,6 +1,6 @@
 /** Parses stream IDs in arguments, with the Redis error messages, and writes IDs to replies. */
-import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
+import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream/id.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';

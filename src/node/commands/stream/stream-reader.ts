@@ -3,15 +3,15 @@
  * validates all keys, groups and IDs, and then returns the entries of each stream that has any. `$` means the stream's
  * last ID when the command arrived.
  */
+import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import {
   mayGrow,
   mayHoldKeys,
   replyIsLost,
   remainingGrowthBytes,
 } from '#node/commands/memory-limits.ts';
-import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
-import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
+import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';

@@ -2,8 +2,8 @@
  * Parses and applies the trimming options of XADD and XTRIM (MAXLEN, MINID, `~` and LIMIT), which remove the oldest
  * entries of a stream.
  */
-import { StreamId } from '#node/data/stream/id.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { EntryId } from './entry-id.ts';

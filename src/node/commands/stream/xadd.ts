@@ -1,6 +1,6 @@
 /** Implements XADD, which appends an entry to a stream and can trim the stream. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { EntryId } from './entry-id.ts';

@@ -1,8 +1,8 @@
 /** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
 import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';
 

@@ -1,6 +1,6 @@
 /** Implements XTRIM, which removes the oldest entries of a stream. */
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findStream } from './replies.ts';
 import { TRIM_ARGUMENTS, Trimming } from './trimming.ts';
 

@@ -2,17 +2,17 @@
  * Implements INCRBYFLOAT, which adds a floating-point amount to the number stored at a key. The arithmetic is in
  * data/long-double.ts.
  */
+import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
 import {
   addLongDouble,
   formatLongDouble,
   LONG_DOUBLE_ZERO,
   parseLongDouble,
 } from '#node/data/long-double.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { findString } from './find-string.ts';
-import { fromLatin1, latin1 } from '#base/bytes.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;

@@ -1,7 +1,7 @@
 /** Implements PSETEX, which stores a string with a time to live in milliseconds. */
+import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { setToArgument } from './find-string.ts';
 
 function run(context: CommandContext): void {

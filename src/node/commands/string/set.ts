@@ -1,11 +1,11 @@
 /** Implements SET, which stores a string at a key, with optional conditions and expiry. */
+import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec, KeyFlag } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { equalsValue, findString, replyValue, setToArgument } from './find-string.ts';
 import { readSetOptions } from './set-options.ts';
-import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 
 function run(context: CommandContext): void {
   runSet(context, 'set');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { fromLatin1, latin1 } from '#base/bytes.ts';
 import type { ByteRange } from '#base/byte-range.ts';
+import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { Arena, ArenaFullError } from '#node/data/arena.ts';

@@ -13,8 +13,8 @@ import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import type { Prng } from '#base/prng.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { Packed } from './packed.ts';
 import { ROOT_BYTES, TABLE, Table } from '#node/data/table.ts';
+import { Packed } from './packed.ts';
 
 export class Hash {
   readonly field = new ByteRange();

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Arena, ArenaFullError } from '#node/data/arena.ts';
-import { List } from './list.ts';
 import { HEADER, ListBlocks, NODE_BYTES } from './blocks.ts';
+import { List } from './list.ts';
 
 const MERGE_THRESHOLD_BYTES = NODE_BYTES / 2;
 

@@ -14,9 +14,9 @@
 import { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { Table, TABLE } from '#node/data/table.ts';
 import { PackedScores } from './packed-scores.ts';
 import { ScoreTree } from './score-tree.ts';
-import { Table, TABLE } from '#node/data/table.ts';
 
 const LARGE_ROOT_BYTES = 24;
 /**

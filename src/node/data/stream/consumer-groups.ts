@@ -13,10 +13,10 @@ import { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { WordList } from '#node/data/word-list.ts';
+import { StreamId } from './id.ts';
 import type { IdChain } from './id-chain.ts';
 import { ANY_CONSUMER, PendingEntries } from './pending-entries.ts';
-import { StreamId } from './id.ts';
-import { WordList } from '#node/data/word-list.ts';
 
 /** The word of a stream's root that holds the address of its group list. */
 export const GROUPS = 17;

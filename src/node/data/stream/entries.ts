@@ -21,8 +21,8 @@ import { copyBytes, viewOf } from '#base/copy.ts';
 import { lebBytes, LebReader, writeLeb } from '#base/leb.ts';
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { EntryContent } from './entry-content.ts';
-import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
 import { halfAt, StreamId } from './id.ts';
+import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
 
 const ADDED_COUNT = OWN;
 const LAST_AT = OWN + 1;

@@ -14,10 +14,10 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, TruncatedError } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { ANY_CONSUMER } from './pending-entries.ts';
-import type { Stream } from './stream.ts';
 import type { StreamEntries } from './entries.ts';
 import { LOWEST, StreamId } from './id.ts';
+import { ANY_CONSUMER } from './pending-entries.ts';
+import type { Stream } from './stream.ts';
 
 export const PART = { ids: 0, group: 1, consumer: 2, pending: 3, entry: 4 } as const;
 const ID_BYTES = 16;

@@ -8,8 +8,8 @@
  * entries are found by scanning the group's entries between that consumer's lowest and highest id (consumer-groups.ts).
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { COUNT, END, type IdChain, NODE_HEADER, START } from './id-chain.ts';
 import { HIGHEST, StreamId } from './id.ts';
+import { COUNT, END, type IdChain, NODE_HEADER, START } from './id-chain.ts';
 
 const ENTRY_BYTES = 32;
 const TIME = 16;

@@ -5,8 +5,8 @@ import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { Arena, ArenaFullError } from '#node/data/arena.ts';
-import { Stream } from './stream.ts';
 import { StreamId } from './id.ts';
+import { Stream } from './stream.ts';
 
 function idOf(text: string): StreamId {
   const id = new StreamId();

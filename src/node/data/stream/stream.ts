@@ -11,10 +11,10 @@
  */
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { ConsumerGroups, GROUPS } from './consumer-groups.ts';
-import { IdChain } from './id-chain.ts';
-import { radixNodeCount } from './radix-nodes.ts';
 import { StreamEntries } from './entries.ts';
 import { StreamId } from './id.ts';
+import { IdChain } from './id-chain.ts';
+import { radixNodeCount } from './radix-nodes.ts';
 
 const LAST_ID = 6;
 const MAX_DELETED_ID = 10;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { ByteRange } from '#base/byte-range.ts';
 import { Prng } from '#base/prng.ts';
-import { ContentDigest } from './content-digest.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
+import { ContentDigest } from './content-digest.ts';
 
 const driver = new Driver('replica');
 

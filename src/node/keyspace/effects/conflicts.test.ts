@@ -3,10 +3,10 @@ import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
 import { prefixOf } from '#node/keyspace/databases.ts';
-import { EFFECT, OPERANDS } from './effects.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
+import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
+import { EFFECT, OPERANDS } from './effects.ts';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import { EffectPrefetcher } from './prefetch.ts';
 import { Store } from '#node/keyspace/store.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 import { Watches } from '#node/keyspace/watches.ts';
+import { EffectPrefetcher } from './prefetch.ts';
 
 test('prefetching steps correctly over effects of every kind', () => {
   const driver = new Driver('primary');

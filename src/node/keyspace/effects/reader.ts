@@ -1,7 +1,7 @@
 /** Iterates over encoded effects and decodes only the op and key of each, for code that forwards effects. */
+import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
 import { EFFECT, type EffectOp, isEffect, skipOperands } from './effects.ts';
-import { invariant } from '#base/invariant.ts';
 
 export class EffectReader {
   bytes: Uint8Array = new Uint8Array(0);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { EVICTION_POLICIES, type EvictionPolicy } from './eviction.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
+import { EVICTION_POLICIES, type EvictionPolicy } from './eviction.ts';
 
 const KEYS = 2000;
 const VALUE = 'v'.repeat(100);

@@ -7,11 +7,11 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
 import { Arena } from '#node/data/arena.ts';
+import { StreamId } from '#node/data/stream/id.ts';
+import { readPart } from '#node/data/stream/parts.ts';
 import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';
 import { Stream } from '#node/data/stream/stream.ts';
-import { StreamId } from '#node/data/stream/id.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { readPart } from '#node/data/stream/parts.ts';
 
 interface ModelPending {
   readonly consumer: string;

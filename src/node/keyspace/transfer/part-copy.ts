@@ -4,9 +4,9 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import type { Table } from '#node/data/table.ts';
-import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import type { EffectWriter } from '#node/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import type { RecordReader } from './record-reader.ts';
 
 /** Each effect repeats the key, so a packed value with many elements and a longer key is also copied in parts. */

@@ -14,8 +14,8 @@
 import { invariant } from '#base/invariant.ts';
 import { Digest } from '#node/keyspace/digest/digest.ts';
 import { DigestPass } from '#node/keyspace/digest/digest-pass.ts';
-import { countOf, dropStrays, discardTables, adoptStaged } from '#node/keyspace/memory/flush.ts';
 import type { EffectApplier } from '#node/keyspace/effects/applier.ts';
+import { countOf, dropStrays, discardTables, adoptStaged } from '#node/keyspace/memory/flush.ts';
 import { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { Watches } from '#node/keyspace/watches.ts';

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SimulatedDisk, systemError } from '#node/log/testing/simulated-disk.ts';
 import type { SnapshotSink } from '#node/shard/ports.ts';
 import { openSnapshots, type SnapshotDirectory } from './files.ts';
-import { SimulatedDisk, systemError } from '#node/log/testing/simulated-disk.ts';
 
 interface Making {
   readonly index: number;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SimulatedDisk, systemError } from '#node/log/testing/simulated-disk.ts';
 import type { SnapshotSink } from '#node/shard/ports.ts';
 import { openSnapshots, type SnapshotDirectory } from './files.ts';
 import {
@@ -9,7 +10,6 @@ import {
   snapshotFileBytes,
   snapshotName,
 } from './format.ts';
-import { SimulatedDisk, systemError } from '#node/log/testing/simulated-disk.ts';
 
 const DIRECTORY = '/snapshots';
 

@@ -9,11 +9,11 @@
  * The snapshot directory has no lock of its own. The identity lock on the data directory excludes other processes.
  */
 import path from 'node:path';
-import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
 import { type KeyRing, NO_KEYS } from '#node/log/cipher.ts';
 import { SnapshotDamagedError, SnapshotGoneError } from '#node/log/errors.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';
 import { TEMPORARY_SUFFIX } from '#node/log/segment.ts';
+import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
 import {
   FRAME_BYTES,
   FRAME_CONTENT_BYTES,

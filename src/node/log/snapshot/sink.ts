@@ -6,10 +6,10 @@
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import { invariant } from '#base/invariant.ts';
-import type { SnapshotFile, SnapshotSink } from '#node/shard/ports.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { DiskReservedError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';
+import type { SnapshotFile, SnapshotSink } from '#node/shard/ports.ts';
 import {
   encodeSnapshotHeader,
   FRAME_BYTES,

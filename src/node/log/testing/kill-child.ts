@@ -5,10 +5,10 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { openSnapshots } from '#node/log/snapshot/files.ts';
 import { KeyRing, NO_KEYS } from '../cipher.ts';
 import { parseKeys } from '../key-file.ts';
 import { openLog } from '../open.ts';
-import { openSnapshots } from '#node/log/snapshot/files.ts';
 
 const STDOUT = 1;
 const SEGMENT_BYTES = 256 * 1024;

@@ -8,8 +8,8 @@
 import { invariant } from '#base/invariant.ts';
 import type { Core } from '#node/raft/core.ts';
 import { ENTRY_CONFIG, ENTRY_NOOP, type Entry, entryBytes } from '#node/raft/entry.ts';
-import { Leadership } from './leadership.ts';
 import type { AppendReply, HeartbeatReply } from '#node/raft/message.ts';
+import { Leadership } from './leadership.ts';
 import type { Progress } from './progress.ts';
 
 /** The size limit for the entries in a probe. It is small because a probe is likely to be rejected. */

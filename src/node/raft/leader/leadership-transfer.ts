@@ -9,8 +9,8 @@
  */
 import type { Core } from '#node/raft/core.ts';
 import { campaign } from '#node/raft/election.ts';
-import type { Leadership } from './leadership.ts';
 import type { TimeoutNow } from '#node/raft/message.ts';
+import type { Leadership } from './leadership.ts';
 
 /**
  * Starts a leadership transfer. Returns false if a transfer is in progress, `target` is not another voter, it has lost

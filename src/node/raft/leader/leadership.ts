@@ -2,8 +2,8 @@
  * The state that a member keeps only while it leads a term: the progress of its followers, its lease and any leadership
  * transfer in progress. All of it is discarded when the member steps down.
  */
-import { Lease } from './lease.ts';
 import type { Membership } from '#node/raft/membership.ts';
+import { Lease } from './lease.ts';
 import { Progress } from './progress.ts';
 
 /** A leadership transfer in progress (dissertation §3.10). */

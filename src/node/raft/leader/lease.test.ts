@@ -1,8 +1,8 @@
 /** Tests leases, promises not to vote and leadership transfer (SPEC R6) on a single member. */
 import { expect, test } from 'vitest';
-import { Lease } from './lease.ts';
 import { NOTHING_SENT_MS } from '#node/raft/message.ts';
 import { Solo, TIMEOUT_MS } from '#node/raft/testing/solo.ts';
+import { Lease } from './lease.ts';
 
 const LEASE_MS = 0.8 * TIMEOUT_MS;
 const ASK = { lastIndex: 9, lastTerm: 9 };

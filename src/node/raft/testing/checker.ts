@@ -4,9 +4,9 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { ENTRY_CONFIG, type Entry } from '#node/raft/entry.ts';
+import { majorityOf } from '#node/raft/leader/quorum.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Message } from '#node/raft/message.ts';
-import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Raft, Ready } from '#node/raft/raft.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { RaftRules, rule, type Watched } from './rules.ts';

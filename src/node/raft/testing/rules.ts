@@ -5,8 +5,8 @@
 import { equalBytes } from '#base/bytes.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
-import type { Message } from '#node/raft/message.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
+import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 
 /** The observable state of a member. */

@@ -12,15 +12,15 @@ import type { KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { errorCode } from '#node/session/checks.ts';
+import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
+import type { ExecutionUnit } from '#node/session/execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { ClientTracking } from '#node/session/push/client-tracking.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
-import { WaitQueues } from './wait-queues.ts';
 import { denialOf } from '#node/session/rejections.ts';
 import type { Session } from '#node/session/session.ts';
 import { withStoredNames } from '#node/session/stored-names.ts';
-import type { ExecutionUnit } from '#node/session/execution-unit.ts';
-import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
+import { WaitQueues } from './wait-queues.ts';
 
 export interface WakerHost
   extends Pick<ShardState, 'clock' | 'keyspace' | 'statistics' | 'waitsForCommit'>,

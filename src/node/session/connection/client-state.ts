@@ -10,17 +10,17 @@ import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { ReplyMode } from '#node/commands/session-port.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import type { ShardState } from '#node/session/host.ts';
-import type { Publisher } from '#node/session/push/publisher.ts';
-import type { ClientConnection } from './connection.ts';
-import { mayKeepListening } from '#node/session/push/listening-permissions.ts';
-import { Output } from './output.ts';
-import type { Tracking } from '#node/session/push/client-tracking.ts';
 import { lostChannelOf } from '#node/pubsub/message.ts';
 import { Subscribed, type SubscriptionKind } from '#node/pubsub/subscriptions.ts';
+import { Arguments } from '#node/resp/arguments.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { Tracking } from '#node/session/push/client-tracking.ts';
+import { mayKeepListening } from '#node/session/push/listening-permissions.ts';
+import type { Publisher } from '#node/session/push/publisher.ts';
 import { Push, PushQueue } from '#node/session/push/push-queue.ts';
 import { Transaction } from '#node/session/transaction.ts';
+import type { ClientConnection } from './connection.ts';
+import { Output } from './output.ts';
 import { LEAVES_AT_ONCE } from './pending-replies.ts';
 
 export interface ClientStateHost

@@ -3,8 +3,8 @@
  * (W9).
  */
 import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#node/resp/decoder.ts';
-import type { ClientConnection } from './connection.ts';
 import type { SessionLimits } from '#node/session/host.ts';
+import type { ClientConnection } from './connection.ts';
 
 /** A waiting connection's socket is paused when more than this is buffered. */
 const MAX_WAITING_BYTES = 64 * 1024;

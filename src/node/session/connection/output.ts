@@ -12,8 +12,8 @@
  */
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import type { ClientConnection } from './connection.ts';
 import type { PushQueue } from '#node/session/push/push-queue.ts';
+import type { ClientConnection } from './connection.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, PendingReplies } from './pending-replies.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Tests moving a session to another member, as a replica does when it proxies a client to the primary. */
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
-import { continueAs, profileOf } from './profile.ts';
 import { request, TestHost } from '#node/session/testing/host.ts';
+import { continueAs, profileOf } from './profile.ts';
 
 function standaloneHost(): TestHost {
   const host = new TestHost();

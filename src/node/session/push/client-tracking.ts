@@ -22,12 +22,12 @@ import type { ChangeListener } from '#node/keyspace/watches.ts';
 import type { Subscribed } from '#node/pubsub/subscriptions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
+import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Transaction } from '#node/session/transaction.ts';
 import { Push } from './push-queue.ts';
 import type { PushTarget } from './pushes.ts';
 import { TrackedKeys } from './tracked-keys.ts';
-import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 
 interface TrackingHost extends Pick<ShardState, 'keyspace' | 'newestBatch' | 'waitsForCommit'> {
   /** `writer` is the connection whose command is changing keys. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { Push } from './push-queue.ts';
-import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import { type TestClient, TestHost } from '#node/session/testing/host.ts';
+import { Push } from './push-queue.ts';
 
 const OK = '+OK\r\n';
 

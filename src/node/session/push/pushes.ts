@@ -16,8 +16,8 @@ import { type ClientMemory, UNCOUNTED_BYTES } from '#node/session/connection/cli
 import type { MemoryShare } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import type { Output } from '#node/session/connection/output.ts';
-import type { CommandStatistics } from '#node/session/statistics.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import type { CommandStatistics } from '#node/session/statistics.ts';
 import { Push, type PushLimits, PUSH_OBJECT_BYTES, PushQueue } from './push-queue.ts';
 
 /** A connection that receives pushes. */

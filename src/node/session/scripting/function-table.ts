@@ -12,8 +12,8 @@ import type {
   LoadedLibrary,
   LoadPolicy,
 } from '#node/commands/scripting/functions-port.ts';
-import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
 import { codeOf, readLibraryName } from '#node/commands/scripting/library-text.ts';
+import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import {
   bytesOf,

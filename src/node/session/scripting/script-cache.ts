@@ -3,14 +3,14 @@
  * for the first script and replaced if it breaks or holds much unused memory. Scripts are then recompiled when they are
  * next called.
  */
-import type { CommandContext } from '#node/commands/spec.ts';
 import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-port.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import type { ShardState } from '#node/session/host.ts';
-import { RecentScripts } from './recent-scripts.ts';
 import type { Runner } from '#node/session/runner.ts';
+import { RecentScripts } from './recent-scripts.ts';
 import type { ScriptCall } from './script-runner.ts';
 import { type Shebang, parseShebang } from './shebang.ts';
 

@@ -30,9 +30,9 @@ import {
 import type { Router, SessionLimits, ShardState } from '#node/session/host.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
 import { whyDenied } from '#node/session/rejections.ts';
+import type { Session } from '#node/session/session.ts';
 import { keyBytesInEffects } from '#node/session/transaction.ts';
 import { ScriptBudget } from './script-budget.ts';
-import type { Session } from '#node/session/session.ts';
 
 export interface ScriptHost
   extends Pick<

@@ -21,22 +21,22 @@ import { infoData } from '#node/commands/testing/info-data.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import { ClientTracking } from '#node/session/push/client-tracking.ts';
+import { isOfType } from '#node/session/connection/client-info.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
-import { isOfType } from '#node/session/connection/client-info.ts';
+import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Refusal, ShardState } from '#node/session/host.ts';
-import { FunctionTable } from '#node/session/scripting/function-table.ts';
+import { ClientTracking } from '#node/session/push/client-tracking.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
 import { Publisher } from '#node/session/push/publisher.ts';
 import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
 import { Pushes } from '#node/session/push/pushes.ts';
 import { Runner, type RunnerHost } from '#node/session/runner.ts';
+import { FunctionTable } from '#node/session/scripting/function-table.ts';
 import { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import { Session, type SessionHost } from '#node/session/session.ts';
 import { CommandStatistics } from '#node/session/statistics.ts';
-import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import { luaParts } from './lua-parts.ts';
 
 export const OPEN_USER: UserDefinition = {

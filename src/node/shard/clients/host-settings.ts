@@ -1,9 +1,9 @@
 /** Applies the current parameters and memory limits to the client-serving side of a member. */
 import type { ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
-import type { ClientTimeouts } from './client-timeouts.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
+import type { ClientTimeouts } from './client-timeouts.ts';
 import type { ServingView } from './clients-state.ts';
 
 type SettingsHost = Pick<

@@ -14,8 +14,8 @@ import {
   PROXIED_CONNECTION_BYTES,
 } from '#node/session/connection/client-memory.ts';
 import { unsentMemory } from '#node/session/connection/connection.ts';
-import type { Refusal } from '#node/session/host.ts';
 import { continueAs, profileOf } from '#node/session/connection/profile.ts';
+import type { Refusal } from '#node/session/host.ts';
 import { Session, type SessionHost } from '#node/session/session.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberPorts } from '#node/shard/options.ts';

@@ -5,10 +5,10 @@
  * Delivery is best effort, as in Redis: a message that does not fit into a link's queue is dropped and counted.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
+import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import { PushQueue } from '#node/session/push/push-queue.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
-import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Peers } from '#node/shard/ports.ts';
 
 const TO_ALL = 1;

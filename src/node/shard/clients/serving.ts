@@ -7,9 +7,9 @@
  * longer join the pending sessions, which are released after later commits or when the lease is renewed. A reply
  * therefore needs no timer and no closure, and is copied only if it waits.
  */
+import type { Clock } from '#base/clock.ts';
 import { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
-import type { Clock } from '#base/clock.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
@@ -20,40 +20,40 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
+import { ClientMemory } from '#node/session/connection/client-memory.ts';
+import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { LuaParts, Refusal } from '#node/session/host.ts';
-import { FunctionTable } from '#node/session/scripting/function-table.ts';
+import { ClientTracking } from '#node/session/push/client-tracking.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
 import { Publisher } from '#node/session/push/publisher.ts';
-import { ClientTracking } from '#node/session/push/client-tracking.ts';
-import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { Pushes } from '#node/session/push/pushes.ts';
 import { Runner } from '#node/session/runner.ts';
+import { FunctionTable } from '#node/session/scripting/function-table.ts';
 import { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import { Session } from '#node/session/session.ts';
 import { CommandStatistics } from '#node/session/statistics.ts';
-import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import { commandLimitsOf, memberBudget, settingsOf } from '#node/shard/configure.ts';
+import { NodeView } from '#node/shard/info/node-view.ts';
+import { RateSampler } from '#node/shard/info/rates.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
+import type { MemberLimits, MemberOptions, MemberPorts } from '#node/shard/options.ts';
+import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
+import { LossBound } from '#node/shard/replication/loss-bound.ts';
+import { Readers } from '#node/shard/replication/readers.ts';
+import { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
+import type { Ownership } from '#node/shard/slots/ownership.ts';
+import { PARK, Routes } from '#node/shard/slots/routes.ts';
 import { BlockedSessions } from './blocked.ts';
 import { ClientTimeouts } from './client-timeouts.ts';
-import { commandLimitsOf, memberBudget, settingsOf } from '#node/shard/configure.ts';
-import { RateSampler } from '#node/shard/info/rates.ts';
-import { LossBound } from '#node/shard/replication/loss-bound.ts';
 import type { ServingView } from './clients-state.ts';
-import { Proxying } from './proxying.ts';
 import { clientMemoryLimitsOf, updateMemoryLimits, applySettings } from './host-settings.ts';
-import { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
-import { NodeView } from '#node/shard/info/node-view.ts';
-import type { MemberLimits, MemberOptions, MemberPorts } from '#node/shard/options.ts';
-import type { Ownership } from '#node/shard/slots/ownership.ts';
 import { Pause } from './pause.ts';
-import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
-import { Readers } from '#node/shard/replication/readers.ts';
+import { PendingSessions } from './pending-sessions.ts';
+import { Proxying } from './proxying.ts';
+import { PubSubRelay } from './pubsub-relay.ts';
 import { RateLimit } from './rate-limit.ts';
 import { CLUSTER_DOWN, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
-import { PubSubRelay } from './pubsub-relay.ts';
-import { PARK, Routes } from '#node/shard/slots/routes.ts';
-import { PendingSessions } from './pending-sessions.ts';
 
 /** A reply buffer larger than this is freed when it becomes empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;

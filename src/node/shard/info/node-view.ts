@@ -20,17 +20,17 @@ import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { isOfType } from '#node/session/connection/client-info.ts';
-import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
+import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
 import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
-import { type InfoHost, type InfoMember, infoOf, replicationOf } from './info.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { advertisedPrimaryOf } from '#node/shard/slots/advertised-primary.ts';
 import { TestCommands, type TestedHost, type TestedMember } from '#node/shard/test-commands.ts';
+import { type InfoHost, type InfoMember, infoOf, replicationOf } from './info.ts';
 
 export type ViewedMember = InfoMember & TestedMember & Pick<MemberState, 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &

@@ -15,6 +15,8 @@ import type { SlotRange } from '#node/cluster/descriptor.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { ENTRY_CONFIG, type Entry, entryBytes, levelOf } from '#node/raft/entry.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
+import type { Disk } from '#node/shard/ports.ts';
+import type { Restore } from '#node/shard/snapshots/restore.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
 import type { Batches } from './batches.ts';
 import {
@@ -40,8 +42,6 @@ import {
   LAST_PART,
   type Settings,
 } from './payload.ts';
-import type { Disk } from '#node/shard/ports.ts';
-import type { Restore } from '#node/shard/snapshots/restore.ts';
 
 /** The log on disk, from which the keyspace can be rebuilt. */
 export interface DurableLog {

@@ -5,6 +5,7 @@
  */
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
+import type { FormatNegotiation } from './format-negotiation.ts';
 import {
   encodeOwnership,
   KIND_LEVEL_2,
@@ -14,7 +15,6 @@ import {
   KIND_OWNERSHIP,
 } from './payload.ts';
 import type { Proposals } from './proposals.ts';
-import type { FormatNegotiation } from './format-negotiation.ts';
 
 type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;
 

@@ -15,8 +15,8 @@ import { encodeMigrationEntry } from '#node/migration/entries.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
-import { KIND_GENERATION } from './payload.ts';
 import { PEER_FRAME_OUTDATED } from '#node/shard/ports.ts';
+import { KIND_GENERATION } from './payload.ts';
 
 export interface RecoveryRequest {
   /** The last entry of this member's log. */

@@ -10,8 +10,8 @@ import { Migrations, type MigrationStatus } from '#node/migration/migrations.ts'
 import type { ServingView } from '#node/shard/clients/clients-state.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
-import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#node/shard/replication/payload.ts';
 import { PEER_FRAME_MIGRATION, type Peers } from '#node/shard/ports.ts';
+import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#node/shard/replication/payload.ts';
 import type { Proposals } from '#node/shard/replication/proposals.ts';
 
 interface MigratingMember

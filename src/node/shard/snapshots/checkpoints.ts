@@ -10,10 +10,11 @@ import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
-import type { Convergence } from '#node/shard/replication/convergence.ts';
-import type { EntryApplier } from '#node/shard/replication/entry-applier.ts';
 import type { MemberIdentity } from '#node/shard/identity.ts';
 import type { MemberPorts } from '#node/shard/options.ts';
+import type { Convergence } from '#node/shard/replication/convergence.ts';
+import type { EntryApplier } from '#node/shard/replication/entry-applier.ts';
+import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import {
   encodeDigest,
   encodeOwnership,
@@ -23,7 +24,6 @@ import {
   type Settings,
 } from '#node/shard/replication/payload.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
-import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
 

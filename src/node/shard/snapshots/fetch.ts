@@ -9,14 +9,14 @@
  * background fetch is paced, to leave capacity for other work.
  */
 import { ByteWriter } from '#base/bytes.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
 import {
   type Peers,
   PEER_FRAME_SNAPSHOT,
   type SnapshotFiles,
   type SnapshotSink,
 } from '#node/shard/ports.ts';
+import type { SnapshotHead } from '#node/snapshot/format.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
 /**

@@ -1,10 +1,10 @@
 /** Loads a snapshot file into the keyspace in slices, so that the member can keep replicating and voting meanwhile. */
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
-import { readSnapshotHead, SnapshotReader } from '#node/snapshot/reader.ts';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
+import type { SnapshotHead } from '#node/snapshot/format.ts';
+import { readSnapshotHead, SnapshotReader } from '#node/snapshot/reader.ts';
 
 /** The bytes loaded in one step: about three milliseconds for small keys. */
 const SLICE_BYTES = 256 << 10;

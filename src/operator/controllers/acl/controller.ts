@@ -1,8 +1,8 @@
 /** Reconciles ACL resources: updates their status, and enqueues the clusters that use an ACL when it is deleted. */
 import type { AclStatus } from '#api/acl.ts';
-import { observeUser } from '#operator/controllers/user/observe.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
 import type { AppliedUsers, ControllerEnv } from '#operator/controllers/context.ts';
+import { observeUser } from '#operator/controllers/user/observe.ts';
 import { planAcl } from './plan.ts';
 import type { NamedUser } from './plan.ts';
 

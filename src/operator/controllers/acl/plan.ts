@@ -1,12 +1,12 @@
 /** Computes the status of an ACL from the state of its users and the users that its clusters have applied. Pure. */
-import { truncatedList } from '#api/truncated-list.ts';
-import { mergeConditions } from '#api/conditions/conditions.ts';
-import type { ACL_CONDITIONS } from '#api/conditions/access.ts';
-import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { AclStatus } from '#api/acl.ts';
+import type { ACL_CONDITIONS } from '#api/conditions/access.ts';
+import { mergeConditions } from '#api/conditions/conditions.ts';
+import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { Acl } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { AppliedUsers } from '#operator/controllers/context.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 

@@ -2,17 +2,17 @@
  * Creates, observes and deletes the Kubernetes objects of backup jobs. Every object is looked up by name, so the
  * operator can resume after a crash at any point.
  */
-import { containerFailure } from '#operator/controllers/memorycluster/status/pod-failures.ts';
-import { INDEX } from '#operator/controllers/context.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { isConflict, isNotFound } from '#kube/errors.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
+import { INDEX } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { containerFailure } from '#operator/controllers/memorycluster/status/pod-failures.ts';
 import { backupJobObjects } from '#operator/resources/backup-job.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import {
   endOf,
   failureOf,

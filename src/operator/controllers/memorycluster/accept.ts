@@ -3,11 +3,12 @@
  * blocks repairs: it keeps its last accepted value, and all other fields are applied. A new cluster has no previous
  * values, so it waits until the whole spec is accepted. Pure.
  */
-import { truncatedList } from '#api/truncated-list.ts';
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
 import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { splitNames } from '#operator/resources/certificate-names.ts';
@@ -19,7 +20,6 @@ import {
   smallestStorageBytes,
 } from '#operator/resources/memory.ts';
 import type { ContainerResources } from '#operator/resources/memory.ts';
-import { LABELS } from '#api/names.ts';
 import { whyTooSmall } from '#operator/topology/capacity.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { decideClusterMode } from '#operator/topology/shard-count.ts';
@@ -28,12 +28,12 @@ import type { PlannedShard } from '#operator/topology/shards.ts';
 import { windowFor, windowMinutes } from '#operator/topology/windows.ts';
 import { decideZoneSpread, usableZones } from '#operator/topology/zones.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
-import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
-import { whyStillStandalone } from './resharding/cluster-mode.ts';
+import { setsOf } from './membership/member-list.ts';
 import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
-import { setsOf } from './membership/member-list.ts';
+import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
+import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
 

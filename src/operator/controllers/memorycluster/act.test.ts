@@ -1,16 +1,17 @@
 /** Tests that an object that the API server rejects blocks only the actions that depend on it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { KubeClient } from '#kube/client.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { act } from './act.ts';
 import type { Outcome } from './act.ts';
-import { CertificateStore } from './security/certificates.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
-import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { plan } from './plan.ts';
+import { CertificateStore } from './security/certificates.ts';
+import { ApplyErrorTracker } from './status/apply-errors.ts';
+import { envWithClient } from './testing/context.ts';
 import {
   changed,
   CLUSTER_ID,
@@ -20,7 +21,6 @@ import {
   serving,
   withMember,
 } from './testing/observations.ts';
-import { envWithClient } from './testing/context.ts';
 
 let server: FakeApiServer;
 let client: KubeClient;

@@ -3,8 +3,9 @@
  * the API server rejects blocks only the actions that depend on it. Any other failure, such as a lost connection, skips
  * the later phases, and the next reconcile plans again.
  */
-import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
+import { surveySlots } from '#admin-client/slot-survey.ts';
+import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreJobName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { OwnershipTest } from '#kube/apply.ts';
 import {
@@ -18,25 +19,24 @@ import {
 } from '#kube/errors.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
-import { surveySlots } from '#admin-client/slot-survey.ts';
+import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { senderReference } from '#operator/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreJobName } from '#api/names.ts';
-import { divide } from '#operator/topology/slot-assignment.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
 import type { Action, CommandRun } from './actions.ts';
 import { phaseOf } from './actions.ts';
-import type { CertificateStore } from './security/certificates.ts';
 import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
-import { assignmentConfigMap } from './resharding/slot-assignment.ts';
+import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
-import type { ApplyErrorTracker } from './status/apply-errors.ts';
-import { memberListOf } from './membership/member-list.ts';
+import { assignmentConfigMap } from './resharding/slot-assignment.ts';
+import type { CertificateStore } from './security/certificates.ts';
 import { settingsSecret } from './security/settings-secret.ts';
+import type { ApplyErrorTracker } from './status/apply-errors.ts';
 
 export interface ActTools {
   readonly env: ControllerEnv;

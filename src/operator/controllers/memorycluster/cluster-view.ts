@@ -2,11 +2,13 @@
  * Derives the view of a cluster that plan() works from: the desired state, the members and the state of each shard. The
  * view is computed once per plan and read by all planning and status code. Pure.
  */
+import { claimGeneration, claimName } from '#api/names.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
+import { stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { logStorageSize, planMemory, smallestStorageBytes } from '#operator/resources/memory.ts';
 import type { MemoryPlan } from '#operator/resources/memory.ts';
-import { parseQuantity } from '#api/schema/quantity.ts';
-import { claimGeneration, claimName } from '#api/names.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { planResharding, unownedSlots } from '#operator/topology/resharding.ts';
 import type { Resharding } from '#operator/topology/resharding.ts';
@@ -15,17 +17,15 @@ import type { ShardView } from '#operator/topology/shard.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
 import { accept } from './accept.ts';
 import type { DesiredState } from './accept.ts';
-import { whyUnreachableByClients } from './membership/addresses.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
-import { storedAssignment } from './resharding/slot-assignment.ts';
-import type { ObservedMember, Observed } from './observed.ts';
-import { placeMembers } from './membership/placement.ts';
-import { memberListOf } from './membership/member-list.ts';
 import { planRestoration } from './backups/restore.ts';
 import type { Restoration } from './backups/restore.ts';
+import { whyUnreachableByClients } from './membership/addresses.ts';
+import { memberListOf } from './membership/member-list.ts';
+import { placeMembers } from './membership/placement.ts';
+import type { ObservedMember, Observed } from './observed.ts';
+import { storedAssignment } from './resharding/slot-assignment.ts';
 import { viewShards } from './shard-views.ts';
-import { stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 
 export interface ClusterView {
   readonly observed: Observed;

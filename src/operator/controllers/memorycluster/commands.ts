@@ -3,9 +3,9 @@
  * Each token runs once, and its result is recorded in `status.commands`. Pure.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
-import { contentHash } from '#operator/resources/content-hash.ts';
 import type { COMMANDS } from '#api/names.ts';
+import { contentHash } from '#operator/resources/content-hash.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { Action, CommandRun } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
 

@@ -3,24 +3,24 @@
  * reconcile.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { jittered } from '#kube/backoff.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { wantedShards } from '#operator/topology/capacity.ts';
 import { act } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
-import { CertificateStore } from './security/certificates.ts';
-import { ClusterGauges } from './status/gauges.ts';
+import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import { NodeReader } from './membership/nodes.ts';
 import { observe } from './observe.ts';
 import type { Observed, OperatorConfig } from './observed.ts';
-import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { plan } from './plan.ts';
 import { Fleet } from './rollout/fleet.ts';
-import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
+import { CertificateStore } from './security/certificates.ts';
+import { ApplyErrorTracker } from './status/apply-errors.ts';
+import { ClusterGauges } from './status/gauges.ts';
 import { PodFailureFinder } from './status/pod-failures.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */

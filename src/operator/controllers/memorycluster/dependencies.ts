@@ -2,8 +2,6 @@
  * Declares which object each action writes and which objects the action requires. An object that cannot be written
  * blocks only the actions that require it. Pure.
  */
-import { listAt, numberAt, stringAt } from '#kube/object.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import {
   caSecretName,
   disruptionBudgetName,
@@ -12,6 +10,8 @@ import {
   servingSecretName,
   slotsConfigMapName,
 } from '#api/names.ts';
+import { listAt, numberAt, stringAt } from '#kube/object.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import type { Action } from './actions.ts';
 import { settingsSecretName } from './security/settings-secret.ts';

@@ -3,6 +3,14 @@
  * only when it is created, while it has no pod, and when the rollout reaches it (rollout/rollout.ts). An operator
  * upgrade therefore restarts no member by itself. Pure.
  */
+import {
+  ANNOTATIONS,
+  claimName,
+  identityConfigMapName,
+  LABELS,
+  memberServiceName,
+} from '#api/names.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -14,25 +22,17 @@ import {
   memberStatefulSet,
 } from '#operator/resources/member.ts';
 import { logOldSpaceMib } from '#operator/resources/memory.ts';
-import {
-  ANNOTATIONS,
-  claimName,
-  identityConfigMapName,
-  LABELS,
-  memberServiceName,
-} from '#api/names.ts';
 import { disruptionBudget, networkPolicy, serviceAccount } from '#operator/resources/policies.ts';
 import { caConfigMap, connectionSecret } from '#operator/resources/secrets.ts';
 import { services } from '#operator/resources/services.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { parseQuantity } from '#api/schema/quantity.ts';
 import type { Action, ObjectReference } from './actions.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
-import { memberServiceActions } from './membership/addresses.ts';
 import { capacityOf, claimOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { leftovers } from './resharding/migration.ts';
+import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 
 /** Returns the actions for all objects except certificates and rollout updates. */
 export function objectActions(view: ClusterView): readonly Action[] {

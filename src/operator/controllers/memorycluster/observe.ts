@@ -2,26 +2,25 @@
  * Collects the observed state of a MemoryCluster: cached objects, Secrets, zones, users and each member's status. It
  * only reads. A member that does not respond is recorded as such and is not an error.
  */
+import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
-import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
-import { INDEX, parsed } from '#operator/controllers/context.ts';
-import type { WatchedKind, ControllerEnv } from '#operator/controllers/context.ts';
+import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { BootstrapRecord } from '#admin-client/wire.ts';
+import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { INDEX, parsed } from '#operator/controllers/context.ts';
+import type { WatchedKind, ControllerEnv } from '#operator/controllers/context.ts';
+import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
+import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
 import { isEligible } from '#operator/topology/eligible-nodes.ts';
 import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
-import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
-import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
-import { observeAcl } from './security/observe-acl.ts';
-import type { CertificateStore } from './security/certificates.ts';
 import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';
+import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import type { NodeReader } from './membership/nodes.ts';
 import type {
@@ -32,7 +31,8 @@ import type {
   OperatorConfig,
   ObservedPod,
 } from './observed.ts';
-import { memberListOf } from './membership/member-list.ts';
+import type { CertificateStore } from './security/certificates.ts';
+import { observeAcl } from './security/observe-acl.ts';
 import { readSettings } from './security/settings-secret.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';

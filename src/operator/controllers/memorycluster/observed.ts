@@ -2,13 +2,13 @@
  * Defines the observed state of a MemoryCluster at one moment, as plain values. observe.ts collects this state, and
  * plan() decides from it.
  */
+import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
+import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
 import type { ObservedAcl } from '#operator/topology/settings.ts';
 

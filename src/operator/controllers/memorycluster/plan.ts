@@ -3,32 +3,32 @@
  * only on the observed state and the time. It is level-triggered: the same state gives the same plan, and every action
  * is idempotent.
  */
-import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
 import { phaseOf } from './actions.ts';
 import type { Action, ClaimReference } from './actions.ts';
+import { restoreActions } from './backups/restore.ts';
+import { automaticSnapshots } from './backups/snapshots.ts';
 import { claimOf, viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
-import { spreadOf } from './status/conditions.ts';
-import { planDeletion } from './storage/deletion.ts';
-import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { formationActions, peerActions, planSettings } from './membership/member-requests.ts';
-import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
+import { membershipActions, rebuildEvents } from './membership/membership.ts';
+import { recoveryActions } from './membership/recovery.ts';
 import { foreignClaims, objectActions } from './objects.ts';
+import type { Observed } from './observed.ts';
 import { migrationActions, reshardingEvents } from './resharding/migration.ts';
 import type { UpgradeState } from './rollout/fleet.ts';
-import type { Observed } from './observed.ts';
 import { planOperations } from './rollout/requested-operations.ts';
-import { planVolumes } from './storage/undersized-volumes.ts';
-import { recoveryActions } from './membership/recovery.ts';
-import { report, reportUnreadable } from './status/report.ts';
-import { automaticSnapshots } from './backups/snapshots.ts';
-import { restoreActions } from './backups/restore.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
 import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
+import { spreadOf } from './status/conditions.ts';
+import { report, reportUnreadable } from './status/report.ts';
+import { planDeletion } from './storage/deletion.ts';
+import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
+import { planVolumes } from './storage/undersized-volumes.ts';
 
 export interface Plan {
   /** Sorted by phase; see {@link phaseOf}. */

@@ -1,15 +1,15 @@
 /** Builds the view of each shard of a cluster from the status that its members report. Pure. */
-import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { identityConfigMapName, memberHost, PEER_PORT } from '#api/names.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { viewShards as viewAll } from '#operator/topology/initial-slots.ts';
+import type { Member } from '#operator/topology/members.ts';
 import { viewShard } from '#operator/topology/shard.ts';
 import type { SeenMember, ShardView } from '#operator/topology/shard.ts';
 import type { PlannedShard } from '#operator/topology/shards.ts';
 import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
-import { REMOVE_CLAIMS } from './storage/adoption.ts';
-import type { Observed } from './observed.ts';
 import { hasServed, type Restoration } from './backups/restore.ts';
+import type { Observed } from './observed.ts';
+import { REMOVE_CLAIMS } from './storage/adoption.ts';
 
 /** The inputs to the shard views, other than the observed state. */
 export interface ShardSources {

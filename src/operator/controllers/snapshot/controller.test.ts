@@ -1,20 +1,20 @@
 /** Tests the life cycle of a Snapshot against a fake API server, including an operator that crashes midway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseDefaultLocation } from '#api/default-location.ts';
-import { emptyCaches } from '#operator/controllers/caches.ts';
-import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
-import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
-import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { plan } from '#operator/controllers/memorycluster/plan.ts';
-import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { KubeClient } from '#kube/client.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { fieldAt, stringAt } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { emptyCaches } from '#operator/controllers/caches.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
+import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
+import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { inspect } from '#operator/pki/inspect.ts';
 import { SnapshotController } from './controller.ts';
 

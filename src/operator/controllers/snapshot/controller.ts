@@ -4,22 +4,22 @@
  */
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
-import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
-import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
-import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
-import { parsed } from '#operator/controllers/context.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { backupJobName } from '#api/names.ts';
 import { isRefusal } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { parsed } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
+import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { senderReference } from '#operator/resources/backup-job.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
-import { backupJobName } from '#api/names.ts';
-import { clusterNameOf, nextTask } from './task.ts';
-import type { SnapshotTask } from './task.ts';
 import { planSnapshot } from './plan.ts';
 import type { SnapshotPlan } from './plan.ts';
 import type { ObservedSnapshot, JobInput } from './step.ts';
+import { clusterNameOf, nextTask } from './task.ts';
+import type { SnapshotTask } from './task.ts';
 
 const TASKS: readonly SnapshotTask[] = ['backup', 'copy', 'verify', 'export', 'remove'];
 

@@ -1,13 +1,13 @@
 /** Plans the next step in creating a Snapshot's backup, from a cluster or as a copy of another backup. Pure. */
-import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
 import { describeLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import { backupJobInput, copyJobInput } from './task.ts';
-import type { Blocker } from './task.ts';
+import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
 import type { ObservedSnapshot, ConditionOf, JobInput, Step } from './step.ts';
+import { backupJobInput, copyJobInput } from './task.ts';
+import type { Blocker } from './task.ts';
 
 const WAITING_MS = 10_000;
 

@@ -1,8 +1,8 @@
 /** Plans the next step in deleting the backup of a deleted Snapshot. Pure. */
 import type { Snapshot } from '#api/kinds.ts';
-import { existingBackupJobInput } from './task.ts';
 import { BUSY_MS, REFUSED_MS } from './step.ts';
 import type { ObservedSnapshot, ConditionOf, Step } from './step.ts';
+import { existingBackupJobInput } from './task.ts';
 
 /** Delay before a failed deletion is retried. */
 const RETRY_MS = 300_000;

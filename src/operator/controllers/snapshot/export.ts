@@ -1,8 +1,8 @@
 /** Plans the next step in exporting a backup as an RDB file in the same backup location. Pure. */
 import type { Snapshot } from '#api/kinds.ts';
-import { existingBackupJobInput } from './task.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
 import type { ObservedSnapshot, ConditionOf, Step } from './step.ts';
+import { existingBackupJobInput } from './task.ts';
 
 const WRITING: ConditionOf<'Exported'> = {
   status: 'Unknown',

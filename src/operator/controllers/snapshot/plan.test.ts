@@ -1,8 +1,8 @@
 /** Tests the plan for a Snapshot at each stage and after each kind of failure. */
 import { expect, test } from 'vitest';
-import type { Manifest } from '#backup/catalog/manifest.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
+import type { Manifest } from '#backup/catalog/manifest.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { serving } from '#operator/controllers/memorycluster/testing/observations.ts';

@@ -5,19 +5,19 @@
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { Snapshot } from '#api/kinds.ts';
+import { FINALIZERS } from '#api/names.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { FINALIZERS } from '#api/names.ts';
-import { clusterNameOf, nextTask } from './task.ts';
-import { exportRdb } from './export.ts';
-import { backUp } from './create.ts';
-import { verify } from './verify.ts';
-import { remove } from './delete.ts';
-import { COMPLETE } from './step.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
+import { backUp } from './create.ts';
+import { remove } from './delete.ts';
+import { exportRdb } from './export.ts';
+import { COMPLETE } from './step.ts';
 import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
+import { clusterNameOf, nextTask } from './task.ts';
+import { verify } from './verify.ts';
 
 export interface SnapshotPlan {
   /** null if unchanged. Finalizers are written before anything else. */

@@ -3,9 +3,9 @@
  * delays.
  */
 import type { ConditionIntent } from '#api/conditions/conditions.ts';
+import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';

@@ -2,17 +2,17 @@
  * Chooses a Snapshot's next task (backup, copy, verify, export or remove) and builds the backup job's input for it.
  * Pure.
  */
-import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
-import type { Parsed } from '#api/schema/parse.ts';
-import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
-import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
-import { clusterAccess, identitiesOf } from '#operator/resources/backup-job.ts';
 import type { BackupTaskKind } from '#api/names.ts';
+import type { Parsed } from '#api/schema/parse.ts';
+import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
+import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
+import { clusterAccess, identitiesOf } from '#operator/resources/backup-job.ts';
+import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import { parseSlotRange } from '#operator/topology/slots.ts';
-import type { JobInput } from './step.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
+import type { JobInput } from './step.ts';
 
 /** The oldest RDB version that supports functions. Redis 7.0 and later and Valkey can read it. */
 const RDB_VERSION = 10;

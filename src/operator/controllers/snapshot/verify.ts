@@ -1,8 +1,8 @@
 /** Plans the next step in verifying a complete backup, which a backup job does by reading it back. Pure. */
 import type { Snapshot } from '#api/kinds.ts';
-import { existingBackupJobInput } from './task.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
 import type { ObservedSnapshot, ConditionOf, Step } from './step.ts';
+import { existingBackupJobInput } from './task.ts';
 
 export function verify(
   { backupJob, refusal }: ObservedSnapshot,

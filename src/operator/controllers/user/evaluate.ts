@@ -2,14 +2,14 @@
  * Validates a User and converts it to the setting that members apply. The result is used for the User's status and for
  * the settings of every cluster that has the user. Pure: it receives only password digests.
  */
-import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import type { UserSetting } from '#admin-client/wire.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { User } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { UserSetting } from '#admin-client/wire.ts';
+import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
+import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
 
 /** The result of reading one password reference. */
 export type Password =

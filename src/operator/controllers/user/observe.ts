@@ -2,10 +2,10 @@
  * Reads a User and the passwords that it references. Passwords are hashed here, and only their digests leave this file.
  */
 import { createHash } from 'node:crypto';
-import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { passwordWarning, passwordProblem } from '#operator/resources/password.ts';
 import { evaluateUser } from './evaluate.ts';
 import type { Password, UserEvaluation } from './evaluate.ts';

@@ -1,7 +1,7 @@
 /** Computes the status and Events of a User from its evaluation result. Pure. */
-import { truncatedList } from '#api/truncated-list.ts';
-import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
+import { mergeConditions } from '#api/conditions/conditions.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { UserStatus } from '#api/user.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { UserIntent, UserEvaluation } from './evaluate.ts';

@@ -2,8 +2,8 @@
  * Computes a consumer group's lag and its count of read entries. The count is maintained incrementally as long as no
  * entry was deleted from the middle of the stream. After that it is known only at the ends of the stream, as in Redis.
  */
-import type { Stream } from '#node/data/stream/stream.ts';
 import { LOWEST, StreamId } from '#node/data/stream/id.ts';
+import type { Stream } from '#node/data/stream/stream.ts';
 
 /** The count of read entries cannot be determined. */
 const UNKNOWN = -1;

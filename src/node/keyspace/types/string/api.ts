@@ -6,8 +6,8 @@
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { CHUNK_BYTES } from '#node/data/arena-chunks.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { CHUNK_BYTES } from '#node/data/arena-chunks.ts';
 import { EFFECT, UNDO } from '#node/keyspace/effects/effects.ts';
 import {
   ENCODING_SHIFT,

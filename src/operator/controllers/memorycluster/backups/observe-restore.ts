@@ -1,12 +1,12 @@
 /** Observes the backup that a new cluster is restored from, and the backup job that restores it. */
+import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
+import { restoreJobName } from '#api/names.ts';
 import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import type { BootstrapRecord } from '#admin-client/wire.ts';
-import { restoreJobName } from '#api/names.ts';
 import type { RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 import { isRestoredFromBackup, hasServed } from './restore.ts';
 

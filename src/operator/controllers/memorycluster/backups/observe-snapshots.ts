@@ -1,9 +1,9 @@
 /** Reads a cluster's Snapshots from the cache, including the one that `finalSnapshotName` names. */
-import { INDEX } from '#operator/controllers/context.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { INDEX } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 
 export function observeSnapshots(

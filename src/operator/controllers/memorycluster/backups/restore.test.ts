@@ -2,12 +2,11 @@
  * Tests restoring a new cluster from a backup: the backup job's task, and that partly restored data is never served.
  */
 import { expect, test } from 'vitest';
+import type { InitialSnapshot } from '#admin-client/wire.ts';
 import type {
   BackupJobState,
   ObservedBackupJob,
 } from '#operator/controllers/backup-job/job-state.ts';
-import type { InitialSnapshot } from '#admin-client/wire.ts';
-import { taskHash } from '#operator/resources/backup-job.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
   ObservedMember,
@@ -24,6 +23,7 @@ import {
   running,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { taskHash } from '#operator/resources/backup-job.ts';
 
 const LATER = '2026-01-01T00:10:00.000Z';
 const SPEC = { numShards: 2, snapshotName: 'monday' };

@@ -3,19 +3,19 @@
  * every shard. No shard is formed until the job reports that all uploads are complete, so partly restored data is never
  * served. Pure.
  */
-import type { RestoreTask } from '#backup/catalog/task.ts';
 import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
+import type { RestoreTask } from '#backup/catalog/task.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 import { clusterAccess, taskHash } from '#operator/resources/backup-job.ts';
+import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { commonInitialSnapshot } from '#operator/topology/formation.ts';
 import { memberCounts, shardMembers, shardNames } from '#operator/topology/members.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
-import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 
 export type RestoreRequest = Extract<Action, { readonly type: 'start-backup-job' }>['jobRequest'];
 

@@ -7,11 +7,11 @@ import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import { OPERATOR_NAME, ANNOTATIONS, LABELS } from '#api/names.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
 
 const DAY_MS = 86_400_000;
 /** Maximum number of attempts in one window. */

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PeerHint } from '#admin-client/wire.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
-import { whyUnreachableByClients } from './addresses.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -13,6 +12,7 @@ import {
   withApplied,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { whyUnreachableByClients } from './addresses.ts';
 
 const HOST = 'shop-0001-002.app.svc.cluster.local';
 const FIRST = 'apply Service shop-0001-001';

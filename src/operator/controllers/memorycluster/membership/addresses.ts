@@ -3,14 +3,14 @@
  * else its pod name. A member gets its Service once it presents a certificate with the Service name, and then keeps the
  * Service. Pure.
  */
-import { ownedBy } from '#kube/apply.ts';
 import { memberServiceHost, memberServiceName } from '#api/names.ts';
+import { ownedBy } from '#kube/apply.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { memberService } from '#operator/resources/services.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
-import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 
 /**
  * How long DNS may return the old address of a recreated pod. The pod is not a switchover target during this time,

@@ -3,9 +3,11 @@
  * decides what happens to members that the spec no longer requires. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { LABELS } from '#api/names.ts';
 import { controllerOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { LABELS } from '#api/names.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { claimsOf, clusterIdOf } from '#operator/controllers/memorycluster/storage/adoption.ts';
 import {
   memberCounts,
   parseMemberName,
@@ -15,8 +17,6 @@ import {
 import type { Member } from '#operator/topology/members.ts';
 import { planShards } from '#operator/topology/shards.ts';
 import type { PlannedShard, ShardRecords } from '#operator/topology/shards.ts';
-import { claimsOf, clusterIdOf } from '#operator/controllers/memorycluster/storage/adoption.ts';
-import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 type Known = Pick<Observed, 'live' | 'object' | 'records' | 'retiring' | 'retired' | 'isAdopted'>;
 type Desired = Pick<MemoryClusterSpec, 'numShards' | 'storage'>;

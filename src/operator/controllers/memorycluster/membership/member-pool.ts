@@ -1,9 +1,9 @@
 /**
  * Keeps connections to the members' admin API open, and remembers the peer hints last sent on each. Makes no decisions.
  */
-import { errorCode, errorMessage } from '#kube/errors.ts';
 import { NodeClient } from '#admin-client/client.ts';
 import { ADMIN_PORT } from '#api/names.ts';
+import { errorCode, errorMessage } from '#kube/errors.ts';
 import type { ObservedMember, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 
 /** The client certificate that the operator presents to the members of one cluster. */

@@ -1,15 +1,15 @@
 /**
  * Plans the requests that send members their shard's bootstrap record, their peers' addresses and the settings. Pure.
  */
-import { effectiveParameters } from '#node/config/parameters.ts';
 import type { PeerHint, Settings } from '#admin-client/wire.ts';
-import { identityConfigMap } from '#operator/resources/secrets.ts';
-import type { Json } from '#api/object.ts';
 import { memberHost, PEER_PORT } from '#api/names.ts';
-import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import type { Json } from '#api/object.ts';
+import { effectiveParameters } from '#node/config/parameters.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { clientHostOf } from './addresses.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { identityConfigMap } from '#operator/resources/secrets.ts';
+import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import { clientHostOf } from './addresses.ts';
 
 export function formationActions(view: ClusterView): readonly Action[] {
   if (view.clusterId === '') return [];

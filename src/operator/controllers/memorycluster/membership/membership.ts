@@ -3,13 +3,13 @@
  * `#operator/topology/membership.ts` chooses the step, for both the operator and local mode. Pure.
  */
 import { truncatedList } from '#api/truncated-list.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { MembershipStep } from '#operator/topology/membership.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
-import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { isAddressPropagating } from './addresses.ts';
-import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
 /**
  * Returns at most one action for each shard.

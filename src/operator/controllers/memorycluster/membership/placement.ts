@@ -2,13 +2,13 @@
  * Assigns each member the zone that its pod is bound to. A member whose volume exists stays in the volume's zone, and a
  * member without a volume may be reassigned. Pure.
  */
+import { ANNOTATIONS } from '#api/names.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { ANNOTATIONS } from '#api/names.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { assignZones, usableZones } from '#operator/topology/zones.ts';
 import type { DesiredState } from '#operator/controllers/memorycluster/accept.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { assignZones, usableZones } from '#operator/topology/zones.ts';
 
 /** Matches the message of older and newer schedulers when a volume is not accessible from a node. */
 export const VOLUME_ELSEWHERE = /volume node affinity|PersistentVolume's node affinity/;

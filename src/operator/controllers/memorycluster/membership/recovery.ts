@@ -4,13 +4,6 @@
  * condition that reports the loss contains the exact annotation to set. Pure.
  */
 import { truncatedList } from '#api/truncated-list.ts';
-import {
-  describeRemainder,
-  planRecovery,
-  remainderOf,
-  type RecoveryPlan,
-} from '#operator/topology/recovery.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
 import type { Action, CommandRun } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {
@@ -20,6 +13,13 @@ import {
   RECOVER,
   refusalText,
 } from '#operator/controllers/memorycluster/commands.ts';
+import {
+  describeRemainder,
+  planRecovery,
+  remainderOf,
+  type RecoveryPlan,
+} from '#operator/topology/recovery.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
 
 interface GivenRecovery {
   readonly command: CommandRun;

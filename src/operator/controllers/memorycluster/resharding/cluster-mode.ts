@@ -3,10 +3,10 @@
  * only database 0. The switch waits until the others are empty, because clients could no longer access their keys.
  * Pure.
  */
-import { optionName } from '#node/config/arguments.ts';
+import { LABELS } from '#api/names.ts';
 import { listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { LABELS } from '#api/names.ts';
+import { optionName } from '#node/config/arguments.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 /**

@@ -2,17 +2,17 @@
  * Produces the actions, status messages and Events for slot migration and for the removal of empty shards.
  * `#operator/topology/resharding.ts` decides which slots go to which shard. Pure.
  */
-import { truncatedList } from '#api/truncated-list.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { ownedBy } from '#kube/apply.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
 import { disruptionBudgetName, identityConfigMapName, primaryServiceName } from '#api/names.ts';
-import { primaryHost } from '#operator/resources/services.ts';
+import { truncatedList } from '#api/truncated-list.ts';
+import { ownedBy } from '#kube/apply.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { reshardingOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
+import { primaryHost } from '#operator/resources/services.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
 
 type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
 

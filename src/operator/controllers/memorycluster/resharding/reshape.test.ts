@@ -1,12 +1,12 @@
 /** Tests adding and removing replicas and log members: the actions, disruption budget and status at each step. */
 import { expect, test } from 'vitest';
-import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { numberAt, stringAt } from '#kube/object.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS } from '#api/names.ts';
+import { numberAt, stringAt } from '#kube/object.ts';
+import { memberListOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { memberListOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import {
   CLUSTER_ID,
   changed,

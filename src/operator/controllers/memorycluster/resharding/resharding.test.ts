@@ -1,21 +1,16 @@
 /** Tests adding and removing shards, with a model of the members that executes the plan of each reconcile. */
 import { expect, test } from 'vitest';
+import type { BootstrapRecord, MemberStatus, MigrationStatus } from '#admin-client/wire.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
-import type { BootstrapRecord, MemberStatus, MigrationStatus } from '#admin-client/wire.ts';
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
-import { countSlots, type SlotTransfer } from '#operator/topology/balance.ts';
-import { divide } from '#operator/topology/slot-assignment.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
-import { slotRangeText, type SlotRange } from '#operator/topology/slots.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { assignmentConfigMap } from './slot-assignment.ts';
+import { memberListOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { ObservedMember, Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { memberListOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import {
   changed,
   CLUSTER_ID,
@@ -26,6 +21,11 @@ import {
   withApplied,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { countSlots, type SlotTransfer } from '#operator/topology/balance.ts';
+import { parseMemberName } from '#operator/topology/members.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
+import { slotRangeText, type SlotRange } from '#operator/topology/slots.ts';
+import { assignmentConfigMap } from './slot-assignment.ts';
 
 const IDLE: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 /** Number of slots that migrate between two reconciles. */

@@ -1,14 +1,14 @@
 /** Decides which shards a cluster should have, from its spec, its bootstrap records and its existing members. Pure. */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { decideShards as decide } from '#operator/topology/shard-count.ts';
-import type { ShardsDecision } from '#operator/topology/shard-count.ts';
-import { isStandalone } from './cluster-mode.ts';
-import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import {
   existingMembers,
   shardRecords,
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { decideShards as decide } from '#operator/topology/shard-count.ts';
+import type { ShardsDecision } from '#operator/topology/shard-count.ts';
+import { isStandalone } from './cluster-mode.ts';
 
 /** @param sets the members' StatefulSets */
 export function decideShards(

@@ -2,13 +2,13 @@
  * Stores the target assignment of slots to shards in a ConfigMap when the shard count changes, so that any operator
  * instance that resumes the resharding migrates the same slots. Pure.
  */
+import { slotsConfigMapName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { stringAt } from '#kube/object.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { ownedMetadata } from '#operator/resources/manifest.ts';
-import { slotsConfigMapName } from '#api/names.ts';
 import type { SlotAssignment } from '#operator/topology/slot-assignment.ts';
-import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 const KEY = 'slots.json';
 

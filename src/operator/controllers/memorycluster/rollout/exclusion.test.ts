@@ -3,17 +3,17 @@ import { expect, test } from 'vitest';
 import type { MigrationStatus } from '#admin-client/wire.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
-  LOG,
-  SimulatedCluster,
-  PRIMARY,
-  REPLICA,
-} from '#operator/controllers/memorycluster/testing/reconciles.ts';
-import {
   changed,
   NOW,
   running,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
+  LOG,
+  SimulatedCluster,
+  PRIMARY,
+  REPLICA,
+} from '#operator/controllers/memorycluster/testing/reconciles.ts';
 
 const IDLE: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 const SLICE = { slots: [0, 9], to: '0002', keys: 1, bytes: 1, state: 'copying' } as const;

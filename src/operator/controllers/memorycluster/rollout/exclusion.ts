@@ -5,9 +5,9 @@
  * restart provides. There is no deadlock: a restart waits only for slices in transit, which complete or abort by
  * themselves, and a migration waits only for restarts that no stuck member blocks.
  */
-import type { Member } from '#operator/topology/members.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { Member } from '#operator/topology/members.ts';
 
 /** A pod that was merely recreated, for example by a drain, is ready within this time. */
 export const UNREADY_MS = 300_000;

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import {
+  summarizeActions,
+  NOW,
+  reasonOf,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
   LOG,
   SimulatedCluster,
   PRIMARY,
   REPLICA,
 } from '#operator/controllers/memorycluster/testing/reconciles.ts';
-import {
-  summarizeActions,
-  NOW,
-  reasonOf,
-} from '#operator/controllers/memorycluster/testing/observations.ts';
 
 const WINDOW = { maintenanceWindow: 'sun:05:00-sun:06:00', storage: { size: '10Gi' } };
 const OPENS = '2026-01-04T05:00:00.000Z';

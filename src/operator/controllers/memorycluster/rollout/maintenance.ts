@@ -4,14 +4,10 @@
  */
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { isOpen } from '#operator/topology/windows.ts';
-import { isStandalone } from '#operator/controllers/memorycluster/resharding/cluster-mode.ts';
+import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
-import { areHealthy, strandedShards, UNREADY_MS } from './exclusion.ts';
 import {
   desiredSet,
   growingClaims,
@@ -20,8 +16,12 @@ import {
   isMidUpdate,
   liveSet,
 } from '#operator/controllers/memorycluster/objects.ts';
+import { isStandalone } from '#operator/controllers/memorycluster/resharding/cluster-mode.ts';
 import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
-import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
+import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { isOpen } from '#operator/topology/windows.ts';
+import { areHealthy, strandedShards, UNREADY_MS } from './exclusion.ts';
 
 /** The fraction of `maxmemory` at which writes are refused or soon will be. */
 const FULL = 0.95;

@@ -3,11 +3,11 @@
  * reason and start time. Pure.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { isOpen, nextOpening } from '#operator/topology/windows.ts';
-import type { Findings } from '#operator/controllers/memorycluster/status/conditions.ts';
 import { progressOf } from '#operator/controllers/memorycluster/resharding/migration.ts';
-import { hasChangesAhead } from './maintenance.ts';
+import type { Findings } from '#operator/controllers/memorycluster/status/conditions.ts';
 import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
+import { isOpen, nextOpening } from '#operator/topology/windows.ts';
+import { hasChangesAhead } from './maintenance.ts';
 
 type Pending = NonNullable<MemoryClusterStatus['pendingUpdates']>;
 

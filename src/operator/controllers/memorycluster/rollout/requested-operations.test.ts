@@ -4,13 +4,13 @@
  */
 import { expect, test } from 'vitest';
 import { commandEvents } from '#operator/controllers/memorycluster/commands.ts';
+import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 import {
   LOG,
   SimulatedCluster,
   PRIMARY,
   REPLICA,
 } from '#operator/controllers/memorycluster/testing/reconciles.ts';
-import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 
 const CRASHES = [-1, 0, 1, 2, 3, 4, 5, 6, 7, 8];
 const UNHEALTHY = { ready: false };

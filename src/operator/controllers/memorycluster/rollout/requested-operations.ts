@@ -6,17 +6,17 @@
  * operations that are read back from that field are executed. Any operator instance can therefore resume one, and
  * nothing is deleted twice. rollout.ts orders the restarts, as for any other change.
  */
-import { truncatedList } from '#api/truncated-list.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { claimOf, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { newCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
 import type { EndedCommand, GivenCommand } from '#operator/controllers/memorycluster/commands.ts';
-import { wantedClaim } from '#operator/controllers/memorycluster/objects.ts';
-import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
+import { wantedClaim } from '#operator/controllers/memorycluster/objects.ts';
+import type { Member } from '#operator/topology/members.ts';
 
 type RequestedOperation = NonNullable<MemoryClusterStatus['runningCommands']>[number];
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
+import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 import {
   SimulatedCluster,
   PRIMARY,
   REPLICA,
 } from '#operator/controllers/memorycluster/testing/reconciles.ts';
-import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 
 test('Reconciling lasts until the last member is ready, and is not set again by a later fault', () => {
   const simulation = new SimulatedCluster().write({ resources: { limits: { memory: '1Gi' } } });

@@ -2,16 +2,11 @@
  * Plans rolling restarts: which member restarts next, for a new pod template or on request. Also updates the role
  * labels of pods. Pure.
  */
-import type { EventInput } from '#operator/runtime/recorder.ts';
-import { nextRolloutStep } from '#operator/topology/rollout.ts';
-import type { RolloutMember } from '#operator/topology/rollout.ts';
-import type { Member } from '#operator/topology/members.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { isAddressPropagating } from '#operator/controllers/memorycluster/membership/addresses.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
-import { cannotWait, holdsChangesBack } from './maintenance.ts';
+import { isAddressPropagating } from '#operator/controllers/memorycluster/membership/addresses.ts';
+import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 import {
   desiredSet,
   isCurrent,
@@ -20,7 +15,12 @@ import {
   wantedClaim,
   wantedHash,
 } from '#operator/controllers/memorycluster/objects.ts';
-import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { nextRolloutStep } from '#operator/topology/rollout.ts';
+import type { RolloutMember } from '#operator/topology/rollout.ts';
+import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
+import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import type { RolloutPlan } from './rollout-plan.ts';
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;

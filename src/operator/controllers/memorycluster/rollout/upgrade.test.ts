@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { lastCommands } from '#operator/controllers/memorycluster/commands.ts';
-import { Fleet } from './fleet.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
@@ -10,6 +9,7 @@ import {
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import type { ClusterInput } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { Fleet } from './fleet.ts';
 
 const IN_WINDOW = '2026-01-04T05:30:00.000Z';
 const LATER = '2026-01-04T06:00:00.000Z';

@@ -3,18 +3,18 @@
  * `status.effective.image`. The next reconcile reads it there and starts a normal rollout, so a started upgrade
  * continues even if the window closes or the operator changes. Pure.
  */
-import { compareVersions } from '#operator/topology/versions.ts';
-import { isOpen } from '#operator/topology/windows.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
+import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
 import type { EndedCommand } from '#operator/controllers/memorycluster/commands.ts';
+import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
+import { compareVersions } from '#operator/topology/versions.ts';
+import { isOpen } from '#operator/topology/windows.ts';
 import { areHealthy } from './exclusion.ts';
 import type { UpgradeState } from './fleet.ts';
 import { hasChangesAhead } from './maintenance.ts';
-import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
-import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { RolloutPlan } from './rollout-plan.ts';
 
 export interface UpgradePlan {

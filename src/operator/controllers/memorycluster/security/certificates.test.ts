@@ -4,15 +4,15 @@ import { KubeClient } from '#kube/client.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { CertificateStore } from './certificates.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
 import {
   CLUSTER_ID,
   created,
   NOW,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
+import type { ClusterContext } from '#operator/resources/manifest.ts';
+import { CertificateStore } from './certificates.ts';
 
 const SECRETS = '/api/v1/namespaces/app/secrets';
 const CLIENT_CA = `${SECRETS}/shop-client-ca`;

@@ -5,24 +5,6 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { MemoryCluster } from '#api/kinds.ts';
-import type { Parsed } from '#api/schema/parse.ts';
-import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { isLeftover, ownedBy } from '#kube/apply.ts';
-import type { MetadataPatch } from '#kube/apply.ts';
-import { isConflict, LeftoverError, NameTakenError } from '#kube/errors.ts';
-import { controllerOf, splitKey } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
-import {
-  backupJobUri,
-  createCa,
-  issue,
-  memberUri,
-  operatorUri,
-} from '#operator/pki/certificate.ts';
-import { inspect, isNamed, pairProblem, renewalReason } from '#operator/pki/inspect.ts';
-import { ownerReference, withoutEmpty } from '#operator/resources/manifest.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import {
   ANNOTATIONS,
   caSecretName,
@@ -33,16 +15,34 @@ import {
   servingSecretName,
 } from '#api/names.ts';
 import type { ClusterDnsScope } from '#api/names.ts';
-import { splitNames } from '#operator/resources/certificate-names.ts';
-import { caSecret, peerTlsSecret, servingSecret } from '#operator/resources/secrets.ts';
-import type { PemIdentity, PemPair } from '#operator/resources/secrets.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Parsed } from '#api/schema/parse.ts';
+import { isLeftover, ownedBy } from '#kube/apply.ts';
+import type { MetadataPatch } from '#kube/apply.ts';
+import { isConflict, LeftoverError, NameTakenError } from '#kube/errors.ts';
+import { controllerOf, splitKey } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { ClaimReference } from '#operator/controllers/memorycluster/actions.ts';
 import type { OperatorIdentity } from '#operator/controllers/memorycluster/membership/member-pool.ts';
 import type {
   CertificateState,
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
+import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
+import {
+  backupJobUri,
+  createCa,
+  issue,
+  memberUri,
+  operatorUri,
+} from '#operator/pki/certificate.ts';
+import { inspect, isNamed, pairProblem, renewalReason } from '#operator/pki/inspect.ts';
+import { splitNames } from '#operator/resources/certificate-names.ts';
+import { ownerReference, withoutEmpty } from '#operator/resources/manifest.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import { caSecret, peerTlsSecret, servingSecret } from '#operator/resources/secrets.ts';
+import type { PemIdentity, PemPair } from '#operator/resources/secrets.ts';
+import type { Member } from '#operator/topology/members.ts';
 
 const OPERATOR_DAYS = 2;
 /** Lifetime of a backup job's certificate. It is longer than a job may run. */

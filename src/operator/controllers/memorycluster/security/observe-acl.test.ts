@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { SecretReader } from '#operator/controllers/secrets.ts';
-import { WATCHED } from '#operator/controllers/context.ts';
-import type { WatchedKind } from '#operator/controllers/context.ts';
 import { Cache } from '#kube/cache.ts';
 import { KubeClient } from '#kube/client.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { WATCHED } from '#operator/controllers/context.ts';
+import type { WatchedKind } from '#operator/controllers/context.ts';
+import { SecretReader } from '#operator/controllers/secrets.ts';
 import { observeAcl } from './observe-acl.ts';
 
 const USERS = '/apis/holdfast.dev/v1alpha1/namespaces/app/users';

@@ -1,11 +1,11 @@
 /** Observes the users of a cluster's ACL, from the caches and the users' Secrets. */
+import type { Settings } from '#admin-client/wire.ts';
 import { OPEN_ACCESS } from '#api/acl.ts';
-import { observeUser } from '#operator/controllers/user/observe.ts';
-import { parsed } from '#operator/controllers/context.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { Settings } from '#admin-client/wire.ts';
+import { parsed } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { observeUser } from '#operator/controllers/user/observe.ts';
 import { keptUserNames } from '#operator/topology/settings.ts';
 import type { ObservedAcl, AdmittedUser } from '#operator/topology/settings.ts';
 

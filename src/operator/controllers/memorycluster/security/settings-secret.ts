@@ -2,9 +2,9 @@
  * Stores a cluster's current settings (users and parameters) in the Secret `<cluster>-settings`. It is a Secret because
  * it contains password digests. Losing it is harmless: the next revision starts above the one that the members report.
  */
-import { secretText } from '#operator/controllers/secrets.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { Settings } from '#admin-client/wire.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { secretText } from '#operator/controllers/secrets.ts';
 import { ownedMetadata } from '#operator/resources/manifest.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 

@@ -2,15 +2,15 @@
  * Computes the status conditions of a MemoryCluster, each independently. Messages contain no values that change
  * constantly, such as durations. Pure.
  */
-import { truncatedList } from '#api/truncated-list.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { describeErrors } from '#api/schema/parse.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { describeForeign } from '#operator/topology/formation.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
 import { slotRangeText } from '#operator/topology/slots.ts';
 import { evaluateSpread } from '#operator/topology/zones.ts';
 import type { SpreadResult } from '#operator/topology/zones.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
 
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';

@@ -5,9 +5,9 @@
  * cluster that is deleted, suspended or not formed yet.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { MetricName, Metrics } from '#operator/runtime/metrics.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
+import type { MetricName, Metrics } from '#operator/runtime/metrics.ts';
 
 type Labels = Readonly<Record<string, string>>;
 

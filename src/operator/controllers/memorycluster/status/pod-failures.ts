@@ -2,10 +2,10 @@
  * Finds Kubernetes' reason why a member is not running: in the pod's status if it is there, otherwise in the Events of
  * the StatefulSet, the claim or the pod.
  */
+import { podName } from '#api/names.ts';
 import { fieldAt, listAt, numberAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Warnings } from '#kube/warnings.ts';
-import { podName } from '#api/names.ts';
 import type { ObservedMember, PodFailure } from '#operator/controllers/memorycluster/observed.ts';
 
 /** A problem that clears within this time is part of a normal start. */

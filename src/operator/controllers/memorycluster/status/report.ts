@@ -2,28 +2,28 @@
  * Builds the status of a MemoryCluster from the observed state and the plan. The status has no values that change
  * continuously, so an idle cluster causes no updates. Pure.
  */
-import { inactiveParameters } from '#node/config/parameters.ts';
-import { inactiveFields } from '#api/inactive.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
+import { inactiveFields } from '#api/inactive.ts';
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
-import { replicaSelector, selectorText } from '#operator/resources/manifest.ts';
 import { clientHost, connectionSecretName } from '#api/names.ts';
+import { inactiveParameters } from '#node/config/parameters.ts';
+import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
+import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
+import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
+import { replicaSelector, selectorText } from '#operator/resources/manifest.ts';
 import { reachableFrom } from '#operator/resources/policies.ts';
 import { primaryHost } from '#operator/resources/services.ts';
 import { type Member, shardName } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
-import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
-import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { isBootstrapped, evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
-import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
-import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
-import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
-import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 
 /** @param now RFC 3339 */
 export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {

@@ -4,11 +4,11 @@
  * checks the content of the volumes. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import type { KubeObject } from '#kube/object.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { memberCounts, parseMemberName, shardNumber } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
-import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 /** Returns why `storage.adoptClusterId` is rejected, or null if it is acceptable. */
 export function adoptionProblem(

@@ -6,13 +6,13 @@
  */
 import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
-import { fieldAt, stringAt } from '#kube/object.ts';
 import { FINALIZERS } from '#api/names.ts';
+import { fieldAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { Observed, SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshots.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { Observed, SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 
 type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 

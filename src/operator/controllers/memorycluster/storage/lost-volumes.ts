@@ -3,17 +3,17 @@
  * delay (30 minutes by default) the claim is labeled as retired, and the member rejoins with an empty disk, as after
  * any disk loss. The claim is kept in case an administrator can still recover data from it. Pure.
  */
-import type { EventInput } from '#operator/runtime/recorder.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { usableZones } from '#operator/topology/zones.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { claimOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import {
   chosenNode,
   VOLUME_ELSEWHERE,
 } from '#operator/controllers/memorycluster/membership/placement.ts';
+import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { usableZones } from '#operator/topology/zones.ts';
 
 interface GoneVolume {
   readonly member: string;

@@ -5,29 +5,29 @@
  * before the member on the new disk is a voter. A requested rebuild (rollout/requested-operations.ts) uses the same
  * steps. Pure.
  */
+import { LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
-import { LABELS } from '#api/names.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { nextRolloutStep } from '#operator/topology/rollout.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { allClaimsOf, clusterIdOf } from './adoption.ts';
 import {
   capacityOf,
   claimOf,
   isHealthy,
 } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import { MIN_VOTERS } from '#operator/controllers/memorycluster/membership/membership.ts';
+import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 import { volumeSizeOf } from '#operator/controllers/memorycluster/objects.ts';
 import type { ApplyError } from '#operator/controllers/memorycluster/observed.ts';
+import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { nextRolloutStep } from '#operator/topology/rollout.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+import { allClaimsOf, clusterIdOf } from './adoption.ts';
 
 /** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */
 const CANNOT_EXPAND = 'must support resize';

@@ -1,10 +1,10 @@
 /**
  * Creates a controller context with a real API client and no caches, for tests that check which objects are written.
  */
-import { SecretReader } from '#operator/controllers/secrets.ts';
-import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { Applier } from '#kube/apply.ts';
 import type { KubeClient } from '#kube/client.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { SecretReader } from '#operator/controllers/secrets.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
 import { Recorder } from '#operator/runtime/recorder.ts';
 

@@ -1,6 +1,10 @@
 /** Builds observed states for tests: a cluster at each stage of its life, and helpers that change one aspect of it. */
-import { parseManifest } from '#api/schema/parse.ts';
+import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
   CertificateState,
@@ -10,10 +14,6 @@ import type {
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
-import type { KubeObject } from '#kube/object.ts';
-import { stringAt } from '#kube/object.ts';
-import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { clusterMembers } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
 

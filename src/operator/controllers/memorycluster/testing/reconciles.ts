@@ -1,13 +1,13 @@
 /**
  * Simulates a cluster across reconciles, for rollout tests. Kubernetes and the members execute each plan immediately.
  */
+import { LABELS } from '#api/names.ts';
+import { listAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
 import type { Observed, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
-import { listAt, stringAt } from '#kube/object.ts';
-import { LABELS } from '#api/names.ts';
 import {
   changed,
   created,
