@@ -2,6 +2,8 @@
  * Fills disks under load (rule W7). At the soft limit, members refuse writes and still serve reads. With no free space
  * at all, a member stops appending but does not exit. Writes resume when space is freed, and no data is lost.
  */
+import { get, type IncomingMessage } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
 import type { LocalMember } from '#local/cluster.ts';
@@ -119,10 +121,12 @@ function refusals(load: Trial['load']): number {
 
 /** Returns the member's last measurement of the bytes that its log can grow before writes are refused. */
 async function freeSpaceOf({ ports }: LocalMember): Promise<number> {
-  // Filling a disk blocks this process, so it would not notice that a keep-alive connection was closed.
-  const headers = { connection: 'close' };
-  const answer = await fetch(`http://127.0.0.1:${ports.metrics}/metrics`, { headers });
-  return Number(/^holdfast_log_room_bytes\{.*\} (\d+)$/m.exec(await answer.text())?.[1]);
+  // Filling a disk blocks this process, so it would not notice that a keep-alive connection was closed. `fetch` would
+  // reuse the connection of local mode's liveness probe.
+  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(`http://127.0.0.1:${ports.metrics}/metrics`, { agent: false }, resolve).on('error', reject);
+  });
+  return Number(/^holdfast_log_room_bytes\{.*\} (\d+)$/m.exec(await readText(answer))?.[1]);
 }
 
 async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {

@@ -74,7 +74,7 @@ test('the metrics of a healthy shard show one primary, one lease and committed w
   const labels = 'memorycluster="metrics",shard="0001"';
   await prometheus.eventually(`holdfast_role{${labels},role="primary"} == 1`, 1);
   expect(await prometheus.query(`holdfast_lease_valid{${labels}} == 1`)).toHaveLength(1);
-  expect(await prometheus.query(`holdfast_raft_term{${labels}} >= 1`)).toHaveLength(3);
+  await prometheus.eventually(`holdfast_raft_term{${labels}} >= 1`, 3);
   for (const expression of [
     `holdfast_voters{${labels}} == 3 and holdfast_voters_in_touch{${labels}} == 3`,
     `holdfast_peer_output_bytes_total{${labels}} > 0 and holdfast_lease_valid{${labels}} == 1`,

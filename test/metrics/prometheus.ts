@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, vi } from 'vitest';
 
 /** The addresses to scrape, and the chart monitor whose settings apply. */
 export interface Target {
@@ -63,6 +63,8 @@ export class Prometheus {
     );
     this.#process = child;
     this.#url = await addressIn(child);
+    // Prometheus listens before it has opened its storage, and returns 503 until then.
+    await vi.waitUntil(async () => (await fetch(`${this.#url}/-/ready`)).ok, 30_000);
   }
 
   async stop(): Promise<void> {
