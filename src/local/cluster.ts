@@ -310,7 +310,7 @@ export class LocalCluster {
     if (furtherKeys === 0) return;
     const message =
       `databases 1 to 15 have ${furtherKeys} keys, which clients cannot reach in cluster mode: ` +
-      'start it with clusterMode: false to get them';
+      'set clusterMode: false to access them';
     this.#options.onEvent?.({ type: 'refused', message });
   }
 

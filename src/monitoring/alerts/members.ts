@@ -245,7 +245,7 @@ or (
       ],
       fix: [
         'Fix the error in the last log line. If the disk is failing, delete the claim and the pod; the operator creates a new member.',
-        'If the restarts began with an upgrade, set `image` to the previous version on the clusters that are not upgraded yet. Members cannot be downgraded ([Upgrade](how-to/upgrade.md)).',
+        'If the restarts began with an upgrade, set `image` to the previous version on the clusters that are not upgraded yet. Do not downgrade members that already run the new version ([Upgrade](how-to/upgrade.md)).',
       ],
       whenToIgnore:
         'While you restart members manually. The alert resolves 15 minutes after the last restart, or one day after the first of the two disks was lost.',

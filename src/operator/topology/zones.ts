@@ -120,7 +120,7 @@ export function evaluateSpread(voters: readonly PlacedVoter[]): SpreadResult {
       return {
         availabilityMode: 'SingleAZ',
         reason: zones.size < 3 ? 'TooFewZones' : 'Concentrated',
-        message: `shard ${shard} would lose its majority with ${zone}: ${here} of ${members.length} voters are there`,
+        message: `shard ${shard} would lose its majority if ${zone} failed: ${here} of ${members.length} voters are there`,
       };
     }
   }

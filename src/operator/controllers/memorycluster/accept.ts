@@ -111,7 +111,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredStat
   if (asked !== undefined && asked !== zoneSpread) {
     refusals.push({
       reason: 'ChangeNotSupported',
-      message: `topology.zoneSpread stays ${zoneSpread}: it cannot be changed yet`,
+      message: `topology.zoneSpread stays ${zoneSpread}: changing it is not supported; revert the change`,
     });
   }
   return {
@@ -207,7 +207,7 @@ function evaluateStorage(
   const className = claim === undefined ? '' : stringAt(claim, 'spec', 'storageClassName');
   const asked = storage.storageClassName;
   if (asked !== undefined && className !== '' && asked !== className) {
-    const message = `storage.storageClassName stays ${className}: it cannot be changed yet`;
+    const message = `storage.storageClassName stays ${className}: changing it is not supported; revert the change`;
     refusals.push({ reason: 'StorageClassChangeRefused', message });
     storage = { ...storage, storageClassName: className };
   }
@@ -322,7 +322,7 @@ function evaluateWindows(spec: MemoryClusterSpec): readonly Refusal[] {
     if (window === '' || windowMinutes(window, periodMinutes) >= 60) return;
     refusals.push({
       reason: 'WindowTooShort',
-      message: `${field} ${window} is shorter than an hour`,
+      message: `${field} ${window} must be at least one hour long`,
     });
   };
   check('snapshotWindow', spec.snapshotWindow, 1440);

@@ -42,5 +42,5 @@ export function exportedCondition(
   if (before?.reason === 'Failed') {
     return { status: 'False', reason: 'Failed', message: before.message };
   }
-  return { status: 'Unknown', reason: 'NotYet', message: 'the RDB export is pending' };
+  return { status: 'Unknown', reason: 'NotYet', message: 'the RDB export is waiting to start' };
 }

@@ -269,7 +269,12 @@ function storage({ view }: Findings): ClusterIntent {
     return { type, status: 'False', reason: 'DiskFull', message };
   }
   if (view.memory.storageFits) {
-    return { type, status: 'True', reason: 'Fits', message: 'the volumes are large enough' };
+    return {
+      type,
+      status: 'True',
+      reason: 'Fits',
+      message: 'the volumes are large enough for the memory limit',
+    };
   }
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
   const message =
