@@ -1,11 +1,13 @@
 /**
- * Matches glob patterns against bytes: names of keys, members, parameters and commands, and ACL rules. The syntax is
- * that of Redis (util.c: stringmatchlen): `*`, `?`, `[a-z]`, `[^a]`, and `\` to escape a character. The quirks are also
- * those of Redis: an empty text matches only an empty pattern, an unclosed `[` extends to the end of the pattern,
- * ranges compare bytes as signed, and a pattern with too many `*` matches nothing.
+ * Matches glob patterns against bytes, such as key names, hash fields, set members, and parameter and command names,
+ * for commands and ACL rules. The syntax is that of Redis (util.c: stringmatchlen): `*`, `?`, `[a-z]`, `[^a]`, and `\`
+ * to escape a character. The quirks are also those of Redis: an empty text matches only an empty pattern, an unclosed
+ * `[` extends to the end of the pattern, ranges compare bytes as signed, and a pattern with too many `*` matches
+ * nothing.
  *
- * The matcher only backtracks to the last `*`, which can still take pattern × text steps. It gives up long before that,
- * so the time of a match is linear in the lengths of its inputs.
+ * The matcher backtracks only to the last `*`, which could still take pattern length × text length steps. Backtracking
+ * therefore has a budget that is linear in those lengths. If the budget runs out, the result is neither a match nor a
+ * mismatch: `globMatches` throws and `tryGlob` returns null.
  */
 
 const STAR = 0x2a;

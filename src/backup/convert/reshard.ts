@@ -1,7 +1,7 @@
 /**
- * Converts the parts of a backup into the initial snapshot of each new shard, distributing the records by the new slot
- * assignment. Sources are read one at a time, all snapshots are written concurrently, and only one block is buffered
- * for each snapshot.
+ * Converts the parts of a backup into the initial snapshot of each new shard. Each record goes to the shard that owns
+ * its slot in the new cluster. The parts are read one at a time while all snapshots are written concurrently. Each
+ * snapshot buffers one file block (64 KiB), so memory use does not grow with the size of the backup.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';

@@ -1,7 +1,10 @@
 /**
  * Removes the settings (users, password hashes and parameters) from a snapshot file as it streams into a backup. The
- * result is an ordinary snapshot file with the same records and digest. Every block gets a new checksum, because the
- * checksums depend on the head.
+ * result is an ordinary snapshot file with the same records and digest.
+ *
+ * The settings are in the file's first block, the head. The head's checksum seeds the checksums of all other blocks
+ * (rule S2 in src/node/snapshot/FORMAT.md), so every block gets a new checksum although only the head's content
+ * changes.
  */
 import { BlockReader } from '#node/snapshot/block-reader.ts';
 import { BlockWriter } from '#node/snapshot/block-writer.ts';

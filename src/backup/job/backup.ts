@@ -1,7 +1,8 @@
 /**
- * Takes a backup: uploads a snapshot of each shard to the store, then writes the manifest. All shards are checkpointed
- * first, so that the snapshots are from nearly the same time and cover each slot once. A few shards are then
- * transferred concurrently.
+ * Takes a backup: uploads a snapshot of each shard that owns slots to the backup location, then writes the manifest,
+ * which marks the backup as complete. The job requests a checkpoint from all shards before it transfers any, so that
+ * the snapshots are from nearly the same time and together contain each slot exactly once. It then transfers a few
+ * shards at a time.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { NodeClientError } from '#admin-client/errors.ts';

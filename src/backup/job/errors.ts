@@ -1,4 +1,4 @@
-/** Errors of a backup job that come from neither the store nor a member. */
+/** The errors that a backup job raises itself, as opposed to failed requests to the backup location or to a member. */
 
 export type BackupJobErrorCode =
   /** No member provided a snapshot of the shard in time. */

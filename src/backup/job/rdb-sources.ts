@@ -1,6 +1,7 @@
 /**
- * Selects the RDB files of a restore. A restore loads all the data of its source or refuses it, so this refuses every
- * source with data that would be left out: append-only files (AOF), and RDB files that cannot be read as they are.
+ * Selects the RDB files of a restore. A restore must not silently omit a file with data, so this code refuses a source
+ * that contains an append-only file (AOF), or an RDB file that would be skipped, such as a compressed or misnamed one.
+ * Redis module data inside an RDB file is not refused: the restore skips it and reports that.
  */
 import { isRdbName } from '#backup/catalog/names.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';

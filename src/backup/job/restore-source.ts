@@ -1,6 +1,7 @@
 /**
- * Opens the source of a restore, either a backup's parts or RDB files, and inspects it so that a restore that cannot
- * fit fails early.
+ * Opens the source of a restore, either a backup's parts or RDB files, and inspects it before any data is sent to the
+ * new shards. The caller can then refuse early a source that does not fit the new cluster. The required memory can be
+ * estimated in advance for a backup, but not for RDB files.
  */
 import { memoryFor } from '#backup/catalog/fit.ts';
 import {

@@ -1,4 +1,7 @@
-/** Restores a backup by uploading it as initial snapshots to the first voters of new, unformed shards. */
+/**
+ * Restores a backup or RDB files into a new cluster whose shards have no bootstrap record yet. It builds an initial
+ * snapshot for each shard and uploads it to the members that will be the shard's first voters.
+ */
 import type { RestoreTask } from '#backup/catalog/task.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';

@@ -1,5 +1,7 @@
 /**
- * Implements the encrypted object format of FORMAT.md: a header, then frames that are valid only at their own position.
+ * Implements the format of an encrypted backup object, which src/backup/store/FORMAT.md specifies: a header, then the
+ * content in frames of up to 256 KiB, each encrypted with AES-256-GCM. A frame's nonce contains its position and
+ * whether it is the last frame, so decryption fails if frames are reordered, dropped or appended.
  */
 import {
   createCipheriv,

@@ -1,16 +1,19 @@
 /**
- * Manages the memory behind the arena allocator in chunks. A 16 MiB chunk is divided into slabs of one of three sizes.
- * A block that is too large for any slab gets its own chunk.
+ * Obtains the arena's memory from the operating system in buffers ("chunks"). A 16 MiB chunk is divided into slabs of
+ * one of three sizes. A slab is a region from which arena.ts allocates blocks of one size class. A block that is too
+ * large for any slab gets its own chunk.
  *
- * Every 64 KiB page has an eight-word record in `slabs`. The record of a slab's first page describes the slab. The
- * other records only repeat its size class, so finding a block's class takes one lookup by address.
+ * The array `slabs` has an eight-word descriptor for every 64 KiB page. The descriptor of a slab's first page describes
+ * the slab. Those of its other pages only repeat the size class, so finding a block's class takes one lookup by
+ * address.
  *
  * Invariants: chunk 0 is never used, so address 0 and page 0 are never allocated. A chunk with no slab in use is
  * released, except for one spare that prevents thrashing. A chunk's `bytes`, `words`, `floats` and `views` share the
  * same memory.
  *
  * Returning 16 MiB to the operating system takes a millisecond, and hundreds of chunks can become empty at once.
- * Released chunks are therefore only queued, and the owner calls `releaseToSystem` periodically.
+ * Released slab chunks are therefore queued, and each call of `releaseToSystem` returns one. The chunk of a single
+ * large block is returned immediately.
  */
 import { invariant } from '#base/invariant.ts';
 

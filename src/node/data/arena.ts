@@ -1,16 +1,17 @@
 /**
  * The arena: an allocator for all keys and values, outside the V8 heap. Collecting a heap of millions of small objects
- * stalls the process for hundreds of milliseconds. With the arena, V8 sees only a few large buffers.
+ * stalls the process for hundreds of milliseconds. With the arena, V8 sees only a few large buffers ("chunks", see
+ * arena-chunks.ts).
  *
  * An address is a signed 32-bit integer in units of 8 bytes, so 32 GiB is addressable; 0 is null. Addresses beyond 16
  * GiB are negative: decompose them with `>>>` and `&`, and compare them only with `===`.
  *
- * Blocks have size classes: steps of 8 bytes up to 256, then eighths of a power of two up to 4 MiB. A slab holds blocks
- * of one class and its own free list, so an empty slab can be reused for any class. A larger block has its own chunk
- * number and buffer.
+ * An allocation ("block") is rounded up to a size class: steps of 8 bytes up to 256, then eighths of a power of two up
+ * to 4 MiB. A slab is a region of a chunk that holds blocks of one class. Each slab has its own free list, so an empty
+ * slab can be reused for any class. A block above 4 MiB gets a chunk of its own.
  *
- * Invariants: `#open[c]` heads a list of the slabs of class c, and blocks are allocated from the head. A slab is in
- * that list if and only if it has a free block. A slab is released when its last block is freed.
+ * Invariants: `#open[c]` is the first in a list of slabs of class c, and blocks are allocated from that first slab. A
+ * slab is in the list if and only if it has a free block. A slab is released when its last block is freed.
  */
 import { invariant } from '#base/invariant.ts';
 import {

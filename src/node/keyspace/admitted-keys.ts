@@ -1,10 +1,12 @@
 /**
- * The keys that the running command may touch: the arguments that admission checked for ACL, slot and database.
- * `Store.locate`, which every read and write of a key goes through, refuses all others. A command whose key specs
- * disagree with its implementation therefore fails with an error and cannot reach a key that was never checked.
+ * Restricts the running command to its *admitted* keys: the arguments that its key specs declare as keys, and that were
+ * therefore checked for ACL, slot and database before it ran. `Store.locate`, through which commands look up their
+ * keys, refuses all others. A command whose key specs disagree with its implementation thus fails with an error instead
+ * of reaching an unchecked key. Commands on the whole keyspace are not restricted, and neither are keys that the
+ * keyspace chooses itself, as in expiry and eviction.
  *
- * A key is identified by its position in the arguments, not by its name: the same name in another argument has not
- * been given its database prefix.
+ * A key is identified by its position in the arguments, not by its name. Only declared key arguments get the prefix of
+ * the selected database (databases.ts), so the same name in another argument could address the wrong database.
  */
 
 /** Arrays that grew beyond this many keys are not kept for the next command. */

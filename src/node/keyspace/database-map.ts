@@ -1,10 +1,14 @@
 /**
- * Maps each logical database to the physical database that stores it. The mapping is the identity until SWAPDB runs.
- * From then on it is stored in a record that no client can name, so it is logged, undone and included in snapshots like
- * any other key. The record is permanent and survives FLUSHALL, because blocked and watching clients refer to keys by
- * their stored names.
+ * Maps each logical database (the number that a client selects) to the physical database that stores its keys
+ * (databases.ts). SWAPDB changes only this mapping, which is the identity until then. After the first SWAPDB, the
+ * mapping is stored under an internal key that no client can name, so it is logged, undone and included in snapshots
+ * like any other key.
  *
- * Reading the map never changes which key the store has located: keyspace events read it in the middle of a change.
+ * FLUSHALL recreates that key instead of resetting the mapping. Blocked and watching clients refer to keys by names
+ * that contain the physical database, and a reset would point them at another logical database.
+ *
+ * Reading the map does not change the current key of store.ts, because keyspace events read the map in the middle of a
+ * change to that key.
  */
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { DATABASE_COUNT, DATABASE_MAP_TABLE, prefixOf } from './databases.ts';

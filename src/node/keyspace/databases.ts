@@ -1,12 +1,13 @@
 /**
  * Defines how keys of the 16 databases are named and stored. A key of database 0 is stored under its own name, in the
- * table of its slot. A key of another database is stored under a prefixed name: seven marker bytes, the database
- * number, and the client's key name. Each of these databases has one table. A key's table therefore follows from its
- * bytes, and effects, undo, snapshots, hazards and WATCH need no knowledge of databases.
+ * hash table of its slot. A key of another database is stored under a prefixed name: seven fixed marker bytes, the
+ * database number, and the client's key name. Each of these databases has one hash table. A key's table therefore
+ * follows from its stored name, and effects, undo, snapshots, hazards and WATCH need no knowledge of databases.
  *
- * The number in a name is the *physical database*. SWAPDB exchanges the physical databases of two logical ones.
+ * The numbers above are those of *physical* databases. A client selects a *logical* database, which has the same number
+ * until SWAPDB exchanges the physical databases of two logical ones (database-map.ts).
  *
- * Invariant: no client key starts with the seven marker bytes. Code that accepts keys from clients rejects such keys.
+ * Invariant: no client key looks like a prefixed name. Code that accepts keys from clients rejects such keys.
  */
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 

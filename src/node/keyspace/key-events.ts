@@ -1,8 +1,9 @@
 /**
  * Raises keyspace events (`notify-keyspace-events`), with the same names, timing and order as Redis.
  *
- * The keyspace raises `new`, `expired` and `keymiss`. Commands raise their own events through `commands/notify.ts`.
- * While events are disabled, each event costs one comparison.
+ * The keyspace itself raises the events that belong to no particular command, such as `new`, `expired`, `evicted` and
+ * `keymiss`. Commands raise their own events through `commands/notify.ts`. While events are disabled, each event costs
+ * one comparison.
  */
 
 /** Classes of events, by their letters in the setting. */

@@ -1,6 +1,7 @@
 /**
- * The keyspace interface for the shard: shard time, recording effects, commit, undo, and background work that runs in
- * slices. `keyspace.ts` adds the interface for commands.
+ * The part of the keyspace interface that the shard's replication and maintenance code uses: setting the shard time,
+ * collecting recorded effects, committing and undoing batches, and background work such as freeing memory, which runs
+ * in short steps ("slices") between commands. keyspace.ts extends this class with the interface for commands.
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';

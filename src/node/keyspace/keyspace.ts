@@ -1,15 +1,16 @@
 /**
  * The keyspace of one shard, as commands use it. It tracks hazards and records effects itself, so no command can omit
- * either (rules W2, W8):
+ * either. This enforces rules W2 and W8 in docs/internals/write-path.md:
  *
- * - Looking up a key raises `awaitedBatch` to the key's hazard. A primary deletes an expired key and logs the deletion;
- *   a replica only hides the key.
- * - Changing a key appends the effect to `effects` and raises a hazard at `openBatch`.
+ * - Looking up a key that has an uncommitted change raises `awaitedBatch`, the batch that must be committed before the
+ *   reply is sent, to at least the batch of that change.
+ * - Looking up an expired key on the primary deletes it and logs the deletion. A replica only hides the key.
+ * - Changing a key appends the effect to `effects` and makes the key a hazard until `openBatch` is committed.
  *
  * Keys and values are byte ranges outside the JavaScript heap, never strings. The result of a lookup is read from the
- * fields of this class or from the type API, and is valid until the next change. A change takes the key as an argument
- * again. Bytes that are passed to a change must not be in the arena, because the change may move them: copy them to
- * `scratch` first.
+ * fields of this class or from the API of the value's type (types/<name>/api.ts), and is valid until the next change. A
+ * method that changes a key takes the key as an argument, even directly after a lookup. Bytes that are passed to a
+ * change must not be in the arena, because the change may move them: copy them to `scratch` first.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';

@@ -1,11 +1,11 @@
 /**
- * The key index: one table for each slot and for each database other than 0, with their key counts and the expiry heap.
- * Counting, listing or dropping a slot or database therefore touches only its own tables. FLUSHALL replaces the whole
- * index.
+ * The key index: one hash table of keys for each slot of database 0 and one for each other database, with their key
+ * counts and the heap of expiry times. Counting, listing or deleting a slot or database therefore touches only its own
+ * tables. FLUSHALL replaces the whole index.
  *
- * Invariants: `size` is the sum of `counts`, and `expiringCount` is the sum of `expiring`. A record is in the heap if
- * and only if it has an expiry or is a hash with an expiring field. The heap may also hold records of dropped slots
- * that are not freed yet.
+ * Invariants: `size` is the sum of `counts`, and `expiringCount` is the sum of `expiring`. A record in the index is in
+ * the heap if and only if it has an expiry or is a hash that is scheduled for field expiry. The heap may also hold
+ * records of deleted slots and databases that are not freed yet.
  */
 import type { Arena } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';

@@ -1,13 +1,14 @@
 /**
  * Holds the state of the keyspace and finds, creates, replaces and removes records. It updates everything that depends
- * on a change: expiry, key counts, watches, the digest cache, the running snapshot scan, hazards and undo data. The
- * type APIs (types/<name>/api.ts) write the effect of each change.
+ * on a change: expiry, key counts, watched keys, the digest cache, the snapshot in progress, hazards and undo data. The
+ * API of each value type (types/<name>/api.ts) writes the effect of the change.
  *
- * A change applies to the key located last, which `record`, `slot` and `hash` identify, so reading and then changing a
- * key needs only one lookup. Call `beforeChange` before a record or its collection changes.
+ * The store has a current key: the one that `locate` looked up last, which `record`, `slot` and `hash` identify. A
+ * change applies to that key, so reading and then changing a key needs only one lookup. Call `beforeChange` before a
+ * record or its collection changes, so that a snapshot in progress can save the old state.
  *
- * Invariants: a record is in the table of its key's slot; no collection except a stream is empty; every recorded change
- * has undo data as long as its batch is undoable.
+ * Invariants: a record is in the hash table of its key's slot or database (databases.ts); no collection except a stream
+ * is empty; every recorded change has undo data as long as its batch is undoable.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';

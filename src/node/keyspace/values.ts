@@ -1,8 +1,9 @@
 /**
- * Dispatches operations on a collection, given its type and root, to the data structure of that type. An instance has
- * one cursor for each type, so code that reads concurrently with commands needs its own instance.
+ * Dispatches operations on a collection, given its type and root, to the data structure of that type. An instance keeps
+ * one read position for each type, so code that reads in the middle of a command needs its own instance.
  *
- * Commands call their data structure directly, so that each call has a single target.
+ * Commands bypass this dispatch and call their data structure directly, so that each call site has a single target,
+ * which V8 can inline.
  */
 import type { Arena } from '#node/data/arena.ts';
 import type { Hash } from '#node/data/hash/hash.ts';

@@ -1,10 +1,12 @@
 /**
- * Receives every key change, whether from a command, an applied effect, expiry, a dropped slot, an undo or a rebuild.
- * It tracks watched keys (WATCH) with their change counts, and awaited keys (blocking commands) with the order in which
- * they changed.
+ * Tracks changes to keys for WATCH, for blocking commands, and for listeners that receive all changes, such as
+ * client-side caching. A change may come from a command, an applied effect, expiry, the deletion of a slot, an undo or
+ * a rebuild of the keyspace. Most changes to a stream's consumer groups are not reported. For a watched key, this class
+ * counts the changes. For the keys on which clients are blocked ("awaited" keys), it records the order in which they
+ * changed.
  *
- * A change to a key without listeners costs one comparison: keys are grouped by hash, and each group has a listener
- * count.
+ * A change that nothing listens for is cheap: keys are grouped by hash, and one counter shows that a group has no
+ * listeners.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';

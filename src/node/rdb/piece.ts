@@ -1,6 +1,6 @@
 /**
- * A string read from RDB data. It refers to the input itself, to decompressed bytes, or to the digits of an encoded
- * integer.
+ * A reusable reference to a string that was read from RDB data. It points into the input itself, to decompressed bytes,
+ * or to the decimal digits of a string that RDB stored as an integer.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';

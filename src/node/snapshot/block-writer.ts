@@ -1,8 +1,10 @@
 /**
- * Packs the ops (encoded records) of a snapshot file into checksummed blocks, and emits each block when it is full. All
- * blocks reuse one buffer, so memory use does not depend on the amount written.
+ * Packs the ops of a snapshot file into checksummed blocks, and emits each block when it is full. An op encodes a
+ * record or a part of one (§3 of src/node/snapshot/FORMAT.md). All blocks after the first reuse one buffer, so memory
+ * use does not depend on the amount written.
  *
- * Invariant: an op that starts with a call to `reserve` has the bytes that it reserved, and never spans two blocks.
+ * Invariant: after `reserve(n)`, the next n bytes fit into the current block. Each op starts with that call, so an op
+ * never spans two blocks.
  */
 import { copyBytes } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';

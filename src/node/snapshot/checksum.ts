@@ -1,7 +1,8 @@
 /**
- * Implements XXH32 (Collet, the xxHash specification), the checksum of snapshot blocks. This module may not use native
- * code, and in JavaScript XXH32 is three times as fast as table-driven CRC-32C. It detects every change of up to four
- * adjacent bytes, and misses other changes with a probability of 1 in 2^32.
+ * Implements XXH32 (Collet, the xxHash specification), the checksum of the blocks of a snapshot file. The snapshot code
+ * may not use native code, and in JavaScript XXH32 is three times as fast as table-driven CRC-32C. XXH32 detects every
+ * change that is confined to one complete, aligned four-byte word, and misses other changes with a probability of about
+ * 1 in 2^32.
  */
 const PRIME_1 = 0x9e3779b1 | 0;
 const PRIME_2 = 0x85ebca77 | 0;

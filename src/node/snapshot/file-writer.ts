@@ -1,6 +1,7 @@
 /**
- * Writes the outer structure of a snapshot file (FORMAT.md): the head on construction, and the trailer after all
- * records have been written to `records`.
+ * Writes the outer structure of a snapshot file (src/node/snapshot/FORMAT.md). The constructor writes the first block
+ * (the head), which has the metadata. After the caller has written all records to `records`, `finish` writes the last
+ * block (the trailer), which has the counts and the digest.
  */
 import { digestOfLibraries } from '#node/keyspace/libraries.ts';
 import { BlockWriter } from './block-writer.ts';

@@ -1,6 +1,6 @@
 /**
- * Defines the snapshot file format: the constants of FORMAT.md, the encoding of the head, and the error for invalid
- * files.
+ * Defines the snapshot file format that src/node/snapshot/FORMAT.md specifies: its constants, the encoding of the head
+ * (the first block, which has the snapshot's metadata), and the error for invalid files.
  */
 import { ByteReader, ByteWriter, TruncatedError, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';

@@ -1,8 +1,10 @@
 /**
- * Reassembles a large list from snapshot parts that arrive in any order. Parts that arrive early are staged in
- * temporary lists.
+ * Reassembles a large list while a snapshot is loaded. The file stores the list in parts (runs of consecutive
+ * elements), in any order. A part that arrives before its predecessors is kept in a temporary list until they have
+ * arrived.
  *
- * Invariant: the ranges in `waiting` are sorted, do not overlap and all come after `next`.
+ * Invariant: the index ranges in `#waiting` are sorted, do not overlap and all come after `#next`, the first index that
+ * has not arrived.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { RecordPartVisitor } from '#node/keyspace/transfer/record-visitor.ts';

@@ -1,6 +1,7 @@
 /**
- * Copies records from snapshot files into other snapshot files, choosing the destination by key. The encoded bytes are
- * copied unchanged, except that large values are renumbered.
+ * Copies records from snapshot files into other snapshot files, choosing the destination by the key's slot or database.
+ * The encoded bytes are copied unchanged, with one exception. The parts of a large value refer to it by its sequence
+ * number within the file, so that number is rewritten for the destination.
  */
 import { viewOf } from '#base/copy.ts';
 import { lebBytes } from '#base/leb.ts';

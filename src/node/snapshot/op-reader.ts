@@ -1,8 +1,10 @@
 /**
- * Parses the ops (encoded records) in the data blocks of a snapshot file (FORMAT.md). It validates each op, adds it to
- * the digest and, if there is a keyspace to fill, loads it.
+ * Parses the ops in the data blocks of a snapshot file. An op encodes a record or a part of one (§3 of
+ * src/node/snapshot/FORMAT.md). The reader validates each op, adds it to the digest and, if there is a keyspace to
+ * fill, loads it.
  *
- * Invariant: the pieces before an op contain exactly that op's long byte strings.
+ * A byte string of more than 16 KiB is not stored in its op but in "piece" ops directly before it. Invariant: those
+ * pieces contain exactly the long byte strings of that op.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';

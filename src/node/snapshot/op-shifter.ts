@@ -1,6 +1,7 @@
 /**
- * Shifts the expiry times of keys and hash fields by a fixed offset while a snapshot file is read. The next listener
- * receives the ops as if the file contained the shifted times.
+ * Shifts the expiry times of keys and hash fields by a fixed offset while a snapshot file is read, so that a restore
+ * can preserve the remaining TTLs. It passes the encoded records ("ops") on to another listener as if the file
+ * contained the shifted times.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';

@@ -1,6 +1,8 @@
 /**
- * Loads a snapshot file into an empty keyspace, or only verifies it. The file may arrive in pieces of any size. The
- * input is untrusted: for any input, time and memory are bounded by the number of bytes received.
+ * Loads a snapshot file into an empty keyspace, or only verifies it. The file may arrive in chunks of any size. The
+ * input is untrusted, so time and memory are bounded by the number of bytes received. The exception is a long string
+ * value, which is allocated at its declared length once the block that declares it has passed its checksum (rule S3 in
+ * src/node/snapshot/FORMAT.md).
  *
  * If the reader throws, the keyspace is partly loaded and the caller must clear it.
  */

@@ -1,6 +1,7 @@
 /**
- * Writes a sequence of decoded records into snapshot files, choosing the file by key. A small collection is buffered
- * until it is complete, so that it is written as one op. Larger values are written as they arrive.
+ * Writes a sequence of decoded records, such as those of an RDB file, into snapshot files, choosing the file by the
+ * key's slot or database. A small collection is buffered until it is complete and is then written as a whole. A larger
+ * value is written in parts as its elements arrive.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';

@@ -1,9 +1,10 @@
 /**
- * Encodes the records from a keyspace scan as ops in the blocks of a snapshot file, and computes the content digest
- * along the way.
+ * Encodes records into the blocks of a snapshot file, and computes the content digest along the way. A small record is
+ * one "op" (§3 of src/node/snapshot/FORMAT.md). A large value is one op with its key, followed by *part* ops, each with
+ * a run of its elements.
  *
- * Invariant: while a part is open, the digest state is at the key of the part's value, and the part's op is the last in
- * the block.
+ * Invariant: while elements are being appended to a part, that part is the last op in the block, and the digest adds
+ * them under the key of the part's value.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ContentDigest } from '#node/keyspace/digest/content-digest.ts';

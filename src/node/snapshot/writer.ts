@@ -1,6 +1,6 @@
 /**
- * Writes a snapshot file of a keyspace in steps, while the keyspace keeps changing. The records come from a
- * point-in-time scan and are written between the file's head and trailer.
+ * Writes a snapshot file of a keyspace in steps, while the keyspace keeps changing. The file contains the records as
+ * they were when writing started (keyspace/transfer/snapshot-scan.ts).
  */
 import { invariant } from '#base/invariant.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';

@@ -1,6 +1,6 @@
 /**
- * The error for an RDB file that is the base of an append-only file (AOF). Later writes follow it or are in other
- * files.
+ * The error for an RDB file that is only the base of a Redis append-only file (AOF). Later writes follow it in the same
+ * file or are in other files, so importing the RDB data alone would lose them.
  */
 export class AofError extends Error {
   override readonly name = 'AofError';

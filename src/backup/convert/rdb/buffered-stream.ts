@@ -1,6 +1,6 @@
 /**
- * Buffers the parts of a stream for export to an RDB file. RDB requires entries in ID order, but a snapshot can contain
- * them in any order.
+ * Buffers the content of one Redis stream for export to an RDB file. RDB requires entries in ID order, but a snapshot
+ * can contain them in any order.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, compareBytes } from '#base/bytes.ts';

@@ -2,8 +2,9 @@
  * Finds a key that occurs in more than one RDB file. The files of a cluster's shards share no keys. Two dumps of one
  * server do, and a restore cannot determine which value is correct.
  *
- * The first pass counts the keys in each slot, which is enough if no two files share a slot. Further passes compare
- * hashes of the keys in shared slots, a bounded number at a time, and then the keys whose hashes are equal.
+ * To bound memory, the search reads the files several times. The first read counts the keys in each slot, which is
+ * enough if no two files have keys in the same slot. Further reads compare hashes of the keys in the shared slots, a
+ * bounded number at a time, and then the keys whose hashes are equal.
  */
 import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import type { ByteRange } from '#base/byte-range.ts';

@@ -1,13 +1,14 @@
 /**
  * Implements the Redis hash type in the arena. A small hash is packed into one block (packed.ts) and keeps insertion
- * order. A larger hash is an unordered table (table.ts) and never becomes packed again.
+ * order. A larger hash is an unordered hash table (../table.ts) and never becomes packed again.
  *
- * A hash is identified by its root address; word 1 of the root indicates the form. Reads apply to the open hash:
- * `find`, `first`, `next`, `scan` and `random` set `field` and `value`, which are valid until anything in the arena
- * changes.
+ * A hash is identified by its root address; word 1 of the root indicates which of the two forms it has. One instance of
+ * this class serves many hashes, and reads apply to the one that was opened last. `find`, `first`, `next`, `scan` and
+ * `random` set `field` and `value`, which are valid until anything in the arena changes.
  *
- * A change applies to the field of the last `seek`, and only `goToSought` may be called in between. The change stores
- * the new root in `root` and leaves that hash open. Bytes passed to a change must not be in the arena.
+ * A change takes two calls: `seek` looks up the field, and `put` or `removeSought` changes it. Only `goToSought`, which
+ * reads that field, may be called in between. A change can move the hash, so it stores the new address in `root`, and
+ * it leaves the hash open. Bytes passed to a change must not be in the arena.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';

@@ -1,6 +1,7 @@
 /**
- * Implements the Redis set type as a hash (hash.ts) with empty values, so the same two forms and the same rules for
- * roots and positions apply. This halves the code and costs one byte per member when packed and four in a table.
+ * Implements the Redis set type as a hash (hash.ts) with empty values. Like a hash, a set is packed into one block
+ * while it is small and is a hash table otherwise, and it follows the same rules for reads and changes. Sharing the
+ * implementation halves the code. The unused value length costs one byte per element when packed and four in a table.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';

@@ -1,7 +1,7 @@
 /**
- * Maintains the doubly linked chain of blocks ("nodes") of a list: converts a packed list to a chain, creates free
- * space, and adds, removes and merges nodes. See list.ts for the layout and invariants. `root` identifies the list
- * being changed, and a method that moves the root updates it.
+ * Maintains the doubly linked chain of blocks ("nodes") of a large list: converts a packed list to a chain, creates
+ * free space for new elements, and adds, removes and merges nodes. See list.ts for the layout and invariants. The
+ * `root` property holds the address of the list being changed, and a method that moves the root updates it.
  */
 import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { entryBytesOf, HEADER, type ListBlocks, MAX_INLINE, NODE_BYTES } from './blocks.ts';

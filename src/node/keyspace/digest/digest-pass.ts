@@ -1,9 +1,10 @@
 /**
- * Precomputes the digests of the changed slots in a range (digest.ts), in steps between commands. Afterward, their
- * digest costs only as much as has changed since. A slot or value that changes while it is being digested is skipped,
- * so a pass always ends.
+ * Refreshes the cached digests (digest.ts) of a range of slots in small steps between commands, so that a later request
+ * for their digest only has to hash what has changed since. One such run over the range is a *pass*. If a slot or value
+ * changes while it is being hashed, the pass does not retry it and leaves it to that later request, so a pass always
+ * ends.
  *
- * Invariant: if two unfinished passes cover a slot, only the later one continues.
+ * Invariant: if two unfinished passes cover the same slot, only the later one may be continued.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import type { Table } from '#node/data/table.ts';

@@ -1,9 +1,10 @@
 /**
- * Caches the digest of the keyspace (content-digest.ts) for each slot, and combines it with the digest of the function
- * libraries. Staged keys (transfer/staged-keys.ts) have a separate digest.
+ * Computes the digest of the keyspace (content-digest.ts) from a cached digest for each slot and the digest of the
+ * function libraries. Keys that a slot migration is still importing (transfer/staged-keys.ts) are not included and have
+ * a separate digest.
  *
- * A slot is marked dirty when it changes, so recomputing the digest costs only as much as has changed. A pass
- * (digest-pass.ts) also caches the sums of large values, which stay valid when other keys change.
+ * A change marks its slot as dirty, and only dirty slots are hashed again. The background refresh (digest-pass.ts) also
+ * caches the digests of large values, which stay valid when other keys in their slot change.
  *
  * Invariants: the cached digest of a clean slot is correct; no digest is cached for a value that has changed.
  */

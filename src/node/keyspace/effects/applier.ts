@@ -1,9 +1,10 @@
 /**
- * Applies encoded changes to the keyspace: effects from the log, and rows of the undo log. A single instance is reused,
- * so applying allocates no object per effect.
+ * Applies encoded changes to the keyspace: effects from the transaction log, and the inverse changes ("rows") of the
+ * undo log (undo-log.ts). A single instance is reused, so applying allocates no object per effect.
  *
- * Invariant: the content of an effect never causes an exception. An effect that does not fit is reported as a conflict
- * (conflicts.ts).
+ * Invariant: the content of an effect never causes an exception in a member. An effect that does not fit its key is
+ * skipped and reported as a conflict (conflicts.ts). An effect that cannot be parsed is reported in the same way, and
+ * the rest of its log entry is skipped with it.
  */
 import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';

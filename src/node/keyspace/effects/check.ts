@@ -2,7 +2,8 @@
  * Decides whether a committed effect can be applied to its key without damaging a data structure. The result depends
  * only on the effect and on the key's content, so all members with the same data agree.
  *
- * Effects that merely find nothing to change, such as the removal of a missing field, are detected by the applier.
+ * An effect that is harmless but finds nothing to change, such as the removal of a missing field, passes this check.
+ * applier.ts detects that case and reports it as a conflict too.
  */
 import type { ByteReader } from '#base/bytes.ts';
 import { DATABASE_COUNT, DATABASE_MAP_TABLE } from '#node/keyspace/databases.ts';

@@ -1,7 +1,8 @@
 /**
- * Conflicts: committed data that does not fit the keyspace, such as an effect that adds a set member to a list. A
- * correct primary never logs one, but a log is permanent, so a member must get past it. The conflicting effect is
- * skipped, which every member with the same data decides alike, and no other key is affected.
+ * Reports conflicts: committed data that does not fit the keyspace, such as an effect that adds a set element to a
+ * list. A correct primary never logs one, but a committed entry cannot be removed, so a member that stopped at it would
+ * stop again after every restart. The member therefore skips the conflicting effect and continues. All members with the
+ * same data make the same decision.
  */
 import { invariant } from '#base/invariant.ts';
 

@@ -1,11 +1,11 @@
 /**
  * Defines all effects and their encoding. An effect is a deterministic change that the primary logs and every replica
- * applies. It carries a result (an absolute expiry time, the sum after an increment) and never the inputs, so applying
- * it needs no clock, randomness or configuration.
+ * applies. It carries the result that the primary computed (an absolute expiry time, the sum after an increment)
+ * instead of the command's arguments, so applying it needs no clock, randomness or configuration.
  *
- * An effect is an op byte followed by its operands. Counts and the length prefixes of byte strings are LEB128 integers.
- * Times are 64-bit floats of whole milliseconds. Op numbers are stored on disk permanently: a new op gets a new number,
- * and an existing one never changes its meaning.
+ * An effect is one byte with its operation number ("op"), followed by its operands. Counts and the length prefixes of
+ * byte strings are LEB128 integers. Times are 64-bit floats of whole milliseconds. Op numbers are stored on disk
+ * permanently: a new op gets a new number, and an existing one never changes its meaning.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';

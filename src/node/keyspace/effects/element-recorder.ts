@@ -1,6 +1,7 @@
 /**
- * Writes the effects that recreate a value from its elements, for slot migration and for RESTORE. A type overrides
- * the method of its element form.
+ * Base class for writing the effects that recreate a value from its elements, for slot migration and for RESTORE. Each
+ * value type has a subclass that overrides the one `add…` method for its kind of element, such as `addField` for
+ * hashes.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';

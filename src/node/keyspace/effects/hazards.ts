@@ -1,12 +1,14 @@
 /**
- * Tracks hazards: the keys, present or absent, that have an uncommitted effect, and the batch number of that effect
- * (rule W2). Hazards are stored by key hash, separately from the keys, so deleted keys have them too. Two names with
- * the same hash share a hazard, so a reply may wait longer than necessary but never too briefly.
+ * Tracks hazards: the keys, present or absent, that have an uncommitted effect, and the batch number of that effect. A
+ * reply that depends on such a key must wait until that batch is committed (rule W2 in docs/internals/write-path.md).
+ * Hazards are stored by key hash, separately from the keys, so deleted keys have them too. Two keys with the same hash
+ * share a hazard, so a reply may wait longer than necessary but is never sent too early.
  *
- * Two tables alternate. Hazards are raised in the young table. When everything in the old table is committed, it is
- * emptied and becomes the young one. A table is emptied by incrementing its generation, so a commit clears no memory.
- * Each hazard stores its batch number, so the timing of the swap does not affect results. The tables grow with the
- * batch size (48 KiB each while a batch changes fewer than 2000 keys), so that they stay in the CPU cache.
+ * Two hash tables alternate. New hazards are added to the "young" table. When everything in the "old" table is
+ * committed, it is emptied and becomes the young one. Each hazard stores its batch number, so the timing of this swap
+ * does not affect results. Emptying a table normally writes no entries: it increments the table's `generation` counter
+ * (unrelated to a shard's generation), and entries with another value count as empty. The tables start small enough for
+ * the CPU cache (48 KiB each, for batches of up to 2000 changed keys) and grow for larger batches.
  *
  * Batch numbers are stored modulo 2^32. Those of hazards are within 2^31 of the last committed batch.
  */

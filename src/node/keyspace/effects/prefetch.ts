@@ -1,6 +1,6 @@
 /**
- * Prefetches the keys of effects that are about to be applied, as keyspace/prefetch.ts does for commands. It reads only
- * the key of each effect and skips the operands.
+ * Loads the keys of effects that are about to be applied into the CPU cache, as keyspace/prefetch.ts does for commands.
+ * It parses only the key of each effect and skips the operands.
  */
 import { LebReader } from '#base/leb.ts';
 import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';

@@ -1,4 +1,7 @@
-/** Iterates over encoded effects and decodes only the op and key of each, for code that forwards effects. */
+/**
+ * Iterates over encoded effects without applying them, for code that forwards effects, such as a slot migration. It
+ * decodes the operation and key of each effect, and the operands only on request.
+ */
 import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
 import { EFFECT, type EffectOp, isEffect, skipOperands } from './effects.ts';

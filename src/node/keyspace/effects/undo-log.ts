@@ -1,13 +1,16 @@
 /**
- * Records how to revert changes that were executed but are not committed (rule W6). For each change it stores the
- * inverse change, newest last, in the encoding of effects. For a value that was deleted or replaced as a whole it keeps
- * the old record, which is freed only when its batch is committed.
+ * Records how to revert changes that the primary has executed but that are not committed. A primary that steps down
+ * must undo the changes whose entries the log did not keep (rule W6 in docs/internals/write-path.md). For each change,
+ * the undo log appends a *row*: the inverse change, encoded like an effect. For a value that was deleted or replaced as
+ * a whole, it keeps the old record instead of copying it, and frees the record when its batch is committed.
  *
- * A row is [previous encoding of the key][operation, operands][length of the preceding, u32] and is read from its end.
- * If a change is too expensive to record, its batch becomes not undoable.
+ * A row is [previous OBJECT ENCODING of the key][operation, operands][length of the preceding, u32] and is read from
+ * its end, newest row first. If a change is too expensive to record, its whole batch becomes not undoable. Reverting
+ * such a batch requires rebuilding the keyspace from the log.
  *
- * One position in the open batch can be marked as a savepoint. If the batch is already not undoable at that time, the
- * changes after the mark form a separate section with the same batch number.
+ * One position in the open batch (the one that is collecting changes) can be marked as a savepoint, so that an aborted
+ * script can be rolled back. If the batch is already not undoable at that time, the changes after the savepoint form a
+ * separate section with the same batch number, which can still be undone.
  *
  * Invariants: batch numbers never decrease and the last batch is the open one; a kept record is in no key index.
  */

@@ -1,6 +1,7 @@
 /**
- * Defragments the arena. It scans all slots in slices, in repeated rounds, and moves records, tables and collection
- * blocks out of sparse slabs so that their memory can be released.
+ * Defragments the arena. The arena can release a slab (a region of equal-sized blocks) only when it is empty, so
+ * compaction moves records, hash tables and collection blocks out of mostly empty slabs. It runs in short steps between
+ * commands, and one scan over all keys is a *round*.
  *
  * Compaction starts when the arena holds much more memory than is used. It stops when that is no longer true, or when
  * several rounds in a row make no progress.

@@ -1,4 +1,8 @@
-/** Expiry of keys whose table was dropped. The drop may still be undone, so their expiry times are kept with it. */
+/**
+ * Handles a key that reaches its expiry time after its whole slot or database was deleted (flush.ts) but before the key
+ * was freed. The key is removed from the expiry heap. If the deletion can still be undone, its expiry time is saved so
+ * that the undo can put it back.
+ */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Table } from '#node/data/table.ts';
 import type { UndoLog } from '#node/keyspace/effects/undo-log.ts';

@@ -2,9 +2,11 @@
  * Chooses the keys to evict when memory is full (`maxmemory-policy`). The primary deletes them and logs ordinary delete
  * effects, so replicas never choose.
  *
- * Random samples feed a small pool of the best candidates. The best candidate is evicted unless it was accessed since
- * it was sampled. A few samples per eviction thus approximate the order of all keys. The pool identifies keys by slot
- * and hash, because records can move. Eviction allocates nothing.
+ * Under the LRU and LFU policies, random samples feed a small pool of the best candidates, as in Redis. The best
+ * candidate is evicted unless an access since the sampling has lowered its score. A few samples per eviction thus
+ * approximate the order of all keys. The pool identifies keys by slot and hash, because records can move. The random
+ * policies need no pool, and `volatile-ttl` normally takes the first key of the expiry heap. Choosing a key allocates
+ * nothing.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { Prng } from '#base/prng.ts';

@@ -1,7 +1,8 @@
 /**
- * Implements FLUSHALL, FLUSHDB and slot drops. The affected tables are detached in a step whose cost does not depend on
- * the number of keys. They are later freed in slices, or reattached if the change is undone. A running snapshot scan
- * continues over the detached keys that it has not emitted yet.
+ * Implements FLUSHALL, FLUSHDB and the deletion of all keys in a slot (a "drop"). The hash tables that hold the keys
+ * are detached from the key index in one step, whose cost does not depend on the number of keys. They are later freed
+ * in the background (lazy-free.ts), or reattached if the change is undone. A snapshot that is being written still
+ * includes the detached keys, because they existed when it started.
  */
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';

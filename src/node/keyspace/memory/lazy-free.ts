@@ -1,9 +1,10 @@
 /**
- * Frees deleted data. Small values are freed immediately. Large collections, the tables of dropped slots and whole key
- * indexes (FLUSHALL) are queued and freed in slices, so that they do not stall commands.
+ * Frees deleted data. Small values are freed immediately. Large collections, the hash tables of deleted slots and
+ * databases, and whole key indexes (FLUSHALL) are queued and freed in short steps ("slices"), so that they do not stall
+ * commands.
  *
- * Tables are not freed while a snapshot scan runs, because it may not have emitted their keys yet. The same applies to
- * large values that the scan is emitting.
+ * Queued tables are not freed while a snapshot is being written, because the snapshot may still need their keys. A
+ * large value that the snapshot has partly written is freed only after the rest is written.
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';

@@ -1,8 +1,9 @@
 /**
  * Accounts for the memory of keys, values and function libraries, for `maxmemory`, INFO and MEMORY USAGE.
  *
- * Deleted or replaced data counts as free immediately. Its blocks stay allocated until its batch is committed, a
- * running snapshot scan has emitted it, and lazy freeing has reached it. The size of a large collection is estimated.
+ * Deleted or replaced data counts as free immediately, although it stays allocated until its batch is committed, no
+ * snapshot in progress needs it, and background freeing (lazy-free.ts) has reached it. The size of a large collection
+ * is estimated.
  */
 import type { Arena } from '#node/data/arena.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';

@@ -1,18 +1,19 @@
 /**
- * Tracks the large values that a snapshot scan is emitting. They are emitted in slices, and an element that is about to
- * change is emitted first if it has not been emitted yet. The cost of a scan step or a change therefore does not depend
- * on the size of the value, only on the size of single elements.
+ * Tracks the large values (long strings and collections that are not packed) that the snapshot scan (snapshot-scan.ts)
+ * has started but not finished emitting to the snapshot writer. They are emitted in short steps ("slices"), and an
+ * element that is about to change is emitted first if it has not been emitted yet. The cost of a scan step or a change
+ * therefore does not depend on the size of the value, only on the size of single elements.
  *
- * Each type implements this itself (`types`). Entries of a hash, set or sorted set carry a mark (see
- * node/data/table.ts). A list tracks its remaining ranges (types/list/regions.ts), and a string its remaining chunks. A
- * value that is deleted or replaced in the meantime is freed after it has been emitted.
+ * Each type remembers in its own way what it has emitted (types/<name>/scan.ts). Each element of a hash, set or sorted
+ * set has a "visited" bit (node/data/table.ts). A list tracks its remaining ranges (types/list/regions.ts), and a
+ * string its remaining chunks. A value that is deleted or replaced in the meantime is freed after it has been emitted.
  *
- * If a scan is abandoned, a pass over marked entries must still finish, without a visitor, so that all entries end with
- * the same mark. Any later call of `slice` continues it.
+ * If the scan is abandoned, the remaining elements of a value with "visited" bits must still be visited, without being
+ * emitted, because the next scan requires all bits to be equal. Later calls of `slice` do that.
  *
  * Invariants: a value is tracked from when the scan reaches its key until it is completely emitted. It is identified by
- * the root of its collection, or by its record if it is a string. Until then, that address is not freed, and every move
- * of it is reported.
+ * the root of its collection, or by its record if it is a string. While it is tracked, that address is not freed, and
+ * every move of it is reported to this class.
  */
 import { invariant } from '#base/invariant.ts';
 import { type CollectionType, TYPE_STRING } from '#node/keyspace/record.ts';

@@ -2,8 +2,10 @@
  * Fills an empty keyspace with the records of a snapshot. It records no effects, hazards or undo data, and does not
  * read the clock.
  *
- * If a key or element is a duplicate, the caller discards the whole keyspace (`KeyspaceCore.clear`). The exception is a
- * member that finds a key twice, which version d464de7 could write: it keeps the second value under another name.
+ * A duplicate key or element normally fails the load, and the caller discards the whole keyspace
+ * (`KeyspaceCore.clear`). The exception is a duplicate key when a shard member loads a snapshot, because release
+ * d464de7 could write such files. The loader then keeps the second value under a name that ends in `:duplicate:<n>` and
+ * reports a conflict.
  *
  * Invariant: the keyspace is not used for anything else while it is loaded, so records do not move. The bytes that are
  * passed in must not be in the arena.

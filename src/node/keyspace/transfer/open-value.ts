@@ -1,6 +1,7 @@
 /**
- * Base classes for a large value that a snapshot scan is emitting (large-values.ts), in slices and before changes. Each
- * type in `types` has its own subclass.
+ * Base classes that track how much of one large value has been written to a snapshot (large-values.ts). The value is
+ * written in short steps, and an element that is about to change is written early. Each value type has a subclass in
+ * types/<name>/scan.ts.
  */
 import type { Arena } from '#node/data/arena.ts';
 import { type DigestKeyState, newKeyState } from '#node/keyspace/digest/content-digest.ts';

@@ -1,16 +1,18 @@
 /**
  * Copies the keys of a range of slots for a slot migration. It produces effects, in steps, while commands continue. A
- * receiver that applies the whole output in order ends up with the same keys.
+ * receiving shard that applies the whole output in order ends up with the same keys.
  *
- * The copy proceeds slot by slot, and within a slot in hash order. A change to a key that is already copied is
- * forwarded. A change to any other key is dropped, because the copy will include it. A large value is copied in parts,
- * and the same rule applies to its elements (part-copy.ts).
+ * A cursor advances slot by slot, and within a slot in the order of key hashes. If a command changes a key that is
+ * already copied, its effect is forwarded to the receiver. An effect on any other key is not forwarded, because the
+ * later copy of that key will include the change. A large value is copied in parts, and the same rule applies to its
+ * elements (part-copy.ts).
  *
  * Not copied, because no effect expresses them: access times and counts, and encodings that result from a collection's
  * history (OBJECT ENCODING).
  *
- * A key is *missing* if the cursor has passed it but it is not copied yet. Invariants: the receiver has no data of a
- * missing key, except for the parts of the value in progress; the value in progress belongs to a missing key.
+ * A key is *missing* if the cursor has passed it but it is not completely copied yet, as happens with large values.
+ * Only one of them is copied at a time. Invariants: the receiver has no data of a missing key, except for the parts of
+ * the value that is being copied; that value belongs to a missing key.
  */
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';

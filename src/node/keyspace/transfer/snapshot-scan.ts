@@ -1,12 +1,14 @@
 /**
- * The point-in-time scan that snapshots use. It emits every record as it was when the scan started, in bounded steps,
- * while the keyspace changes. It proceeds table by table in hash order, but a record that is about to change is emitted
- * first if it has not been emitted yet. For large values, this applies to each element (large-values.ts).
+ * The point-in-time scan that snapshots use. It passes ("emits") every record to a visitor as it was when the scan
+ * started, in bounded steps, while the keyspace changes. It proceeds through the hash tables of the key index, but a
+ * record that is about to change is emitted first if it has not been emitted yet. For large values, this applies to
+ * each element (large-values.ts).
  *
- * Each record stores an epoch: that of the last scan that emitted it or that was running when it was created. The
- * records with a different epoch are the ones that remain to be emitted. Epochs are counted modulo 8. An abandoned scan
- * leaves records with older epochs, and the next complete scan updates them all. To keep epochs unambiguous, the sixth
- * abandoned scan in a row continues to its end without a visitor.
+ * Each scan has a number modulo 8, its *epoch* (unrelated to slot map epochs). A record gets the current epoch when it
+ * is emitted or created, so the records with a different epoch are the ones that remain to be emitted. An abandoned
+ * scan leaves records with older epochs, and the next complete scan updates them all. Too many abandoned scans would
+ * reuse such an old epoch and skip its records. The sixth abandoned scan in a row therefore runs to its end, updating
+ * epochs but emitting nothing.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';

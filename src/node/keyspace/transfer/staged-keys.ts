@@ -1,15 +1,16 @@
 /**
- * Holds the keys that a slot migration is importing while another shard still owns them. They are staged in a separate
- * index, which is invisible to commands, key counts, expiry, eviction, FLUSHALL, the digest and snapshot scans, until
- * they are adopted or dropped. All members have the same staged keys, because all apply the same committed entries.
+ * Holds the keys that a slot migration is importing while another shard still owns them. These *staged* keys are in a
+ * separate key index, which is invisible to commands, key counts, expiry, eviction, FLUSHALL, the digest and snapshots.
+ * They move into the main index ("adoption") when this shard takes over their slots, or are discarded. All data members
+ * have the same staged keys, because all apply the same committed entries.
  *
- * To change staged keys, this class temporarily swaps the store's two indexes, and installs a separate digest and an
- * empty set of watches. Nothing is recorded. Effects are therefore applied as on a replica, even while other keys have
- * uncommitted changes.
+ * To change staged keys, this class temporarily swaps the staged and the main index in the store, and installs a
+ * separate digest and an empty set of watched keys. It also turns off the recording of effects and undo data. Imported
+ * effects are therefore applied as on a replica, even on a primary whose other keys have uncommitted changes.
  *
  * Invariants: the staged index exists only while it has keys, and no snapshot scan starts during that time. A running
- * scan therefore started before the keys were staged. It skips them, even after they are adopted, because their records
- * have its epoch.
+ * scan therefore started before the keys were staged. It skips them even after adoption, as it skips every key that was
+ * created after its start (snapshot-scan.ts).
  */
 import { invariant } from '#base/invariant.ts';
 import { Digest } from '#node/keyspace/digest/digest.ts';

@@ -1,4 +1,4 @@
-/** The declaration of each type, by its number. */
+/** The registry of value types: maps each type number to the type's implementation of declaration.ts. */
 import {
   type CollectionType,
   TYPE_HASH,

@@ -1,4 +1,7 @@
-/** How a value type checks and applies its effects and its undo rows (effects/applier.ts). */
+/**
+ * The interface through which a value type checks and applies its effects and the inverse changes ("rows") that it
+ * wrote to the undo log. effects/applier.ts calls it.
+ */
 import type { ByteReader } from '#base/bytes.ts';
 
 /** What an operation requires of its key. */

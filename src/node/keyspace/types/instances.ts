@@ -1,4 +1,4 @@
-/** The API and the effect handler of every registered type, for one store. */
+/** Creates and holds, for one keyspace, each value type's command API and its handler for applying effects. */
 import { invariant } from '#base/invariant.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 import type { ValueDeclaration } from './declaration.ts';

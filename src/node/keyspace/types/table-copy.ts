@@ -1,6 +1,7 @@
 /**
- * Copies a large hash, set or sorted set for a slot migration, in the hash order of its elements. Changes to an element
- * that is already copied are forwarded. Any other element is copied later, in its state at that time.
+ * Copies a large hash, set or sorted set to another shard for a slot migration, in steps, in the order of its elements'
+ * hash values. Changes to an element that is already copied are forwarded to that shard. Any other element is copied
+ * later, in its state at that time.
  */
 import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { type Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';

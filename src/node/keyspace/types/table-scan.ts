@@ -1,4 +1,7 @@
-/** The point-in-time scan of a large hash or set, both of which are stored as one table. */
+/**
+ * The code that large hashes and sets share for being written to a snapshot in steps, as they were when the snapshot
+ * started. Both types are stored as one hash table.
+ */
 import { invariant } from '#base/invariant.ts';
 import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
 

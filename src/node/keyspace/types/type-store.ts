@@ -1,4 +1,4 @@
-/** The part of the store that value types use. `Store` implements it and documents each member. */
+/** The part of the keyspace's `Store` (../store.ts) that value types use. `Store` documents each field and method. */
 import type { Arena } from '#node/data/arena.ts';
 import type { EffectWriter } from '#node/keyspace/effects/effects.ts';
 import type { UndoLog } from '#node/keyspace/effects/undo-log.ts';

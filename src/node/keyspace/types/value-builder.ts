@@ -1,6 +1,7 @@
 /**
- * Adds elements to a collection without recording effects or undo rows, for the snapshot loader and for RESTORE.
- * A type overrides the method of its element form. The methods return false for a duplicate or malformed element.
+ * Base class for adding elements to a collection without recording effects or undo data, for the snapshot loader and
+ * for RESTORE. Each value type has a subclass that overrides the one `add…` method for its kind of element, such as
+ * `addField` for hashes. The methods with a result return false for a duplicate or malformed element.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';

@@ -1,4 +1,4 @@
-/** The declaration of the hash type. */
+/** Describes the hash type to the code that handles values of any type (../declaration.ts). */
 import { Hash } from '#node/data/hash/hash.ts';
 import { ENCODING_LARGE, ENCODING_TIMED } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';

@@ -1,4 +1,4 @@
-/** The point-in-time scan of a large hash. */
+/** Writes a large hash to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import type { Hash } from '#node/data/hash/hash.ts';
 import type { Opening } from '#node/keyspace/transfer/open-value.ts';
 import { TableScan } from '#node/keyspace/types/table-scan.ts';

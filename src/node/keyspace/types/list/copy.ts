@@ -1,6 +1,7 @@
 /**
- * Copies a large list for a slot migration, starting at its head. Changes to the copied part are forwarded; changes to
- * the rest only update the tracked size.
+ * Copies a large list to another shard for a slot migration, in steps from its first element, while commands change it.
+ * Changes to the part that is already copied are forwarded to that shard. Changes to the rest only update the tracked
+ * size. LREM can affect both parts, so it restarts the copy.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';

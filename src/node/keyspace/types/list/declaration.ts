@@ -1,4 +1,4 @@
-/** The declaration of the list type. */
+/** Describes the list type to the code that handles values of any type (../declaration.ts). */
 import { List } from '#node/data/list/list.ts';
 import { EMPTY_LISTPACK_BYTES } from '#node/data/list/listpack-bytes.ts';
 import { ENCODING_LARGE } from '#node/keyspace/record.ts';

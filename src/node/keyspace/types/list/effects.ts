@@ -1,4 +1,4 @@
-/** Checks and applies the effects and undo rows of lists. */
+/** Checks and applies effects on lists, and applies the undo log's inverse changes, which revert uncommitted ones. */
 import type { ByteReader } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';

@@ -1,4 +1,4 @@
-/** The point-in-time scan of a large list. */
+/** Writes a large list to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import { invariant } from '#base/invariant.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
 import { ListRegions, type ListRange } from './regions.ts';

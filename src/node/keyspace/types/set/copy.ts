@@ -1,4 +1,4 @@
-/** Copies sets as effects. */
+/** Writes the effects that recreate a set, for slot migration and RESTORE. A migration copies a large one in steps. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';

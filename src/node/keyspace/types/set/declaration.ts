@@ -1,4 +1,4 @@
-/** The declaration of the set type. */
+/** Describes the set type to the code that handles values of any type (../declaration.ts). */
 import { SetValue } from '#node/data/hash/set.ts';
 import { ENCODING_LARGE, ENCODING_LISTPACK_SET } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';

@@ -1,4 +1,4 @@
-/** Checks and applies the effects and undo rows of sets. */
+/** Checks and applies effects on sets, and applies the undo log's inverse changes, which revert uncommitted ones. */
 import type { ByteReader } from '#base/bytes.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import type { EffectHandler, EffectKinds } from '#node/keyspace/types/effect-handler.ts';

@@ -1,4 +1,4 @@
-/** The point-in-time scan of a large set. */
+/** Writes a large set to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import type { SetValue } from '#node/data/hash/set.ts';
 import type { Opening } from '#node/keyspace/transfer/open-value.ts';
 import { TableScan } from '#node/keyspace/types/table-scan.ts';

@@ -1,4 +1,4 @@
-/** The declaration of the sorted set type. */
+/** Describes the sorted set type to the code that handles values of any type (../declaration.ts). */
 import { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { ENCODING_LARGE } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';

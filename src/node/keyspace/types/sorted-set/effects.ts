@@ -1,4 +1,6 @@
-/** Checks and applies the effects and undo rows of sorted sets. */
+/**
+ * Checks and applies effects on sorted sets, and applies the undo log's inverse changes, which revert uncommitted ones.
+ */
 import type { ByteReader } from '#base/bytes.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import type { EffectHandler, EffectKinds } from '#node/keyspace/types/effect-handler.ts';

@@ -1,4 +1,4 @@
-/** The point-in-time scan of a large sorted set. */
+/** Writes a large sorted set to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import { invariant } from '#base/invariant.ts';
 import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';

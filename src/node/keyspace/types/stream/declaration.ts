@@ -1,4 +1,4 @@
-/** The declaration of the stream type. */
+/** Describes the stream type to the code that handles values of any type (../declaration.ts). */
 import { LOWEST, StreamId } from '#node/data/stream/id.ts';
 import { StreamPartWriter } from '#node/data/stream/parts.ts';
 import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';

@@ -1,4 +1,4 @@
-/** Checks and applies the effects and undo rows of streams. */
+/** Checks and applies effects on streams, and applies the undo log's inverse changes, which revert uncommitted ones. */
 import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { StreamId } from '#node/data/stream/id.ts';

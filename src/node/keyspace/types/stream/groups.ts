@@ -1,17 +1,18 @@
 /**
- * The type API for the consumer groups of streams, their consumers, and their pending entries (delivered but not
- * acknowledged).
+ * The API through which commands read and change the consumer groups of streams, their consumers, and their pending
+ * entries (delivered but not acknowledged).
  *
- * Reads apply to the open stream (api.ts), its current group, and that group's current consumer. Opening another stream
- * deselects the group, and moving to another group deselects the consumer. Names point into the arena and are valid
- * until the next change to any value. After a change, the stream, group and consumer are still selected, but no pending
- * entry is.
+ * Reads apply to the stream that was opened last (api.ts), to its selected group, and to that group's selected
+ * consumer. Opening another stream deselects the group, and moving to another group deselects the consumer. Names point
+ * into the arena and are valid until the next change to any value. After a change, the stream, group and consumer are
+ * still selected, but no pending entry is.
  *
- * A change takes the key of the open stream and applies to the current group or consumer.
+ * A method that changes something takes the key of the open stream and applies to the selected group or consumer.
  *
- * A consumer's seen time and active time are local to this member. They are not in the log, snapshots or digests, so a
- * read that finds no entries writes nothing. A member that has not seen a consumer reports the time at which it learned
- * of it.
+ * A consumer's seen time and active time (XINFO CONSUMERS) are local to this member: they are not in the log, snapshots
+ * or digests. A read that finds no entries therefore logs nothing, unless it names a new consumer, whose creation is
+ * logged. If this member has served no request of a consumer, the seen time is when the member applied the consumer's
+ * creation. For a consumer loaded from a snapshot, it is when the seen time is first requested.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import type { ConsumerGroups } from '#node/data/stream/consumer-groups.ts';

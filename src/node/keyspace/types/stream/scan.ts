@@ -1,4 +1,4 @@
-/** The point-in-time scan of a large stream. */
+/** Writes a large stream to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import { ByteRange } from '#base/byte-range.ts';
 import { equalBytes } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';

@@ -1,5 +1,6 @@
 /**
- * Copies a large string for a slot migration. The copy gets its full length first, so every overwrite can be forwarded.
+ * Copies a large string to another shard for a slot migration, in steps, while commands change it. The copy gets its
+ * full length first, so a write at any offset (such as SETRANGE or APPEND) can be forwarded to that shard unchanged.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';

@@ -1,4 +1,4 @@
-/** The declaration of the string type. */
+/** Describes the string type to the code that handles values of any type (../declaration.ts). */
 import { isInt64 } from '#node/data/int64.ts';
 import { CHUNK_BYTES, STRING_AUTO, STRING_RAW } from '#node/keyspace/record.ts';
 import type { StringDeclaration } from '#node/keyspace/types/declaration.ts';

@@ -1,4 +1,4 @@
-/** Checks and applies the effects and undo rows of strings. */
+/** Checks and applies effects on strings, and applies the undo log's inverse changes, which revert uncommitted ones. */
 import type { ByteReader } from '#base/bytes.ts';
 import { EFFECT, UNDO } from '#node/keyspace/effects/effects.ts';
 import { LONGEST_BYTES, STRING_RAW } from '#node/keyspace/record.ts';

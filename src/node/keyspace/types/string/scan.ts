@@ -1,4 +1,4 @@
-/** The point-in-time scan of a large string. */
+/** Writes a large string to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena-chunks.ts';
 import { CHUNK_BYTES, HEADER_BYTES } from '#node/keyspace/record.ts';
 import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
