@@ -1,7 +1,9 @@
 /**
- * Lays out the slots of a hash table ({@link Table}) in the arena, using extendible hashing: a directory, indexed by
- * the high bits of the hash, points to segments. A full segment splits independently, so no operation waits for a full
- * rehash.
+ * Lays out a hash table ({@link Table}) in the arena, using extendible hashing: a directory, indexed by the high bits
+ * of the hash, points to segments. A segment is a small open-addressing array of slots (not Redis Cluster slots), and
+ * its depth is the number of high hash bits that its entries share. A full segment splits independently, so no
+ * operation waits for a full rehash. TABLE and PHASE are flag bits: the first distinguishes a table from a packed
+ * collection, and table.ts explains the second.
  *
  *     root       [count][TABLE | PHASE | directory depth][directory, or the only segment, or 0][segments of that depth]
  *     directory  a segment address for each value of the high `depth` bits of a hash

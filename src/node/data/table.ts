@@ -5,15 +5,16 @@
  *     [prefixBytes for the owner][key length u32][value length u32][key][value]
  *
  * A table is identified by its root: 16 bytes in the arena, possibly inside a larger block, which this class never
- * moves. One Table instance serves all tables with the same layout. See table-segments.ts for the slots.
+ * moves. One Table instance serves all tables with the same layout. See table-segments.ts for how entries are found.
  *
  * Scans follow unsigned hash order. A cursor is a hash below which everything has been visited. A scan therefore
  * returns each entry that exists throughout it exactly once, even if the table grows or shrinks.
  *
- * A pass is a point-in-time scan: it visits each entry that existed at its start once, while the table changes. Call
- * `beginPass`, then `pass` for each entry that a scan reaches or that is about to be changed or removed. Every entry
- * has a mark, the top bit of its value length, and the root's PHASE bit defines which value means "visited". Invariant:
- * outside a pass, all entries are marked as visited, and so is every entry added during a pass.
+ * Snapshots need a stricter scan, called a *pass*: it visits once each entry that existed at its start, and no later
+ * entry, while the table changes. Call `beginPass`, then `pass` for each entry that a scan reaches or that is about to
+ * be changed or removed. Every entry has a mark bit, the top bit of its value length. The root's PHASE bit defines
+ * which value of the mark means "visited", so flipping PHASE makes all entries unvisited at once. Invariant: outside a
+ * pass, all entries are marked as visited, and so is every entry added during a pass.
  */
 import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import type { Prng } from '#base/prng.ts';

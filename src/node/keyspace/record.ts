@@ -1,6 +1,6 @@
 /**
- * Defines the layout of a record, which stores a key and its value in the arena. A record is a Table entry (node/data)
- * with an eight-byte prefix.
+ * Defines the layout of a record, which stores a key and its value in the arena. A record is a hash table entry
+ * (node/data/table.ts) whose first two 32-bit words belong to the keyspace.
  *
  *     word 0   type (3 bits) | encoding (2) | epoch of the last snapshot scan that emitted it (3) | last access (24)
  *     word 1   position in the expiry heap + 1; 0 if it does not expire
@@ -8,10 +8,12 @@
  *     then     the key, the value: the bytes of a string, or the root of a collection (4 bytes)
  *
  * A type may have more four-byte words after the root (`extraWords` of its declaration in `types`). A list stores there
- * the size of the listpack that Redis would use, which determines its OBJECT ENCODING. The last access is in seconds,
- * modulo 2^24.
+ * the size of the listpack that Redis would use, which determines its OBJECT ENCODING. The epoch shows whether the running
+ * snapshot has written the record (transfer/snapshot-scan.ts). The last access is in seconds modulo 2^24, or an access
+ * counter under an LFU policy (memory/access-times.ts).
  *
- * The record of an extended type has the tag 7, and the last byte of its value is the type number.
+ * The three type bits hold 1 to 6 for the Redis types. Any further ("extended") type has 7 there, and the last byte of
+ * the record's value is its type number.
  */
 import { invariant } from '#base/invariant.ts';
 /**

@@ -3,8 +3,8 @@
  *
  *     [count][used bytes | capacity / 8 << 16]  then entries  [score f64][length u8][member]
  *
- * A lookup is a linear search, which is as fast as a table for so few entries. Word 1 never has the TABLE bit, which
- * identifies a large sorted set.
+ * A lookup is a linear search, which is as fast as a table for so few entries. The second word never has the TABLE flag
+ * bit set, because that bit identifies the root of a large sorted set, which is stored as a hash table and a tree.
  */
 import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';

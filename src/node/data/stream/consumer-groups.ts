@@ -7,7 +7,8 @@
  *     consumer    [number][pending count][seen at, f64][active at, f64][name length][-]
  *                 [lower bound of pending ids][upper bound of pending ids][name]
  *
- * A pending entry refers to its consumer by number. These numbers are internal to the group.
+ * The anchor is the start of the linked list that stores the pending entries (id-chain.ts). A pending entry refers to
+ * its consumer by a number that is internal to the group. "Consumers by number" maps these numbers back to consumers.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';

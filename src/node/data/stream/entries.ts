@@ -1,7 +1,9 @@
 /**
- * Stores the entries of a stream in the nodes of an id chain (id-chain.ts). Most entries in a node have the same
- * fields, so the node stores the field names of its first entry, and entries with the same names store only their
- * values.
+ * Stores the entries of a stream in a linked list of blocks ("nodes") sorted by id (id-chain.ts). Most entries in a
+ * node have the same fields, so the node stores the field names of its first entry, and entries with the same names
+ * (flag SAME) store only their values. An entry's id is stored relative to the node's key, which is the lowest id that
+ * the node may hold, unless the id is too large for that (flag WIDE). "Own words" are the words of the node header that
+ * id-chain.ts leaves to this file.
  *
  *     node      [header][names][gap][entries]
  *     own words the number of entries ever added; the offset of the last entry; the offsets of every MARK_INTERVAL-th

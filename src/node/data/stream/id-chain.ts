@@ -1,7 +1,9 @@
 /**
  * Implements a linked list of blocks ("nodes") sorted by stream id. A stream uses one such chain for its entries and
  * one for each group's pending entries. Each node has an id as its key. A short chain is searched linearly. A longer
- * one is indexed by a B+-tree (score-tree.ts) with the id's milliseconds as the score.
+ * one is indexed by the B+-tree of sorted sets (score-tree.ts), with the id's milliseconds as the score. The *anchor*
+ * is the fixed block that identifies a chain. The *owner* is the code that stores its items in the nodes (entries.ts or
+ * pending-entries.ts).
  *
  *     anchor    [first][last][node count][owner's word][top][height], the last two as in score-tree.ts; top 0: no tree
  *     node      [next][previous][16][end][key, 16 bytes][count][start][6 words for the owner], then items

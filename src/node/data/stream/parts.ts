@@ -1,6 +1,6 @@
 /**
  * Serializes a stream as a sequence of byte strings ("parts") for digests, snapshots and DUMP, and parses them. The
- * parts do not depend on the stream's history. The first byte of a part is its kind:
+ * parts do not depend on how the stream is laid out in memory. The first byte of a part is its kind:
  *
  *     0  ids        last id, highest deleted id, entries added (f64)
  *     1  group      name, last delivered id, entries read (f64)

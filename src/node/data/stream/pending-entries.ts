@@ -1,6 +1,6 @@
 /**
- * Stores the pending entries (delivered but not acknowledged) of a consumer group, sorted by id, in the nodes of an id
- * chain (id-chain.ts):
+ * Stores the pending entries (delivered but not acknowledged) of a consumer group, sorted by id, in a linked list of
+ * blocks ("nodes", see id-chain.ts):
  *
  *     entry    [id, 16 bytes][delivered at, f64][deliveries u32][consumer number u32]
  *

@@ -5,7 +5,7 @@
  *     root    [anchor of the entries][last id, 16 bytes][highest deleted id, 16 bytes][entries added, f64]
  *             [length][groups]
  *
- * A stream without entries is valid.
+ * The anchor is the start of the linked list that stores the entries (id-chain.ts). A stream without entries is valid.
  *
  * If a change throws ArenaFullError, the stream is unchanged.
  */

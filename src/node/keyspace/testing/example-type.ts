@@ -1,6 +1,6 @@
 /**
- * A complete extended type for tests: a set of labels to which labels can only be added. It has no RDB form.
- * A real type has the same parts, one in each file of its folder.
+ * A complete example of an extended type (a value type beyond the six of Redis), for tests: a set of labels to which
+ * labels can only be added. It has no RDB form. A real type has the same components, one in each file of its folder.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';

@@ -1,7 +1,7 @@
 /**
  * The type API through which commands read and change hashes. Reads apply to the open hash, which `Keyspace.find` or
  * `open` selected last. `field` and `value` point into the arena and are valid until the next change to any value. A
- * change takes the key, records the effect, raises the hazard, and leaves the changed hash open.
+ * method that changes a hash takes its key, records the effect, makes the key a hazard, and leaves that hash open.
  *
  * Fields can expire. With its first field expiry, a hash permanently gets the `ENCODING_TIMED` bit, and each of its
  * values then starts with the expiry time. Code that copies, digests or stores hashes therefore includes the times

@@ -1,7 +1,8 @@
 /**
  * The type API through which commands read and change lists. Reads apply to the open list, which `Keyspace.find` or
  * `open` selected last. `element` points into the arena and is valid until the next change to any value. Indexes count
- * from 0 at the head. A change takes the key, records the effect, raises the hazard, and leaves the changed list open.
+ * from 0 at the head. A method that changes a list takes its key, records the effect, makes the key a hazard, and
+ * leaves that list open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { equalBytes } from '#base/bytes.ts';

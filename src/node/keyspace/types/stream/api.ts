@@ -3,8 +3,8 @@
  * are in groups.ts.
  *
  * Reads apply to the open stream, which `Keyspace.find` or `open` selected last. `id`, `field` and `value` describe the
- * current entry and are valid until the next change to any value. A change takes the key, records the effect, raises
- * the hazard, and leaves the changed stream open. A stream without entries is not deleted.
+ * current entry and are valid until the next change to any value. A method that changes a stream takes its key,
+ * records the effect, makes the key a hazard, and leaves that stream open. A stream without entries is not deleted.
  *
  * IDs that are passed as arguments are not retained. ID properties are overwritten when another stream is opened or
  * this one changes, so copy an ID to keep it (`StreamId.copyFrom`).
