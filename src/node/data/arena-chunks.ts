@@ -35,7 +35,7 @@ export const SLAB_BYTES: readonly number[] = [1 << 16, 1 << 20, 1 << 24];
 /** Log2 of the number of pages in a slab, by slab kind. */
 const SLAB_PAGES_SHIFT: readonly number[] = [0, 4, 8];
 
-/** Words of a page's record: `slabs[(page << 3) + …]`. */
+/** Words of a page's descriptor: `slabs[(page << 3) + …]`. */
 export const CLASS = 0;
 export const USED_BLOCKS = 1;
 /** The first free block, 0 for none. */
@@ -70,14 +70,14 @@ export class ArenaChunks {
   reservedBytes = 0;
   /** The count of unused chunk numbers. */
   chunksLeft: number;
-  /** The page records. A larger array replaces this one as chunks are added. */
+  /** The page descriptors. A larger array replaces this one as chunks are added. */
   slabs = new Int32Array(0);
 
   readonly #firstChunk: number;
   readonly #endChunk: number;
   readonly #use = new Int8Array(MAX_CHUNKS).fill(NOT_HELD);
   readonly #usedSlabs = new Int32Array(MAX_CHUNKS);
-  /** For each chunk, the first page of its first free slab. That page's record links to the next free slab. */
+  /** For each chunk, the first page of its first free slab. That page's descriptor links to the next free slab. */
   readonly #freeSlab = new Int32Array(MAX_CHUNKS);
   /** For each slab kind, the chunk that supplies new slabs, or 0. */
   readonly #source = new Int32Array(SLAB_BYTES.length);

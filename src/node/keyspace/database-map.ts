@@ -39,7 +39,10 @@ export class DatabaseMap {
     return this.#store.index.counts[DATABASE_MAP_TABLE] !== 0;
   }
 
-  /** Returns the physical database of a logical one. Reads depend on the map, so this notes its hazard (rule W2). */
+  /**
+   * Returns the physical database of a logical one. The reply then waits for an uncommitted change of the map (rule W2
+   * in docs/internals/write-path.md).
+   */
   physicalDbOf(database: number): number {
     const record = this.#find();
     return record === 0 ? database : this.#readPhysicalDb(record, database);

@@ -120,7 +120,10 @@ export class KeyspaceCore {
     this.store.recording = value;
   }
 
-  /** Whether changed keys become hazards, so that {@link awaitedBatch} covers what others have changed (rule W2). */
+  /**
+   * Whether changed keys become hazards, so that {@link awaitedBatch} covers what other commands have changed (rule W2
+   * in docs/internals/write-path.md).
+   */
   set notesHazards(value: boolean) {
     this.store.notesHazards = value;
   }

@@ -105,7 +105,10 @@ export class Libraries {
     return (this.#digest ??= digestOfLibraries(this.#all));
   }
 
-  /** Returns the libraries to a command, whose reply then waits for their last change to commit (rule W2). */
+  /**
+   * Returns the libraries to a command, whose reply then waits for their last change to commit (rule W2 in
+   * docs/internals/write-path.md).
+   */
   read(): LibraryMap {
     const store = this.#store;
     const batch = this.#before.at(-1)?.batch ?? 0;

@@ -8,9 +8,9 @@
  *     then     the key, the value: the bytes of a string, or the root of a collection (4 bytes)
  *
  * A type may have more four-byte words after the root (`extraWords` of its declaration in `types`). A list stores there
- * the size of the listpack that Redis would use, which determines its OBJECT ENCODING. The epoch shows whether the running
- * snapshot has written the record (transfer/snapshot-scan.ts). The last access is in seconds modulo 2^24, or an access
- * counter under an LFU policy (memory/access-times.ts).
+ * the size of the listpack that Redis would use, which determines its OBJECT ENCODING. The epoch shows whether the
+ * running snapshot has written the record (transfer/snapshot-scan.ts). The last access is in seconds modulo 2^24, or an
+ * access counter under an LFU policy (memory/access-times.ts).
  *
  * The three type bits hold 1 to 6 for the Redis types. Any further ("extended") type has 7 there, and the last byte of
  * the record's value is its type number.

@@ -74,7 +74,7 @@ export interface SnapshotHead {
   /** The index of the entry that set `membership`, or 0 for the initial membership. */
   readonly configIndex: number;
   readonly membership: { readonly voters: readonly string[]; readonly learners: readonly string[] };
-  /** Milliseconds since the Unix epoch (rule W8). */
+  /** Milliseconds since the Unix epoch (rule W8 in docs/internals/write-path.md). */
   readonly shardTimeMs: number;
   /** The payload of the newest settings entry; empty when there was none. */
   readonly settings: Uint8Array;

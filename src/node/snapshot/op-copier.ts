@@ -61,7 +61,7 @@ function copyPart(ops: OpReader, { file, number }: OpenValue): void {
   count(ops, file);
   copyPieces(file, pieces);
   const bytes = 1 + lebBytes(number) + end - afterNumber;
-  // The new number may be longer than the old one. Writers leave space for that (S12).
+  // The new number may be longer than the old one. Writers leave space for that (rule S12 in ./FORMAT.md).
   if (bytes > MAX_PAYLOAD_BYTES)
     throw new SnapshotCorruptError(0, 'part of a large value is too long to be renumbered');
   out.reserve(bytes);

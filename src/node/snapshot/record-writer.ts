@@ -32,7 +32,8 @@ const MAX_RECORD_BYTES = 1 + 8 + 3 + 7 + 1;
 /** The maximum size of a part's op byte, value number, index and count. */
 const MAX_PART_BYTES = 1 + 8 + 8 + 2;
 /**
- * The maximum overhead of an element: two lengths, or a score and a length (11 bytes), plus the reserve for rule S12.
+ * The maximum overhead of an element: two lengths, or a score and a length (11 bytes), plus space for renumbering the
+ * value when it is copied to another file (rule S12 in ./FORMAT.md).
  */
 const MAX_ELEMENT_BYTES = 16;
 /** An upper bound for a small collection, which has at most 64 elements in 4 KiB. */
