@@ -1,10 +1,11 @@
 /**
- * Parses an RDB file of version 6 to 12 into records, from chunks of any size. The input is untrusted: the running time
- * depends only on the number of bytes, and memory is allocated only for received bytes. The reader buffers the current
- * value, or only one element of a hash, set or sorted set whose elements are stored individually.
+ * Parses an RDB file of version 6 to 12 into records, from chunks of any size. The input is untrusted: time and memory
+ * are bounded by the bytes received (and by what compressed strings can expand to), never by a length that the file
+ * merely declares. The reader buffers the current value, or only one element of a hash, set or sorted set whose
+ * elements are stored individually.
  *
- * When it throws, including for a wrong checksum at the end, some records have already been passed to the visitor. The
- * caller must discard them.
+ * When it throws, including for a wrong checksum at the end, some records may already have been passed to the visitor.
+ * The caller must discard them.
  */
 import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import { ByteRange } from '#base/byte-range.ts';
