@@ -1,4 +1,7 @@
-/** Logs a member's events with structured fields. The only user data that it logs is the key of a conflict. */
+/**
+ * Logs a member's events, such as leader changes and snapshots, with structured fields. It logs no stored values, and a
+ * key's name only for a conflict.
+ */
 import type { Logger } from 'pino';
 import { latin1 } from '#base/bytes.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';

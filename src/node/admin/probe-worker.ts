@@ -1,9 +1,10 @@
 /**
- * Serves /livez, /readyz and /metrics over plain HTTP (see `probes.ts`) on the heartbeat thread. It observes the
- * command thread only through a counter in shared memory and the replies to its messages.
+ * Serves /livez, /readyz and /metrics over plain HTTP on the heartbeat thread (see `probes.ts`). /livez fails if the
+ * command thread stops incrementing a counter in shared memory for too long. The other two requests are passed to the
+ * command thread as messages.
  *
- * Time counts as a stall only while this thread is running, so a process that was paused as a whole (by a debugger or a
- * frozen container) is not restarted for it.
+ * Only time in which this thread itself runs counts toward the /livez timeout, so a process that was paused as a whole
+ * (by a debugger or a frozen container) is not restarted for that pause.
  */
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,11 +1,11 @@
 /**
  * The interface between blocking commands and the session. A command that cannot reply yet passes a
- * {@link BlockedCommand} to its session, which then runs no further commands. The command declares what it waits for
- * and is retried when that condition may hold, until it replies. There is no polling: without a relevant event, it is
- * retried only at its deadline.
+ * {@link BlockedCommand} to its session, which then runs no further commands. The command declares what it waits for: a
+ * change of its keys (as BLPOP does) or the replication of writes (as WAIT does). It is retried when that condition may
+ * hold, until it replies or times out. There is no polling.
  *
- * Each retry runs like the first attempt: with the same arguments, in an execution unit, and with the user's current
- * permissions.
+ * A retry has the same arguments as the first attempt. A command that waits for keys is retried in an execution unit,
+ * and the user's current permissions are checked again.
  */
 import { parseLongDouble } from '#node/data/long-double.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';

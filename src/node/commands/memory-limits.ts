@@ -1,9 +1,9 @@
 /**
  * The limits that keep one command within the member's memory budget (`#node/config/budget.ts`).
  *
- * Admission rejects writes only when `maxmemory` is already reached, and the size of a request bounds what most
- * commands add. A command that can create much more data than its request contains must call these checks before it
- * changes anything.
+ * The general check before a command runs (`#node/session/admission.ts`) detects only that `maxmemory` is already
+ * reached. That is enough for most commands, because the size of their request bounds what they add. A command that can
+ * create much more data than its request contains must call the checks in this file before it changes anything.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';

@@ -132,6 +132,8 @@ export interface NodePort {
    * to this primary in the current term. For 0, counts the members that have responded at all.
    */
   replicasHolding(write: number): number;
-  /** The shard time, in milliseconds since the Unix epoch (rule W8). */
+  /**
+   * The shard time, in milliseconds since the Unix epoch. It decides expiry (rule W8 in docs/internals/write-path.md).
+   */
   readonly shardTimeMs: number;
 }

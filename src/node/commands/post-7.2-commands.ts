@@ -1,6 +1,7 @@
 /**
- * Lists the commands that Redis and Valkey added after 7.2. They are available only in clusters with engine version
- * 7.3. A command that is also in the main table is a variant with new options.
+ * Lists the commands that Holdfast implements from Redis and Valkey releases after 7.2. They are available only in
+ * clusters with engine version 7.3. A command that is also in the main table (table.ts), such as SET, is a variant with
+ * new options.
  */
 import { hexpire } from './hash/hexpire.ts';
 import { hexpireat } from './hash/hexpireat.ts';

@@ -9,7 +9,7 @@ const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
  */
 const CURSOR_BITS = 47;
 const DEFAULT_COUNT = 10;
-/** The maximum number of keys examined in one call, regardless of COUNT (rule W9). */
+/** The maximum number of keys examined in one call, regardless of COUNT (rule W9 in docs/internals/write-path.md). */
 const MAX_COUNT = 1_000_000;
 
 export interface ScanOptions {

@@ -126,7 +126,7 @@ export interface ChannelSpec {
 }
 
 /**
- * The commits that a reply waits for, besides the command's own effects (rule W2):
+ * The commits that a reply waits for, besides the command's own effects (rule W2 in docs/internals/write-path.md):
  * - `keys`: the hazards of the keys that the command accessed.
  * - `whole`: the newest batch.
  * - `own-writes`: the latest effects of the same connection (the command does not read the keyspace).

@@ -1,12 +1,14 @@
 /**
- * The memory budget: derives every limit on a member's memory use from its memory limit.
+ * The memory budget: derives the limits on a member's buffers, requests, replies and values from the memory limit of
+ * its process.
  *
  * The memory limit has three parts: the process itself, keys and values (`maxmemory`), and the rest, called spare
- * memory here. Each other limit is a share of the spare memory, up to the value that Redis has.
+ * memory here. By default, each derived limit is a share of the spare memory, capped at a fixed value such as Redis'
+ * own default.
  *
  * The shares add up to more than the spare memory, because they are not all used at once: one command runs at a time,
- * and clients are not read while their buffers or the unreplicated log are full. test/wire/memory-limit.test.ts checks
- * the result under a real limit.
+ * and the member stops reading from clients while their buffers or the unreplicated log are full.
+ * test/wire/memory-limit.test.ts checks the result under a real limit.
  */
 import { LIMITS } from './limits.ts';
 import type { Options } from './options.ts';

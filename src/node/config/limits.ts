@@ -5,7 +5,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
 
-/** Nothing grows without bound (rule W9). */
+/** These limits ensure that nothing grows without bound (rule W9 in docs/internals/write-path.md). */
 export const LIMITS = {
   maxConnections: numberOption({
     unit: 'count',

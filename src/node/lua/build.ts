@@ -1,10 +1,10 @@
 /**
  * Builds lua.wasm if it is missing or outdated; run it with `node src/node/lua/build.ts`. It compiles Redis' Lua
- * interpreter and libraries, together with `shim/`, to WebAssembly. The build is reproducible: SHA256SUMS lists the
- * required checksums of the output and of every source file. A copy is kept in the user's cache folder for other
- * checkouts.
+ * interpreter and libraries to WebAssembly, together with Holdfast's glue code and patches in `shim/`. The build is
+ * reproducible: SHA256SUMS lists the required checksums of the output and of every source file. A copy is kept in the
+ * user's cache folder for other checkouts.
  *
- * After changing the shim, use `--update` to compile and rewrite SHA256SUMS. With `--optional`, a failure is reported
+ * After changing `shim/`, use `--update` to compile and rewrite SHA256SUMS. With `--optional`, a failure is reported
  * but the exit code is 0.
  */
 import { execFile } from 'node:child_process';

@@ -1,9 +1,9 @@
 /**
  * Runs Lua scripts and functions in Redis' own interpreter and libraries, compiled to WebAssembly by `build.ts`.
  *
- * Data passes to and from the interpreter through a copy in the exchange buffer, or in place: the arguments of
- * redis.call are ranges of the interpreter's memory. That memory may grow in any call, which detaches all views of it,
- * so read `bytes` again after each call.
+ * Data is copied to and from the interpreter through the exchange buffer, an area of its WebAssembly memory that both
+ * sides use. The arguments of redis.call are not copied: they are read in place from that memory. The memory may grow
+ * in any call into the interpreter, which invalidates all typed arrays over it, so read `bytes` again after each call.
  */
 import { latin1, text, utf8 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';

@@ -30,7 +30,7 @@ const OK_CR = 0x2b4f4b0d;
 const INITIAL_BYTES = 256;
 /** A larger buffer is dropped when it has been emptied. */
 const KEPT_BYTES = 16 * 1024;
-/** The maximum size of the unsent replies of one connection (rule W9). */
+/** The maximum size of the unsent replies of one connection (rule W9 in docs/internals/write-path.md). */
 const MAX_BYTES = 1024 * 1024 * 1024;
 /** Beyond this the buffer grows in larger steps: untouched pages take no memory, but each copy does. */
 const LARGE_BYTES = 4 * 1024 * 1024;

@@ -1,11 +1,13 @@
 /**
- * Tracks the current execution unit: one command with everything that it runs, or one retry of a blocked command. The
- * host does not close the open batch during a unit, so the unit's effects are applied atomically (W4).
+ * Tracks the current execution unit: one command with everything that it runs, or one retry of a blocked command. All
+ * effects of a unit go into the same batch, so they are applied atomically (rule W4 in docs/internals/write-path.md).
  *
- * Only this class knows what the unit has read and changed. It therefore decides which batch the unit's reply and
- * pushes wait for (W1, W2, W10).
+ * This class also decides which batch must be committed before the unit's reply and pushes are sent: the newest batch
+ * whose data the unit has read or changed (rules W1, W2 and W10). With `durability: async`, they wait only for the
+ * lease.
  *
- * After a unit has written its reply, nested units may run for the commands that it woke. Each has its own reply.
+ * After a unit has written its reply, nested units may run for the blocked commands that its writes woke. Each has its
+ * own reply.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';

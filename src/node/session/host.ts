@@ -1,13 +1,18 @@
 /**
- * Defines the interfaces through which sessions use their shard (the host). Each part of this module picks the members
- * that it needs. The shard implements all of them, and so does `testing/host.ts`.
+ * Defines the interfaces through which sessions use their shard, which this module calls the host. Each file of the
+ * module picks the properties and methods that it needs. The shard implements all of them, and so does
+ * `testing/host.ts`.
  *
- * The order of calls for one command (or one EXEC, which is one execution unit, W4) is:
- * `route`* → `beginUnit` → the commands run on `keyspace` → `endUnit(awaitedBatch)`.
+ * One command, or one EXEC with all its commands, is one execution unit. The order of calls for it is:
+ * `route` (repeated if the command has to wait) → `beginUnit` → the commands run on `keyspace` →
+ * `endUnit(awaitedBatch)`.
  *
- * The host must not close the open batch between `beginUnit` and `endUnit`. Commands that never touch the keyspace need
- * no unit; their replies wait only for earlier pending replies (W1). A session calls `awaitTurn` after it has consumed
- * its input, and the host sends the releasable replies at the end of the event-loop iteration.
+ * The host must not start a new batch between `beginUnit` and `endUnit`, so that the unit's effects are committed
+ * atomically (rule W4 in docs/internals/write-path.md). A command that does not touch the keyspace needs no unit. Its
+ * reply waits for the connection's earlier pending replies and, for some commands, for the connection's own writes.
+ *
+ * A session calls `awaitTurn` after it has consumed its input. At the end of that event-loop iteration, the host sends
+ * the replies that no longer have to wait.
  */
 import type { Clock } from '#base/clock.ts';
 import type { AclLog } from '#node/acl/log.ts';

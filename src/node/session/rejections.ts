@@ -1,6 +1,7 @@
 /**
- * Replies to commands that are rejected before they run: writes the error, updates an open transaction and counts the
- * rejection. Such a reply does not depend on the keyspace, so it waits for no commit (W1).
+ * Replies to commands that are rejected before they run: writes the error, marks an open MULTI as failed and counts the
+ * rejection. Such a reply does not depend on the keyspace, so it waits for no commit of its own (rule W1 in
+ * docs/internals/write-path.md).
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { checkPermissions, type DeniedAt, describeDenial } from '#node/commands/permissions.ts';

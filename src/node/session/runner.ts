@@ -1,9 +1,9 @@
 /**
- * Executes all commands: a client's command, each command of an EXEC, and a blocked command that is retried. The runner
- * is the {@link CommandContext} that commands receive. {@link ExecutionUnit} tracks what they touch and what their
- * replies wait for, and {@link Waker} manages blocked commands.
+ * Executes all commands: a client's command, each command of an EXEC or a script, and a blocked command that is
+ * retried. The runner is the {@link CommandContext} that commands receive. {@link ExecutionUnit} decides which commit
+ * their replies wait for, and {@link Waker} manages blocked commands.
  *
- * Each host has one runner, so commands run one at a time.
+ * All sessions of a member share one runner, so commands run one at a time.
  */
 import { PatternTooCostlyError } from '#base/glob.ts';
 import { invariant } from '#base/invariant.ts';

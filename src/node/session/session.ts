@@ -1,16 +1,16 @@
 /**
  * Implements the state machine of one client connection. It decides when input is consumed and when replies are sent,
- * and passes each request to `admission.ts`.
+ * and passes each request to `admission.ts`, which checks it and has it run.
  *
  * This code does no I/O of its own: the clock, the keyspace and the log come from the {@link SessionHost}. It adds no
- * allocation and no clock reading to a command.
+ * allocation and no clock reading to a command that can run immediately.
  *
  * Invariants:
- * - Each complete request gets exactly one reply, in order (none with CLIENT REPLY OFF or SKIP).
- * - The output is divided into ranges, each with the batch that it waits for. Nothing overtakes a waiting range, not
- *   even an error that depends on no batch.
- * - Input is consumed only while the connection is below its limits. Otherwise it is buffered and the socket is paused
- *   (W9).
+ * - Complete requests are answered in order, unless CLIENT REPLY is OFF or SKIP or the connection is closed first.
+ * - A reply may have to wait until a batch is committed. No later reply overtakes it, not even an error that waits for
+ *   no batch.
+ * - Input is consumed only while the connection and the member are below their limits. Otherwise it is buffered and the
+ *   socket is paused, so that memory stays bounded (rule W9 in docs/internals/write-path.md).
  * - No client input makes `feed` throw.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';

@@ -1,6 +1,8 @@
 /**
- * Rewrites a command's key arguments to the names under which the keyspace stores them. Keys of every physical database
- * except 0 have a prefix (`#node/keyspace/databases.ts`). Only the command's function sees these names.
+ * Rewrites a command's key arguments to the names under which the keyspace stores them. The keyspace tells databases
+ * apart by a key prefix with the number of the physical database, which differs from the number in SELECT only after
+ * SWAPDB. Physical database 0 has no prefix (`#node/keyspace/databases.ts`). The command's implementation gets the
+ * prefixed names; ACL checks, MONITOR and the slow log see the client's names.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';

@@ -128,7 +128,7 @@ export class Transaction {
 
   /**
    * Whether a watched key has changed or expired since WATCH. The keyspace records these lookups, so the reply to EXEC
-   * waits for the last effects on the keys (W2).
+   * waits until the last effects on the keys are committed (rule W2 in docs/internals/write-path.md).
    */
   anyModified(keyspace: Keyspace): boolean {
     if (this.#swapped) return true;

@@ -1,7 +1,7 @@
 /**
- * Tracks the median sync latency of the log over the last seconds in which the disk had work, so that a single scrape
- * can identify a slow disk. A brief spike does not change the median. A stalled disk does, although it completes no
- * sync. A timer takes the samples, so the write path pays nothing.
+ * Tracks the median fsync latency of the log over the last seconds in which the disk had work, so that a single scrape
+ * can identify a slow disk. A brief spike does not change the median. A stalled disk completes no fsync, so its waiting
+ * time is used as the sample. A timer takes the samples, so they add no work to the write path.
  */
 import type { HistogramCounts } from '#base/histogram.ts';
 

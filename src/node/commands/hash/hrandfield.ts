@@ -4,7 +4,10 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
-/** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
+/**
+ * The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9 in
+ * docs/internals/write-path.md).
+ */
 const MAX_REPEATED = 2 ** 22;
 /** Below this fraction of the hash, fields are drawn one by one. Larger samples use one pass over all fields. */
 const SPARSE_SAMPLE_FRACTION = 1 / 3;

@@ -1,6 +1,6 @@
 /**
- * Implements SAVE, BGSAVE and BGREWRITEAOF as no-ops, because every acknowledged write is already on disk. They exist
- * only for test suites written for Redis (process option `enable-test-commands`).
+ * Implements SAVE, BGSAVE and BGREWRITEAOF as no-ops, because the transaction log already stores writes on disk. They
+ * exist only for test suites written for Redis (process option `enable-test-commands`).
  */
 import type { CommandSpec } from '#node/commands/spec.ts';
 

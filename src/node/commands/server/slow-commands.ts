@@ -1,6 +1,7 @@
 /**
- * Records slow commands for SLOWLOG and LATENCY. Reading the clock costs about as much as a small command, so commands
- * that always do little work are only sampled, unless a threshold is low enough to catch them.
+ * Records slow commands for SLOWLOG and LATENCY. Reading the clock costs about as much as a small command, so only a
+ * sample of the commands that always do little work is timed. If the threshold of SLOWLOG or LATENCY is below 10 ms,
+ * every command is timed.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Arguments } from '#node/resp/arguments.ts';

@@ -1,4 +1,7 @@
-/** Implements TIME, which returns the shard time in seconds and microseconds (rule W8). */
+/**
+ * Implements TIME, which returns the shard time in seconds and microseconds. This is the clock that decides expiry
+ * (rule W8 in docs/internals/write-path.md).
+ */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, node }: CommandContext): void {

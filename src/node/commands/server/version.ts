@@ -1,4 +1,7 @@
-/** Maps the cluster's engine (Redis or Valkey) and command level to the name and version reported to clients. */
+/**
+ * Maps the cluster's engine (Redis or Valkey) and its `engineVersion`, called the command level here, to the name and
+ * full version that clients see.
+ */
 
 /** The Redis release reported for each command level. */
 const REDIS_RELEASES = {

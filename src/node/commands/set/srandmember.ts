@@ -4,7 +4,10 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { findSet } from './find-set.ts';
 import { MemberBuffer } from './member-buffer.ts';
 
-/** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
+/**
+ * The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9 in
+ * docs/internals/write-path.md).
+ */
 const MAX_REPEATED = 2 ** 22;
 const MIN_COUNT = -0x7fff_ffff_ffff_ffffn;
 /** Below this fraction of the set, members are drawn one by one. Larger samples use one pass over all members. */

@@ -3,7 +3,10 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
-/** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
+/**
+ * The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9 in
+ * docs/internals/write-path.md).
+ */
 const MAX_REPEATED = 2 ** 22;
 /** Drawn ranks are kept on the JavaScript heap. Larger counts use one pass over the set, which needs no memory. */
 const MAX_DRAWN = 2 ** 18;

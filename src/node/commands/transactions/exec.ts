@@ -1,4 +1,7 @@
-/** Implements EXEC, which runs the commands queued since MULTI as one execution unit (rule W4). */
+/**
+ * Implements EXEC, which runs the commands queued since MULTI as one execution unit, so that their effects are applied
+ * completely or not at all (rule W4 in docs/internals/write-path.md).
+ */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 

@@ -10,7 +10,10 @@ import type { Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { Session } from '#node/session/session.ts';
 
-/** The maximum number of sessions served at once. The rest are served in the next event-loop iteration (W9). */
+/**
+ * The maximum number of sessions served at once, which bounds the work of one event-loop iteration (rule W9 in
+ * docs/internals/write-path.md). The rest are served in the next iteration.
+ */
 export const MAX_SERVED_PER_TURN = 1000;
 
 interface Waiting {

@@ -1,9 +1,12 @@
 /**
- * Manages blocked commands. It retries them when their condition may be met, and ends them on a timeout or CLIENT
- * UNBLOCK.
+ * Manages blocked commands, such as BLPOP and WAIT. It retries them when their condition may be met, and ends them on a
+ * timeout or CLIENT UNBLOCK.
  *
- * A command blocked on a key is retried before the execution unit that changed the key ends. Its effects are therefore
- * in the same batch as the change that woke it (W4, W10). Its reply waits only for the keys that it touched itself.
+ * A command blocked on a key is normally retried before the execution unit that changed the key ends. Its effects are
+ * then in the same batch as the change that woke it, so both are committed together (rules W4 and W10 in
+ * docs/internals/write-path.md). If too many commands are waiting, or the shard cannot serve them now, they are retried
+ * later. The reply of a retried command waits for the hazards of its own keys, not for those of the command that woke
+ * it.
  */
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';

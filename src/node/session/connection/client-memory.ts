@@ -1,17 +1,19 @@
 /**
- * The account of all memory that client connections use, on the client port and the Sentinel port. It is the
- * equivalent of Redis' `maxmemory-clients`.
+ * Counts and limits the memory that all client connections use together, on the client port and the Sentinel port. It
+ * is the equivalent of Redis' `maxmemory-clients`.
  *
- * A connection has a fixed cost (socket, TLS state) and buffers (unread input, queued MULTI, watched and awaited keys,
- * unsent replies and pushes). Subscriptions and tracked keys are shared and count like fixed costs. A connection whose
- * fixed cost does not fit is refused. As buffers fill up, the account reacts in steps:
+ * A connection has a fixed cost (socket, TLS state) and buffers (unread input, queued MULTI, keys of WATCH and of
+ * blocked commands, unsent replies and pushes). Subscriptions and the key table of CLIENT TRACKING count as fixed costs
+ * too. A new connection is refused if its fixed cost does not fit. The buffers of all connections have one common
+ * limit, which is enforced in steps:
  *
- * 1. Above a quarter of their limit, each connection may leave only a little output unsent.
+ * 1. Above a quarter of the limit, a connection stops running commands once it has a little unsent output.
  * 2. Above the limit, no commands run, so that clients can read their replies.
  * 3. If that does not help within a grace period, the connections with the largest buffers are closed.
- * 4. If the buffers keep growing meanwhile, or exceed the limit by more than one reply, they are closed at once.
+ * 4. If the buffers keep growing meanwhile, or exceed the limit by more than the largest allowed reply, those
+ *    connections are closed at once.
  *
- * Invariant: a connection stays in the account until its socket is closed, because the socket holds its unsent output.
+ * Invariant: a connection is counted until its socket is closed, because the socket holds its unsent output.
  */
 import type { ClientConnection } from './connection.ts';
 

@@ -1,14 +1,16 @@
 /**
  * Buffers a connection's replies until they may be sent, and implements CLIENT REPLY.
  *
- * Replies that can be sent at the end of the current event-loop iteration go into the connection's segment of a buffer
- * shared by all connections. The first reply that must wait longer moves the connection's replies to a private buffer.
- * Later replies follow it there until that buffer is empty.
+ * A reply that waits for no commit can be sent at the end of the current event-loop iteration. It goes into the
+ * connection's segment of a buffer that all connections share. The first reply that must wait for a commit moves the
+ * connection's unsent replies to a private buffer. Later replies also go there, to stay in order, until that buffer is
+ * empty.
  *
  * Invariants:
  * - A connection has replies in only one of the two buffers.
- * - It has none in the shared buffer after the iteration ends ({@link Output.release} moves the rest).
- * - Only the connection that is consuming its input, after {@link Output.begin}, writes to the shared buffer.
+ * - It has none in the shared buffer after the iteration ends ({@link Output.release} moves unsent ones to the private
+ *   buffer).
+ * - One connection at a time writes to the shared buffer, and it calls {@link Output.begin} first.
  */
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';

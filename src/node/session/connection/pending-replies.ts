@@ -1,9 +1,10 @@
 /**
- * Tracks which batch each part of a connection's output waits for (W1 to W3).
+ * Tracks which batch must be committed before each part of a connection's output may be sent. A reply waits for the
+ * writes that it made or read, and replies stay in order (rules W1 to W3 in docs/internals/write-path.md).
  *
- * The output is a sequence of ranges in command order, each with a batch number. A range is sent only after all earlier
- * ranges, so the stored numbers never decrease, and adjacent ranges with the same number are merged. The queue length
- * is therefore bounded by the number of uncommitted batches, not by the number of commands.
+ * The output is a sequence of byte ranges in command order, each with a batch number. A range is sent only after all
+ * earlier ranges, so the stored numbers never decrease, and adjacent ranges with the same number are merged. The queue
+ * length is therefore bounded by the number of uncommitted batches, not by the number of commands.
  */
 
 /** The batch number of a reply that is sent immediately, because its command did not read the keyspace. */

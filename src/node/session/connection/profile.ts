@@ -1,7 +1,8 @@
 /**
- * Captures and restores the connection state (user, protocol, name, modes) that a replica sends to the primary when it
- * proxies a client. It has no transaction, subscription or tracking state, because a connection with such state never
- * changes its member.
+ * Captures and restores a connection's profile: its user, protocol, database, name and modes. In standalone mode, a
+ * replica that proxies a client to the primary sends the profile along, so that the session continues there unchanged.
+ * The profile has no transaction, subscription or tracking state, because a connection with such state is never moved
+ * to another member.
  */
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import type { Session } from '#node/session/session.ts';

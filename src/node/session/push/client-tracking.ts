@@ -3,12 +3,13 @@
  * invalidations.
  *
  * Invariants:
- * - Every cached value that has not been invalidated is tracked, either in the key table or by a BCAST prefix.
- * - An invalidation is sent when the change is committed, after the replies of that commit (W10). It therefore never
- *   overtakes the value that it invalidates.
+ * - Every cached value that has not been invalidated is tracked, either in the table of keys that clients have read
+ *   (tracked-keys.ts) or by a BCAST prefix.
+ * - An invalidation waits for the commit of the change as a reply does, and is sent after the replies of that commit
+ *   (rule W10 in docs/internals/write-path.md). It therefore never arrives before the value that it invalidates.
  * - A connection is sent only the names of keys that its user may read.
- * - {@link ClientTracking.invalidateAll} replaces the invalidations that are lost when this member steps down or loses
- *   its lease.
+ * - When this member steps down or loses its lease, it may miss changes or be unable to report them.
+ *   {@link ClientTracking.invalidateAll} then invalidates every client's whole cache.
  */
 import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { KEY_READ } from '#node/acl/selector.ts';

@@ -1,6 +1,7 @@
 /**
  * Publishes keyspace notifications (`notify-keyspace-events`). As in Redis Cluster, only this member's subscribers
- * receive them. A notification is sent after its change is committed (W10).
+ * receive them. A notification waits for the commit of its change, as a reply does (rule W10 in
+ * docs/internals/write-path.md).
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { DATABASE_COUNT, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';

@@ -1,7 +1,7 @@
 /**
- * Implements MONITOR: sends each command, after it has run, to the monitoring connections in Redis' format. Refused
- * commands, admin commands and secrets are not shown. A monitor that reads too slowly is disconnected, as with any
- * push.
+ * Implements MONITOR: sends each command to the monitoring connections in Redis' format. A command is shown after it
+ * has run, except that a script is shown before the commands that it calls. Refused commands, admin commands and
+ * secrets are not shown. A monitor that reads too slowly is disconnected, like a slow subscriber.
  */
 import { ByteWriter, fromLatin1, utf8 } from '#base/bytes.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';

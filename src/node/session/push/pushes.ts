@@ -1,14 +1,15 @@
 /**
  * Sends pushes: data that is not a direct reply, such as Pub/Sub messages. Each connection has a push queue that is
- * separate from its replies, so a push that waits for a commit delays no reply.
+ * separate from its replies, so a push that waits for a commit does not delay replies. The exception is a reply that
+ * turns pushes on or off or changes their format, which keeps its position among them.
  *
  * Invariants:
- * - A push is sent when its batch is committed (see connection/pending-replies.ts), after the replies of that commit
- *   (W10).
+ * - A push waits for the commit of the writes that it reveals, as a reply does, and is sent after the replies of that
+ *   commit (rule W10 in docs/internals/write-path.md).
  * - The pushes of one connection are sent in the order in which they were created.
  * - {@link PushLimits} bound each connection's backlog. A slow reader is disconnected and does not affect other
  *   clients.
- * - No push created before {@link Pushes.discard} is sent after it.
+ * - {@link Pushes.discard} drops all unsent pushes at a step-down, because their writes may never be committed.
  */
 import type { Clock } from '#base/clock.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';

@@ -1,12 +1,15 @@
 /**
  * Limits the time and memory that scripts may use before the member terminates them.
  *
- * Time: the heartbeat thread covers for the command thread for `max-stall-ms` after a tick. Most scripts are paused
- * after a short slice, so ticks continue. A script that cannot be paused is terminated after `scriptStallMs`. Once
- * scripts have held the thread for a long time, no further command starts before the next tick.
+ * Time: a script blocks the command thread and therefore its ticks. The heartbeat thread keeps sending heartbeats for
+ * only `max-stall-ms` after the last tick; after that, a primary is replaced. Most scripts are paused every 25 ms, so
+ * ticks continue. A script that cannot be paused is terminated after `scriptStallMs`, which is half of `max-stall-ms`.
+ * If scripts together have used a twentieth of `scriptStallMs` since the last tick, commands that touch the keyspace
+ * wait for the next tick.
  *
- * Memory: nothing that a script writes or publishes is released before the script ends, even if it only overwrites or
- * deletes. `writeBytes` and `overshootBytes` bound that memory, regardless of the script's flags.
+ * Memory: a script's effects and messages stay in memory at least until it ends, even if it only overwrites or deletes
+ * keys. `writeBytes` limits their size, and `overshootBytes` limits how far the script may exceed `maxmemory`, even
+ * with the flag `allow-oom`.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';

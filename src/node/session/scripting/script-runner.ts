@@ -1,14 +1,15 @@
 /**
- * Runs scripts and functions within the execution unit of the calling command. Each command that a script calls passes
- * through the same checks and the same runner as a client's command. As in Redis, an error after a write does not undo
- * the write.
+ * Runs scripts and functions within the execution unit of the calling command. Each command that a script calls is
+ * checked (permissions, slot, memory limits) and then executed by the same runner as a client's command. As in Redis,
+ * an ordinary error after a write does not undo the write.
  *
  * A long-running script is paused repeatedly, so that the member can read its sockets, answer heartbeats and accept
- * SCRIPT KILL. Its unit stays open: nothing else may touch the keyspace while `paused`. Other commands wait at first
- * and get BUSY after `busy-reply-threshold`. A script is not paused inside EXEC, or at a point where the interpreter
- * cannot pause it (see `LuaHost.check`).
+ * SCRIPT KILL. The script stays atomic: no other command may touch the keyspace while it is paused. Such commands wait
+ * at first and get BUSY after `busy-reply-threshold`. A script is not paused inside EXEC, or at a point where the
+ * interpreter cannot pause it (see `LuaHost.check`).
  *
- * A script that is killed, or terminated for exceeding its {@link ScriptBudget}, is rolled back completely.
+ * A script that is killed, or terminated for exceeding its time or memory limit ({@link ScriptBudget}), is rolled back
+ * completely.
  */
 import { compareBytes, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
