@@ -1,4 +1,7 @@
-/** Defines the validation rules of MemoryCluster (S1, S2, …), each as CEL and as an equivalent function. */
+/**
+ * Defines the validation rules of MemoryCluster, each as CEL for the API server and as an equivalent function. The rule
+ * IDs (S1, S2, …) are defined in this file and appear in validation errors.
+ */
 import { oneLocationRule } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';

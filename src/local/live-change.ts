@@ -1,6 +1,7 @@
 /**
- * Selects the manifest changes that a running cluster can apply. Invariant: all other settings keep their values from
- * startup, even for members that are added later, so the members of a shard never differ in them.
+ * Selects the manifest changes that a running local cluster can apply: shard and member counts, users, parameters and
+ * the reclaim policy. All other fields keep their values from startup until the cluster is restarted. This also holds
+ * for members that are added later, so the members of a shard never differ in those fields.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterDefinition } from './definition.ts';

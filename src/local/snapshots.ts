@@ -1,6 +1,7 @@
 /**
  * Handles Snapshot manifests in local mode. Each is one backup of a local cluster, taken when the cluster is ready. If
- * the backup location already has a backup with that name, it is kept unchanged. A volume claim maps to a folder.
+ * the backup location already has a backup with that name, it is kept unchanged. A backup location that names a
+ * PersistentVolumeClaim is stored in the local folder `volume.<claim>`.
  */
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';

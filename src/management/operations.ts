@@ -1,6 +1,7 @@
 /**
  * Requests a failover, restart, rebuild or immediate update by annotating the MemoryCluster with `<argument>@<token>`.
- * The operator runs each request once and reports the result in `status.commands`.
+ * The token is a new string for each request. The operator runs each token once and reports the result in
+ * `status.commands`.
  */
 import type { COMMANDS } from '#api/names.ts';
 import { PATCH } from '#kube/client.ts';

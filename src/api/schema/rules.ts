@@ -2,9 +2,11 @@
  * Defines validation rules that a schema cannot express. Each rule is written twice: as CEL for the API server, and as
  * a function for local mode and the operator. rule-samples.ts has objects on which both must agree.
  *
- * Invariants: the CEL sees only the CRD's defaults, so it must handle the absence of every field without one; the
- * function sees the parsed value. A transition rule (`oldSelf`) is attached to `spec`, so that removing the field does
- * not bypass it.
+ * Invariants:
+ * - The function gets the parsed value, in which all defaults are filled in. The CRD omits empty defaults, so the CEL
+ *   must handle the absence of every field that has no default in the CRD.
+ * - A rule that compares with the previous value (`oldSelf`) is attached to `spec` and not to the field. Otherwise,
+ *   removing the field would bypass it.
  */
 import type { ObjectMeta } from '#api/object.ts';
 

@@ -1,12 +1,12 @@
 /**
  * Defines the alerts about shards and their members.
  *
- * Alerts are grouped by shard or member, independent of pods and addresses. No alert fires for a suspended or deleted
- * cluster, for a shard that is not formed yet, or because a cluster is idle.
+ * Alerts are grouped by shard or member name, so a new pod or address does not create a new alert. No alert fires for a
+ * suspended or deleted cluster, for a shard that is not formed yet, or because a cluster is idle.
  *
- * A range selector keeps an expression true for the length of the range after the cause is gone. To keep that from
- * satisfying `for` by itself, an alert with ranges either requires one range of at most half its `for`, or fires
- * immediately.
+ * A range selector such as `[5m]` keeps an expression true for five minutes after the cause is gone, so one brief event
+ * could satisfy the alert's `for` duration. An alert with range selectors therefore either has no `for`, or includes a
+ * required condition whose range is at most half of its `for`.
  */
 import type { Alert } from './alert.ts';
 

@@ -1,7 +1,8 @@
 /**
- * Reads Secrets by name and caches them. The operator may get Secrets but not list or watch them, so callers must poll.
- * Its own Secrets are cached for a long time: nothing else writes them, and a deletion is noticed at the next read. A
- * Secret that a user references is cached briefly, which limits how long a rotation goes unnoticed.
+ * Reads Secrets by name and caches them. The operator has permission to get Secrets but not to list or watch them, so
+ * callers must poll. Secrets that the operator created are cached for five minutes, because nothing else should write
+ * them; a deletion is noticed when the entry expires. A Secret that a user references is cached for 20 seconds, which
+ * limits how long a rotation goes unnoticed.
  */
 import { ownedBy } from '#kube/apply.ts';
 import type { KubeClient } from '#kube/client.ts';

@@ -1,13 +1,13 @@
 /**
- * Rotates a CA so that all parties trust each other throughout:
+ * Rotates a CA so that all parties trust each other throughout. Three steps lead from the phase `stable`, in which one
+ * CA signs and is trusted, back to it:
  *
- *   stable    One CA signs, and only it is trusted.
- *   begin →   trusting: the old CA signs, both are trusted. Wait until every member has loaded both.
- *   adopt →   switching: the new CA signs, both are trusted. Wait until every leaf is reissued and loaded.
- *   finish →  stable: the old CA is dropped.
+ * 1. Begin (phase `trusting`): the old CA still signs, and both are trusted. Wait until every member has loaded both.
+ * 2. Adopt (phase `switching`): the new CA signs, and both are trusted. Wait until every leaf certificate is reissued
+ *    and loaded.
+ * 3. Finish (phase `stable`): the old CA is dropped.
  *
- * The functions only compute the next state. The caller must check the condition between two steps. Each function is
- * idempotent.
+ * The functions only compute the next state; the caller must do the waiting. Each function is idempotent.
  */
 import { X509Certificate } from 'node:crypto';
 import type { KeyPair } from './certificate.ts';

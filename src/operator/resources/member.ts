@@ -1,9 +1,11 @@
 /**
- * Builds the objects of one member: its single-replica StatefulSet and the claim that it mounts.
+ * Builds the objects of one member: its single-replica StatefulSet and the PersistentVolumeClaim that it mounts. The
+ * pods pass Pod Security `restricted`.
  *
- * Invariants: the hash covers the inputs instead of the template, and omits empty values. A newer operator that renders
- * the same inputs differently therefore restarts no member, and a new input that is unset changes no hash. The pods
- * pass Pod Security `restricted`.
+ * The pod template has an annotation with a hash, and the rollout restarts a member whose hash is outdated. The hash
+ * covers the values from which the template is built ({@link MemberInputs}), not the template itself, and omits empty
+ * values. A newer operator therefore restarts no member if it renders the same values differently or adds an input that
+ * is unset.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {

@@ -1,8 +1,10 @@
 /**
  * Computes a member's container resources, maxmemory and V8 heap size, and whether its volume is large enough.
  *
- * Invariants: the memory request equals the limit, so a member is not the first to be evicted under memory pressure;
- * maxmemory plus all overhead stays below the limit; a volume holds two snapshots and the log.
+ * Invariants:
+ * - The memory request equals the limit, so a member is not the first to be evicted under memory pressure.
+ * - maxmemory plus all overhead stays below the limit.
+ * - A volume must hold two snapshots and the log. If it is too small for that, maxmemory is lowered.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';

@@ -1,6 +1,7 @@
 /**
- * Builds a cluster's Services: one for clients, one for members, one for the primary of a single shard, and one for
- * each data member, which keeps the member's address stable when its pod is recreated.
+ * Builds a cluster's Services: one for clients, a headless one for the DNS names of all members, and one that selects
+ * the primary if the cluster has a single shard. Each data member also gets its own Service, which keeps its address
+ * stable when its pod is recreated.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {

@@ -1,7 +1,8 @@
 /**
- * Builds the startup probe of members, which the chart also uses for the operator. The kubelet emits a Warning for each
- * failed probe, and an HTTP probe fails until the process listens and is ready. This probe waits instead, and the other
- * probes start after it. It needs only Node.js, so it works with the images of all versions.
+ * Builds the startup probe of members, which the chart also uses for the operator. An HTTP probe would fail until the
+ * process is ready, and the kubelet emits a Warning Event for each failure. This probe instead runs a script that waits
+ * for the process, and the kubelet starts the other probes only afterward. The script needs only Node.js, so it works
+ * with the images of all Holdfast versions.
  */
 import SCRIPT from './startup-probe.json' with { type: 'json' };
 

@@ -1,10 +1,15 @@
 /**
- * Decides the next step in forming a shard. The functions are pure, and both the operator and local mode use them.
+ * Decides the next step in forming a shard: create its bootstrap record, then send the record to the first members. The
+ * functions are pure, and both the operator and local mode use them.
  *
- * Invariants: a bootstrap record is created only if every expected member responded and holds the initial snapshot, and
- * either no disk ever belonged to a shard or the disks that did are adopted and agree. Once a record exists, no other
- * is created, and only the members that it names are bootstrapped, even if every disk of the shard is lost. Creating
- * the record is the commit point; all earlier steps can be repeated.
+ * Invariants:
+ * - The record is created only after every expected member has responded.
+ * - A new shard requires disks that never belonged to a shard. If it is restored from a backup, every member must also
+ *   hold the initial snapshot.
+ * - With `storage.adoptClusterId`, the record is instead recovered from the existing disks, which must agree on it.
+ * - Once a record exists, no other is created, and only the memberIds that it names are bootstrapped. A shard that
+ *   loses every disk therefore does not silently start empty.
+ * - Creating the record is the commit point; all earlier steps can be repeated.
  */
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { truncatedList } from '#api/truncated-list.ts';

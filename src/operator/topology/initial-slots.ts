@@ -1,6 +1,7 @@
 /**
  * Decides the slots with which new shards are formed. A shard of a new cluster gets an equal share. A shard that is
- * added later gets none, or the slots that have lost their owner. The functions are pure.
+ * added later normally gets none, and slots migrate to it afterward. The exception is slots without an owner, as after
+ * a shard lost all its disks: they go directly to a new shard. The functions are pure.
  */
 import { unownedSlots } from './resharding.ts';
 import type { ShardView } from './shard.ts';

@@ -1,6 +1,7 @@
 /**
- * Computes the names, kinds and counts of a cluster's members. Names are stable: scaling out appends names, scaling in
- * removes them from the end, and a name never changes its meaning.
+ * Computes the names, kinds and counts of a cluster's members. A name consists of the cluster, the shard, the kind
+ * (data or log) and an ordinal, so a member is never renamed. Scaling out adds higher ordinals, and scaling in removes
+ * the highest.
  */
 
 export type MemberKind = 'data' | 'log';

@@ -2,20 +2,22 @@
  * Decides the next membership change that brings a shard's voters to the desired set, from the members' statuses. The
  * functions are pure. The operator and local mode both perform one step and then observe again.
  *
- *   empty disk → join → add-learner → (catches up) → promote → remove the memberId that it replaces
+ * A member that lost its disk keeps its name but gets a new memberId, and is replaced in these steps:
  *
- * Scaling works the same way: a new member joins with an empty disk, and after each promotion one leaving member is
- * removed. The leader is removed last, after a switchover. There are therefore never fewer voters than desired.
+ *   empty disk → join → add-learner → (catches up) → promote → remove the old memberId
+ *
+ * Scaling works the same way: a new member joins with an empty disk, and a member that is no longer desired is removed
+ * only while there are more voters than desired. The leader is removed last, after a switchover.
  *
  * Invariants:
- * - A member keeps its name, but its memberId can change. An old memberId is removed only after the new one with that
- *   name is a voter in the committed configuration, and never while it may belong to a member that is merely
- *   unreachable.
- * - Every step names the config index and term that it was planned from, and the next step waits until it is committed.
- * - No step makes the shard depend on unreachable voters; it waits and reports the reason instead. A shard that lost
- *   its majority needs an administrator.
- * - A reachable member is removed only if the shard can tolerate one more failure afterward, and a remaining data
- *   member can serve.
+ * - A voter's old memberId is removed only after the new memberId with the same name is a voter in the committed
+ *   configuration. It is never removed merely because its member is unreachable.
+ * - Every change names the configuration index and term that it was planned from, and the next step waits until it is
+ *   committed.
+ * - No change makes the shard's majority depend on unreachable voters; the plan waits and reports the reason instead. A
+ *   shard that lost its majority needs an administrator.
+ * - A reachable voter is removed only if the shard can tolerate one more failure afterward, and a remaining data member
+ *   can serve.
  */
 
 /** The fields of a member's status that membership planning needs. */

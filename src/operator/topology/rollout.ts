@@ -1,10 +1,12 @@
 /**
- * Chooses the next member to restart so that it gets its new template. One member of the whole cluster restarts at a
- * time: a healthy one only if all others are healthy, an unhealthy one at any time. Log members restart first, then
- * replicas, and then primaries, each after a switchover. By then, clients know the new addresses of most replicas.
+ * Chooses the next member to restart so that it gets its new pod template. An outdated member that is unhealthy goes
+ * first, without waiting, because the restart may repair it. A healthy member restarts only while all members of the
+ * cluster are healthy, and therefore one at a time. Log members restart first, then replicas, and then primaries, each
+ * primary after a switchover. By then, clients know the new addresses of most replicas.
  *
- * A member with a full disk is unhealthy, but reads and deletes may depend on it, and it may lack the disk space to
- * start again. It restarts only while the rest of its shard is reachable, and never while it is the primary.
+ * A member with a full disk counts as unhealthy but is an exception: it may still be needed for reads and deletes, and
+ * it may lack the disk space to start again. It restarts only while the rest of its shard is reachable, and never while
+ * it is the primary.
  */
 
 /** A member as observed. */

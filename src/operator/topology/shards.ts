@@ -1,9 +1,10 @@
 /**
  * Plans which shards a cluster keeps, adds and removes. The functions are pure.
  *
- * Invariants: a partially formed cluster keeps its original shard count until every slot is in a bootstrap record.
- * After that, new shards are formed without slots, and slots migrate to them. A name is never reused, because the
- * record of a removed shard is kept.
+ * While a new cluster is only partly formed, it keeps its original shard count, even if the spec changes, until every
+ * slot is in a bootstrap record. After that, new shards are formed without slots, and slots migrate to them. The name
+ * of a removed shard is not reused, because its bootstrap record is kept. Only a cluster that adopts volumes has lost
+ * those records.
  */
 import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { SLOT_COUNT } from '#base/slot.ts';

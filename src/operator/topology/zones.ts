@@ -1,9 +1,13 @@
 /**
  * Assigns a zone to each member, and evaluates how well the members are actually spread.
  *
- * Invariants: a member keeps its zone, because its volume is there; a shard's voters are spread as evenly as the fixed
- * zones allow, so with three or more zones no zone holds a majority; data members are spread before log members, and
- * the first primaries of different shards are spread too. The result is deterministic.
+ * Invariants:
+ * - A member that already has a zone keeps it, because its volume is there.
+ * - The other voters of a shard are spread as evenly as possible. With three or more zones, no zone then holds a
+ *   majority, unless existing volumes force it.
+ * - With lower priority, a shard's data members get different zones, and so do the initial primaries of different
+ *   shards.
+ * - The result is deterministic.
  */
 import { truncatedList } from '#api/truncated-list.ts';
 import type { Member } from './members.ts';

@@ -1,7 +1,8 @@
 /**
- * Validates a MemoryCluster spec against the running cluster and computes the desired state. A rejected field never
- * blocks repairs: it keeps its last accepted value, and all other fields are applied. A new cluster has no previous
- * values, so it waits until the whole spec is accepted. Pure.
+ * Validates a MemoryCluster spec against the running cluster and computes the desired state. A rejected change does not
+ * block repairs or other changes: the field keeps its last accepted value, and all other fields are applied. A new
+ * cluster has no previous values, so nothing is created until its spec is accepted. The exception is a storage size or
+ * class that conflicts with adopted volumes, which are kept as they are. Pure.
  */
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
 import { ENGINE_VERSIONS } from '#api/memorycluster.ts';

@@ -1,7 +1,10 @@
 /**
- * Executes the actions of a MemoryCluster plan, phase by phase. Actions within a phase run concurrently. An object that
- * the API server rejects blocks only the actions that depend on it. Any other failure, such as a lost connection, skips
- * the later phases, and the next reconcile plans again.
+ * Executes the actions of a MemoryCluster plan in the phases that actions.ts defines, so that, for example,
+ * certificates exist before StatefulSets. Actions within a phase run concurrently.
+ *
+ * If the API server rejects an object, only the actions that depend on that object are skipped. A write conflict or a
+ * failed request to a member is left to the next reconcile. Any other failure, such as a lost connection to the API
+ * server, skips the later phases, and the next reconcile plans again.
  */
 import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
 import { surveySlots } from '#admin-client/slot-survey.ts';

@@ -1,6 +1,7 @@
 /**
- * Handles commands that are given as annotations on the MemoryCluster: `holdfast.dev/<command>: "<argument>@<token>"`.
- * Each token runs once, and its result is recorded in `status.commands`. Pure.
+ * Handles commands, such as a failover, that an administrator gives as annotations on the MemoryCluster:
+ * `holdfast.dev/<command>: "<argument>@<token>"`. The token is any string that identifies the request. A command runs
+ * once for each new token, and its result is recorded in `status.commands`. Pure.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { COMMANDS } from '#api/names.ts';

@@ -1,7 +1,8 @@
 /**
- * Plans the actions that create, update and delete a cluster's Kubernetes objects. A member's StatefulSet is written
- * only when it is created, while it has no pod, and when the rollout reaches it (rollout/rollout.ts). An operator
- * upgrade therefore restarts no member by itself. Pure.
+ * Plans the actions that create, update and delete a cluster's Kubernetes objects. This file writes a member's
+ * StatefulSet only if it is missing, if the cluster is suspended, or if its `replicas` is not 1. Any other change waits
+ * until the rollout reaches the member (rollout/rollout.ts). An operator upgrade therefore restarts no member by
+ * itself. Pure.
  */
 import {
   ANNOTATIONS,

@@ -1,4 +1,8 @@
-/** Validates `spec.parameters`. A typo in a value or a name never resets a parameter to its default. Pure. */
+/**
+ * Validates `spec.parameters` so that a typo does not reset a parameter to its default. A parameter with an invalid
+ * value keeps its applied value. So does a parameter that is removed while a new unknown name appears, because that
+ * name is probably a misspelling. Pure.
+ */
 import { optionName } from '#node/config/arguments.ts';
 import { checkParameters, effectiveParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
 import type { Observed } from './observed.ts';

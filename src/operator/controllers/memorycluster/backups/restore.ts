@@ -1,6 +1,6 @@
 /**
- * Plans the restore of a new cluster from a backup. A backup job uploads an initial snapshot to the first members of
- * every shard. No shard is formed until the job reports that all uploads are complete, so partly restored data is never
+ * Plans the restore of a new cluster from a backup. A backup job uploads an initial snapshot to every member of each
+ * new shard. No shard is formed until the job reports that all uploads are complete, so partly restored data is never
  * served. Pure.
  */
 import { describeLocation } from '#api/backups.ts';

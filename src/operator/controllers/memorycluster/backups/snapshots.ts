@@ -1,7 +1,8 @@
 /**
- * Plans a cluster's automatic Snapshots: one in each `snapshotWindow`, kept for `snapshotRetentionLimit` days, and its
- * copy in another backup location. Retention never deletes a manual Snapshot, a Snapshot of an earlier cluster with the
- * same name, or the newest good Snapshot. Pure.
+ * Plans a cluster's automatic Snapshots: one in each daily `snapshotWindow`, kept for `snapshotRetentionLimit` days. If
+ * the spec requests it, they are also copied to a second backup location and verified. Retention never deletes a manual
+ * Snapshot, a Snapshot of an earlier cluster with the same name, or the newest Snapshot that is complete and has not
+ * failed verification. Pure.
  */
 import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';

@@ -1,7 +1,8 @@
 /**
- * Decides which address a data member advertises to clients: its own Service, whose address survives pod recreation, or
- * else its pod name. A member gets its Service once it presents a certificate with the Service name, and then keeps the
- * Service. Pure.
+ * Decides which host name a data member advertises to clients: that of its own Service, whose IP address survives pod
+ * recreation, or else the DNS name of its pod. With TLS, the Service is created only after the member serves a
+ * certificate that is valid for the Service's name, because clients would otherwise reject it. Once created, the
+ * Service is kept. Pure.
  */
 import { memberServiceHost, memberServiceName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';

@@ -1,5 +1,6 @@
 /**
- * Keeps connections to the members' admin API open, and remembers the peer hints last sent on each. Makes no decisions.
+ * Keeps connections to the members' admin API open between reconciles. For each connection, it remembers which list of
+ * peer addresses was last sent, so that an unchanged list is not sent again. Makes no decisions.
  */
 import { NodeClient } from '#admin-client/client.ts';
 import { ADMIN_PORT } from '#api/names.ts';

@@ -1,6 +1,6 @@
 /**
- * Assigns each member the zone that its pod is bound to. A member whose volume exists stays in the volume's zone, and a
- * member without a volume may be reassigned. Pure.
+ * Chooses the zone in which each member's pod should run. A member whose volume exists stays in the volume's zone, and
+ * a member without a volume may be reassigned. Pure.
  */
 import { ANNOTATIONS } from '#api/names.ts';
 import { stringAt } from '#kube/object.ts';

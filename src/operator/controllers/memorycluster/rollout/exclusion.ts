@@ -1,9 +1,10 @@
 /**
  * Prevents restarts of healthy members and slot migrations from running at the same time. Pure and stateless.
  *
- * Restarts take priority, because a migration can stop after any slice and may need the memory or version that a
- * restart provides. There is no deadlock: a restart waits only for slices in transit, which complete or abort by
- * themselves, and a migration waits only for restarts that no stuck member blocks.
+ * A migration transfers its slots in slices of a few thousand keys and can pause between any two. Restarts therefore
+ * take priority; the migration may also need the memory or version that a restart provides. The two cannot deadlock. A
+ * restart waits only for the slices in transit, which complete or abort by themselves. A migration does not wait for
+ * restarts that are blocked by a stuck member (one that is unhealthy and not simply restarting).
  */
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';

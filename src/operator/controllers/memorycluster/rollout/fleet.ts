@@ -1,7 +1,8 @@
 /**
- * Tracks the last observed state of all clusters of this operator, so that only one cluster at a time upgrades to a new
- * image. The controller plans and records the state without awaiting in between, so two clusters never both see the
- * other as idle.
+ * Tracks which of this operator's clusters are updating or unhealthy. An automatic upgrade to a new image starts only
+ * if no other cluster is, so clusters upgrade one at a time; `apply-now` skips this check. The controller plans and
+ * records a cluster's state without an `await` in between, so two concurrent reconciles cannot both start an automatic
+ * upgrade.
  */
 
 /**

@@ -1,6 +1,9 @@
 /**
  * Defers changes that restart members until the spec's `maintenanceWindow` opens or `apply-now` is requested. A rollout
- * that has started runs to completion (`status.pendingUpdates.begun`), and repairs are never deferred. Pure.
+ * that has started runs to completion, even after the window closes (`status.pendingUpdates.begun`).
+ *
+ * Some changes do not wait for the window: the update of a failing member, more memory for a full shard, and a change
+ * of the serving certificate's Secret or of the cluster mode. Pure.
  */
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';

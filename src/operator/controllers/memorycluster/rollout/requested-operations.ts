@@ -1,10 +1,12 @@
 /**
- * Plans the commands that span many reconciles: `holdfast.dev/restart: "<members or shards, none for all>@<token>"` and
- * `holdfast.dev/rebuild: "<member>@<token>"`. Pure.
+ * Plans the annotation commands (../commands.ts) that span many reconciles. `holdfast.dev/restart: "<members or shards,
+ * none for all>@<token>"` restarts pods, and `holdfast.dev/rebuild: "<member>@<token>"` replaces a member's volume with
+ * an empty one. Pure.
  *
- * A requested operation is first written to `status.runningCommands`, with the UID of each pod or claim to delete. Only
- * operations that are read back from that field are executed. Any operator instance can therefore resume one, and
- * nothing is deleted twice. rollout.ts orders the restarts, as for any other change.
+ * A requested operation is first written to `status.runningCommands`, with the UID of each pod or PersistentVolumeClaim
+ * to replace. Only operations that are read back from that field are executed. Any operator instance can therefore
+ * resume one, and a replacement, which has a new UID, is not replaced again. rollout.ts orders the restarts, as for any
+ * other change.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { truncatedList } from '#api/truncated-list.ts';

@@ -1,4 +1,7 @@
-/** The result of planning a rollout (rollout.ts). Slot migration and volume replacement wait for it. */
+/**
+ * Defines the result of planning a rolling restart (rollout.ts). Slot migration and volume replacement read it to
+ * decide whether they must wait for restarts.
+ */
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 

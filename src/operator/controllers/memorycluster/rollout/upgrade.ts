@@ -1,7 +1,7 @@
 /**
- * Decides when a cluster upgrades to the operator's image. The decision only pins the image in
+ * Decides when a cluster's members upgrade to the image that the operator runs. The decision only records that image in
  * `status.effective.image`. The next reconcile reads it there and starts a normal rollout, so a started upgrade
- * continues even if the window closes or the operator changes. Pure.
+ * continues even if the maintenance window closes or the operator is replaced. Pure.
  */
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';

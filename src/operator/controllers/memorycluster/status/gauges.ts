@@ -1,8 +1,9 @@
 /**
- * Publishes the Prometheus gauges of each MemoryCluster.
+ * Publishes the Prometheus gauges of each MemoryCluster, and removes them when the cluster is gone.
  *
- * Invariant: a series exists only while its subject exists and is expected to be healthy, so that no alert fires for a
- * cluster that is deleted, suspended or not formed yet.
+ * The gauges for shard availability and backup health are omitted while the cluster is suspended or being deleted, and
+ * a shard has no gauge while it is being created or removed. This keeps the alerts on those gauges from firing when no
+ * service is expected.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { KubeObject } from '#kube/object.ts';

@@ -1,7 +1,8 @@
 /**
- * Replaces a member's volume if its node was removed from Kubernetes and no other node can access the volume. After a
- * delay (30 minutes by default) the claim is labeled as retired, and the member rejoins with an empty disk, as after
- * any disk loss. The claim is kept in case an administrator can still recover data from it. Pure.
+ * Replaces a member's volume if its Kubernetes node was removed and no other node can access the volume. After a delay
+ * (30 minutes by default) the PersistentVolumeClaim is labeled as retired, which makes the operator create a new one.
+ * The member then rejoins with an empty disk, as after any disk loss. The old claim is kept in case an administrator
+ * can still recover data from it. Pure.
  */
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { claimOf } from '#operator/controllers/memorycluster/cluster-view.ts';

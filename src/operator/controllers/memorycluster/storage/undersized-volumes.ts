@@ -1,9 +1,11 @@
 /**
  * Replaces volumes that are smaller than the spec requires if their StorageClass cannot expand them. One volume in the
- * cluster is replaced at a time, and only while everything else is healthy. The claim is labeled as retired, the
- * rollout restarts the member (rollout/rollout.ts), and the member rejoins as after any disk loss. No claim is deleted
- * before the member on the new disk is a voter. A requested rebuild (rollout/requested-operations.ts) uses the same
- * steps. Pure.
+ * cluster is replaced at a time, and only while the other members are healthy; shards without slots are not waited for.
+ *
+ * The PersistentVolumeClaim is labeled as retired, which makes the operator create a new one. The rollout restarts the
+ * member on it (rollout/rollout.ts), and the member rejoins as after any disk loss. The old claim is not deleted before
+ * the member on the new disk is a voter. A rebuild that an administrator requests (rollout/requested-operations.ts)
+ * uses the same steps. Pure.
  */
 import { LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
