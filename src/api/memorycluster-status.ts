@@ -1,7 +1,10 @@
 /**
  * Declares the status of a MemoryCluster. The status holds only values that change on events; continuously changing
- * numbers are metrics. The operator must make the same decisions for an object that was restored without its status.
- * The exception is the one-time choices in `effective`, which the identity ConfigMaps and the claims also record.
+ * numbers are metrics.
+ *
+ * A tool that backs up Kubernetes objects may restore a MemoryCluster without its status, so the operator must not
+ * depend on it. `effective` holds the last accepted values and the operator's one-time choices. If it is lost, the
+ * operator derives the image, the resources and the zone policy from the members' StatefulSets.
  */
 import { conditions, timestamp, observedGeneration, resources } from './schema/blocks.ts';
 import {

@@ -1,4 +1,7 @@
-/** Runs an operator operation from the command line: asks for confirmation, waits, and prints the result. */
+/**
+ * Runs the command-line side of an operation that the operator performs, such as a restart: asks for confirmation,
+ * waits, and prints the result.
+ */
 import { createInterface } from 'node:readline/promises';
 import { numberAt, stringAt } from '#kube/object.ts';
 import type { Kube } from '#management/kube.ts';

@@ -1,4 +1,4 @@
-/** Measures the load of each shard by scraping the members twice. */
+/** Measures the load of each shard, such as its command rate, by scraping the members' metrics twice. */
 import { loadOf, type ShardLoad } from '#management/model/load.ts';
 import { ManagementError } from './errors.ts';
 import { findCluster, type Kube } from './kube.ts';

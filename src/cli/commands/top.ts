@@ -1,4 +1,6 @@
-/** `holdfast top`: prints the load of each shard of a cluster. */
+/**
+ * `holdfast top`: prints the load of each shard of a cluster: command rate, memory, keys, connections and disk latency.
+ */
 import { TERMINAL_STYLES } from '#cli/colors.ts';
 import { loadLines } from '#cli/format/load.ts';
 import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/kube.ts';

@@ -1,4 +1,4 @@
-/** Formats the load of a cluster's shards as a table. */
+/** Formats the load of a cluster's shards (command rate, memory, keys, connections, disk latency) as a table. */
 import type { ShardLoad } from '#management/model/load.ts';
 import { size } from '#management/model/units.ts';
 import { columns, type Styles } from './styles.ts';

@@ -1,4 +1,7 @@
-/** Computes the load of each shard from two scrapes of its members' metrics. */
+/**
+ * Computes the load of each shard (command rate, memory, keys, connections, disk latency) from two scrapes of its
+ * members' metrics.
+ */
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import type { MemberMetrics } from './metrics.ts';
 

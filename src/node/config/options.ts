@@ -3,7 +3,8 @@
  * (`parameters.ts`) and docs/reference/options.md (`generate.ts`) derive from this table. To add an option, add a row
  * here and the code that reads it.
  *
- * Rows with scope `cluster` use MemoryDB's parameter names and defaults if MemoryDB has the parameter.
+ * An option with scope `cluster` is also a parameter, which users set for all members in `spec.parameters`. It has the
+ * name and default of Amazon MemoryDB's parameter, if there is one.
  */
 import { LIMITS } from './limits.ts';
 import { bytesOption, choiceOption, numberOption, textOption } from './option.ts';
