@@ -1,8 +1,10 @@
 /**
- * Defines and encodes the shard descriptor: a shard's slots, primary, members and their addresses. Only the shard's
- * primary writes its descriptor, from the state in its log. Gossip distributes it to all members of the cluster.
+ * Defines and encodes the shard descriptor: a shard's slots, primary, members and their addresses. The shard's leader
+ * writes the descriptor, and gossip distributes it to all members of the cluster. Until then, members use a placeholder
+ * with term 0 and no primary.
  *
- * Invariants: `(term, version)` orders the descriptors of one shard; ranges are ascending and disjoint.
+ * Invariants: of two descriptors of one shard, the one with the higher `(term, version)` is newer; slot ranges are
+ * ascending and disjoint.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';

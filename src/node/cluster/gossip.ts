@@ -1,11 +1,12 @@
 /**
- * Distributes shard descriptors by gossip. A change to this node's own shard is sent to every linked member
- * immediately. Each node also compares its descriptors with a few random members every second, which repairs lost
- * messages.
+ * Distributes shard descriptors (a shard's slots, primary and member addresses) by gossip. A change to this node's own
+ * shard is sent to every connected member immediately. Each node also compares its descriptors with a few random
+ * members every second, which repairs lost messages.
  *
- * UPDATE carries complete descriptors. DIGEST lists (shard, term, version) of all known descriptors. The receiver of a
- * DIGEST replies with an UPDATE of the descriptors that the sender lacks and, if the sender has newer ones, with a
- * DIGEST_REPLY that requests them. A DIGEST_REPLY never triggers another digest, so the exchange terminates.
+ * There are three messages. UPDATE carries complete descriptors. DIGEST lists (shard, term, version) of all known
+ * descriptors; it is unrelated to the keyspace digest. The receiver of a DIGEST replies with an UPDATE of the
+ * descriptors that the sender lacks. If the sender has newer ones, the receiver also requests them by sending its own
+ * list as a DIGEST_REPLY. A DIGEST_REPLY is answered only with an UPDATE, so the exchange terminates.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';

@@ -1,9 +1,13 @@
 /**
- * Holds this node's view of slot ownership, computed from the newest descriptor of every shard.
+ * Holds this node's view of slot ownership, computed from the newest descriptor (gossiped slots, primary and members)
+ * of every shard.
  *
  * Merging is commutative, associative and idempotent, so gossip may deliver descriptors in any order and any number of
  * times. For each shard, the descriptor with the higher (term, version) wins. The owner of a slot is the shard that
- * claims it at the highest epoch. The map is used only for redirects; a member's own log decides which slots it serves.
+ * claims it at the highest epoch.
+ *
+ * The map supplies redirects and CLUSTER replies, and it can be out of date. It does not decide which slots a member
+ * serves; the member's own log does.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { descriptorBytes } from './descriptor.ts';

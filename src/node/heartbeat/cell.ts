@@ -3,8 +3,10 @@
  * stay safe when the heartbeat thread acknowledges heartbeats on behalf of the command thread.
  *
  * The race to prevent: a follower's heartbeat thread acknowledges the leader's heartbeat, which is a promise not to
- * vote for one election timeout (raft SPEC R6), while its command thread votes for another member. Neither thread may
- * wait for the other, so each publishes its intent before it reads the other's (Dekker's algorithm):
+ * vote for one election timeout (rule R6 in ../raft/SPEC.md), while its command thread votes for another member. Two
+ * words of the cell prevent it. STATE holds the member's term and role; the role "leaving" means that it follows no
+ * leader and may vote. PROMISE holds the time until which it must not vote. Neither thread may wait for the other, so
+ * each writes its own word before it reads the other's (Dekker's algorithm):
  *
  *   command thread                               heartbeat thread
  *   V1  STATE := "leaving" for term t            A1  continues only if STATE is "follows" in the heartbeat's term
@@ -17,16 +19,16 @@
  * its sender leads t, so no other member can win t.) A refused vote, or a pre-vote, which is not binding, leaves the
  * member in the old term, so STATE may return to "follows". `interleaving.test.ts` checks every order of these steps.
  *
- * PROMISE never decreases, even if the heartbeat thread dies and is restarted. After a process restart, the Raft core
- * honors the promise of the previous process (see the constructor of `Core`).
+ * PROMISE never decreases, even if the heartbeat thread dies and is restarted. A process restart loses it, so a new
+ * process does not vote during its first election timeout (see the constructor of `Core`).
  *
  * The leader has no such race. Its heartbeat thread only records which heartbeats were acknowledged, with their term.
  * Only the command thread evaluates the lease, for the term that it currently leads.
  *
- * 64-bit words are read and written atomically. A stamp (a time with its term) takes two words. The writer clears the
- * time, writes the term and then sets the time. A reader that sees the same time before and after reading the term has
- * a consistent pair, because the times in one stamp strictly increase. Times are microseconds on the command thread's
- * monotonic clock (`epoch.ts`); 0 means never.
+ * 64-bit words are read and written atomically. An acknowledgment is recorded as a stamp: a time and its term, in two
+ * words. The writer clears the time, writes the term and then sets the time. A reader that sees the same time before
+ * and after reading the term has a consistent pair, because each write to a stamp has a later time. Times are
+ * microseconds on the command thread's monotonic clock (`epoch.ts`); 0 means never.
  *
  * Each access allocates a BigInt, so use the cell only for events that occur at most every few milliseconds: ticks,
  * heartbeats, votes, role changes and lease expiry. Do not access it per command or per event-loop iteration.

@@ -1,14 +1,17 @@
 /**
  * The logic of the heartbeat thread, without sockets or timers: which heartbeat to send, whether to acknowledge a
- * received one, and how to record an acknowledgment. Times are arguments, so the simulator can run it as an actor.
+ * received one, and how to record an acknowledgment. The caller passes in the time, so the simulator can run this code.
  *
- * A thread heartbeat means that the sender leads this term and its command thread is alive. As with a heartbeat of the
- * Raft core, an acknowledgment is a promise not to vote for the minimum election timeout.
+ * A heartbeat from this thread means that the sender leads this term and its command thread is alive. As with a
+ * heartbeat of the Raft core, an acknowledgment is a promise not to vote for the minimum election timeout.
  *
- * Thread heartbeats must hide only a busy command thread. Each side stops if its own command thread is stuck
- * (`stall.ts`). A follower also stops if its Raft core, while running, has received nothing from the leader for
- * `maxStallMs` plus an election timeout, which means that the peer link is down. A leader that reports a long busy
- * period cannot send anything else, so the follower then waits longer.
+ * These heartbeats prevent an election while a command thread is busy (for example with a long command), but they must
+ * not hide a real failure:
+ * - The thread stops sending and acknowledging if its own command thread is stuck, which means that it has not ticked
+ *   for too long (`stall.ts`).
+ * - A follower also stops acknowledging if its Raft core, while running, has received nothing from the leader for
+ *   `maxStallMs` plus an election timeout, which means that the link for Raft messages is down. The follower waits
+ *   longer if the heartbeat has the busy flag, because the leader's command thread then cannot send Raft messages.
  *
  * Safety depends on the order of the steps in {@link HeartbeatSide.onHeartbeat}; see `cell.ts`.
  */

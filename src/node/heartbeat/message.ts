@@ -1,7 +1,13 @@
 /**
- * Encodes the heartbeats and acknowledgments that heartbeat threads exchange. Both have the fixed layout `[term
- * u53][send time in µs u53]`. The highest bit of the time is the sender's busy flag; members of an older version echo
- * it unchanged.
+ * Encodes the heartbeats and acknowledgments that heartbeat threads exchange. Both are two 8-byte integers of at most
+ * 53 bits: the leader's term, and the leader's send time in microseconds. An acknowledgment is an exact copy of the
+ * heartbeat, so it carries the leader's time and flag, not the follower's.
+ *
+ * Bit 52 of the time is the busy flag. It means that the leader's command thread is, or recently was, in a long
+ * event-loop iteration and cannot send Raft messages, so followers tolerate a longer gap in those messages.
+ *
+ * A follower of an older version does not know the flag and treats it as part of the time. That is compatible, because
+ * a follower only echoes the time, and the leader separates the flag from the time again.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Beat } from './heartbeat-side.ts';

@@ -1,7 +1,10 @@
 /**
- * Decides whether a command thread that has stopped ticking is busy or stuck. Time spent waiting for a CPU does not
- * count as a stall, because it reflects the load on the machine. The total time without a tick is also limited, because
- * a thread that gets almost no CPU cannot serve clients.
+ * Decides whether a command thread that has stopped ticking is merely busy, so that heartbeats continue, or stuck, so
+ * that they stop and the shard can replace this member as leader.
+ *
+ * The thread is stuck after `maxStallMs` without a tick. Time spent waiting for a CPU does not count, because it
+ * reflects the load on the machine. There is also a higher limit that includes those waits, because a thread that gets
+ * almost no CPU cannot serve clients.
  */
 import { TICK, type Words } from './cell.ts';
 

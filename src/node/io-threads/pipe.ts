@@ -2,10 +2,14 @@
  * Implements a one-way message pipe between two threads, using a ring buffer in shared memory and flags that request a
  * wake-up.
  *
- * A message is a 16-byte header (key, kind, payload length) and a payload padded to a multiple of 16 bytes. A partial
- * read therefore never splits a header, although a payload may arrive in several pieces.
+ * A message is a 16-byte header (a key that identifies the connection, the message kind and the payload length) and a
+ * payload padded to a multiple of 16 bytes. A partial read therefore never splits a header, although a payload may
+ * arrive in several pieces. A write does not block: the writer keeps the bytes that do not fit, and can choose to wait
+ * for space.
  *
- * The writer never blocks: it keeps the bytes that do not fit. HEAD and TAIL count bytes since the start, modulo 2^32.
+ * The threads share four control words. HEAD counts the bytes written and TAIL the bytes read, modulo 2^32. The reader
+ * sets ASLEEP when it waits for data, and the writer sets STUCK when it waits for space.
+ *
  * No wake-up is lost, because each side stores its own word before it loads the other side's. The reader sets ASLEEP
  * and then reads HEAD again; the writer advances HEAD and then reads ASLEEP. The same holds for STUCK and TAIL.
  */

@@ -1,11 +1,12 @@
 /**
- * Manages the pool of I/O threads, which handle client sockets so that the command thread only runs commands. This
- * helps if a member has spare CPUs: an unpipelined command then costs the command thread a third as much.
+ * Manages the pool of I/O threads, which take the work on client sockets off the command thread. This helps if a member
+ * has spare CPUs: an unpipelined command then costs the command thread a third as much.
  *
  * The listener accepts each socket and transfers it to the I/O thread with the fewest sockets, which reads, writes and,
- * with TLS, encrypts. The first few clients stay on the command thread, which replies slightly sooner, so a lightly
- * used member starts no I/O threads. Bytes pass through shared memory (`pipe.ts`), and replies are flushed once per
- * event-loop iteration. Ordering, limits and pending replies remain on the command thread.
+ * with TLS, encrypts. If the number of threads is chosen automatically, the first few clients stay on the command
+ * thread, which replies slightly sooner, so a lightly used member starts no I/O threads. Bytes pass through shared
+ * memory (`pipe.ts`), and replies are flushed once per event-loop iteration. The command thread still orders the
+ * replies, enforces the limits and holds the pending replies.
  *
  * If an I/O thread dies, its connections are closed and a new thread replaces it. If a socket cannot be transferred to
  * a thread (on older Node versions), the command thread serves it.

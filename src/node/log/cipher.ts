@@ -1,10 +1,11 @@
 /**
- * Implements encryption at rest: AES-256-GCM with a separate key for each file (FORMAT.md §10).
+ * Implements encryption at rest for log segments and snapshots: AES-256-GCM with a separate key for each file
+ * (./FORMAT.md §10).
  *
- * A file's key is derived with HKDF-SHA-256 from a key in the key file and a 32-byte random salt in the file's header.
- * The nonce is the file offset at which the bytes are written. No offset of a file is written twice: after a crash the
- * log continues in a new file, and a recycled segment first gets a new salt. A nonce is therefore never reused with the
- * same key, even if data is lost or restored.
+ * A file's key is derived with HKDF-SHA-256 from a key in the member's key file (`key-file.ts`) and a 32-byte random
+ * salt in the file's header. The nonce is the file offset at which the bytes are written. No offset is written twice
+ * under one salt: after a crash the log continues in a new file, and a recycled segment file first gets a new salt. A
+ * nonce is therefore never reused with the same key, even if data is lost or restored.
  */
 import {
   createCipheriv,

@@ -1,6 +1,6 @@
 /**
- * Defines the storage errors. Each has a stable `code` and a message that states the fault, its location and the fix.
- * System errors such as EIO and ENOSPC are passed through unchanged.
+ * Defines the storage errors. Each has a stable `code` and a message that states the fault and, if applicable, its
+ * location and the fix. System errors such as EIO and ENOSPC are passed through unchanged.
  */
 
 const REPLACE_MEMBER =

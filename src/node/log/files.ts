@@ -2,9 +2,9 @@
  * The file system interface of the log. `nodeFiles` is the production implementation. Tests use a simulated disk that
  * loses unsynced data, fills up and fails on demand.
  *
- * Blocking calls are used for opening and reading. Once a log is open, no write blocks. All errors are system errors
- * with their `code`. A created, renamed or removed directory entry is durable only after `syncDirectory` on its
- * directory.
+ * The log uses blocking calls while it opens and when it reads entries. Once it is open, it writes asynchronously.
+ * Failed file operations report the system error with its `code`. A created, renamed or removed directory entry is
+ * durable only after `syncDirectory` on its directory.
  */
 import fs from 'node:fs';
 import path from 'node:path';

@@ -1,9 +1,10 @@
 /**
- * Encodes and decodes log segment files as defined in FORMAT.md: segment header, batches and records. These functions
- * work on byte arrays and do no I/O. Integers are little-endian.
+ * Encodes and decodes log segment files as defined in ./FORMAT.md. A segment is a header followed by batches. Here a
+ * batch is one disk write, and it contains records: log entries, truncations, and restarts of the log after a snapshot.
+ * These functions work on byte arrays and do no I/O. Integers are little-endian.
  *
- * Every checksum in a segment is seeded with that segment's random salt. Bytes from another segment, or from a client
- * value that looks like a record, are therefore never accepted as part of this segment.
+ * The checksums of batches and records are seeded with a random salt from the segment's header. Bytes from another
+ * segment, or from a client value that looks like a record, are therefore not accepted as part of this segment.
  */
 
 import { invariant } from '#base/invariant.ts';

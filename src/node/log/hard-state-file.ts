@@ -1,10 +1,13 @@
 /**
- * Stores the Raft term and vote on disk. The file has two slots, which are written and synced one after the other, A
- * first. A state is durable once it is in both. A torn or corrupt slot therefore never loses a durable state: if A is
- * invalid, B has it (the write of A may not have finished), and if B is invalid, A has it.
+ * Stores the Raft term and vote on disk. The file has two copies, called slots A and B, which are written and synced
+ * one after the other, A first. A state is durable once it is in both. One torn or corrupt slot therefore never loses a
+ * durable state: if A is invalid, B has it (the write of A may not have finished), and if B is invalid, A has it.
  *
- * Slot layout (4096 bytes): "HFSTATE" NUL, version u32, CRC-32 of [16, 512) u32, sequence u53, term u53, commit u53,
- * vote length u32, the vote in UTF-8, zeros, and at offset 504 the sync mark u53. See FORMAT.md §5.
+ * Slot layout (4096 bytes; ./FORMAT.md §5): "HFSTATE" NUL, version u32, CRC-32 of [16, 512) u32, sequence u53, term
+ * u53, commit u53, vote length u32, the vote in UTF-8, zeros, and at offset 504 the sync mark u53.
+ *
+ * The sequence increases with each state, so it identifies the newer slot. The sync mark is the number of the last log
+ * write that was durable when the slot was written; recovery reports corruption if the log ends before that write.
  */
 import path from 'node:path';
 import { text, utf8 } from '#base/bytes.ts';

@@ -3,10 +3,10 @@
  * shard, and hints for the addresses of other members. Each is a small checksummed JSON file in the data directory,
  * replaced atomically (write a temporary file, sync, rename, sync the directory).
  *
- * - A memberId is created only on an empty disk, or when all data of the previous memberId is archived. It is never
- *   reused.
- * - A bootstrap record is written once and never changes. Writing an identical record again succeeds.
- * - A disk permanently records that it has belonged to a shard.
+ * - A memberId is created only on an empty disk, or when the previous memberId is retired and its data is archived
+ *   (moved to the folder `removed-<memberId>`). It is never reused.
+ * - A bootstrap record is written once per memberId and never changes. Writing an identical record again succeeds.
+ * - A disk permanently records that it has belonged to a shard, even after its data is archived.
  * - Archiving has two steps. First identity.json gets the new memberId and an in-progress flag; from then on the old
  *   memberId can never vote again. Then the data is moved; if that is interrupted, the next start finishes it.
  * - Hints may be lost. Damaged hints are dropped, and the error is kept for logging.

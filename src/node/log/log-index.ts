@@ -1,6 +1,7 @@
 /**
- * The in-memory index of the log on disk: first and last index, terms and entry positions. It is updated from the
- * records of each batch once the batch is durable, both during recovery and while appending.
+ * The in-memory index of the log on disk: first and last index, terms, and the positions of entries in the segment
+ * files. It is updated from the content of each disk write (a batch in ./FORMAT.md) once that write is durable, both
+ * during recovery and while appending.
  */
 import type { RecordVisitor } from './format.ts';
 import { PositionIndex } from './position-index.ts';

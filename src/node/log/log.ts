@@ -1,13 +1,14 @@
 /**
- * The member's transaction log on disk. It appends entries with group commit, reads them back and reports which
- * requests are durable.
+ * The member's transaction log on disk. It takes Raft's write requests, appends their entries with group commit,
+ * reports which requests are durable, and reads entries back.
  *
- * At most one write is in flight. Requests that arrive meanwhile are queued and form the next batch, which is a single
- * write call (with O_DSYNC, that call is also the sync). A batch in the file therefore proves that every byte before it
- * was durable. Recovery relies on this.
+ * At most one write is in flight. Requests that arrive meanwhile are queued and form the next batch, which here means a
+ * single write call (with O_DSYNC, that call is also the sync). A batch in the file therefore proves that every byte
+ * before it was durable. Recovery relies on this to distinguish a torn write from corruption.
  *
- * The term and vote are written to both slots before the batch that contains their request's entries. A commit hint is
- * written only as part of a batch, and only if all entries of its request are in that batch or an earlier one.
+ * A request's term and vote are durable in their own file (`hard-state-file.ts`) before its entries are written. Its
+ * commit index is only a hint for the next start and causes no write of its own. The hint is stored with a batch, and
+ * only if all entries of the request are in that batch or an earlier one.
  */
 import { performance } from 'node:perf_hooks';
 import { invariant } from '#base/invariant.ts';

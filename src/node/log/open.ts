@@ -1,4 +1,6 @@
-/** Opens a log: locks the directory, runs recovery, creates a fresh tail segment and returns a {@link Log}. */
+/**
+ * Opens a log: locks the directory, runs recovery, creates a new segment file for appends and returns a {@link Log}.
+ */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { invariant } from '#base/invariant.ts';

@@ -1,7 +1,8 @@
 /**
- * A sparse index from log index to position in the segment files. It stores a point for the first entry of each
- * segment, for the first entry after a truncation, and otherwise once per SPACING_BYTES of log. Between two points,
- * entries are consecutive in the file. Memory use is 40 bytes per 16 KiB of log.
+ * A sparse index from log index to position in the segment files. It stores the position of the first entry of each
+ * segment, of the first entry after a truncation, and otherwise of one entry per 16 KiB of log. Between two stored
+ * positions, entries are consecutive in the file, so a reader scans forward from the nearest one. Memory use is 40
+ * bytes per 16 KiB of log.
  */
 import { invariant } from '#base/invariant.ts';
 

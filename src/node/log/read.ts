@@ -1,4 +1,7 @@
-/** Reads entries from the segment files: seeks to the nearest index point, scans forward and verifies each entry. */
+/**
+ * Reads entries from the segment files: seeks to the nearest position in the sparse index (`position-index.ts`), scans
+ * forward and verifies each entry.
+ */
 import type { Entry } from '#node/raft/entry.ts';
 import { LogCorruptionError } from './errors.ts';
 import type { Files } from './files.ts';

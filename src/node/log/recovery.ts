@@ -1,13 +1,15 @@
 /**
- * Recovers the log from the segment files in a directory, as specified in FORMAT.md §6.
+ * Recovers the log from the segment files in a directory, as specified in ./FORMAT.md §6. A segment consists of
+ * batches; here a batch is one disk write.
  *
- * - Every record of every segment is verified.
- * - The tail is the last segment with a valid batch. All earlier segments are sealed: a batch in a later segment was
- *   written only after they were durable.
- * - The first incomplete batch in the tail is a torn write and ends the log. However, if the sync mark of any later
- *   valid batch shows that it was durable, it is corruption.
- * - Data read from the tail may exist only in the page cache. It is copied to a new file, which is synced and renamed
- *   over the tail (rule W7). Nothing is appended to the old file.
+ * - Every record (entry, truncation or restart) of every segment is verified.
+ * - The tail is the last segment with a valid batch. All earlier segments were durable before the tail was written to,
+ *   so an incomplete batch in one of them is corruption.
+ * - The first incomplete batch in the tail is normally a torn write and ends the log. However, each batch header has a
+ *   sync mark: the number of the last batch that was durable before it was written. If a later valid header shows that
+ *   the incomplete batch was durable, it is corruption.
+ * - Data read from the tail may exist only in the page cache, so it is copied to a new file, which is synced and
+ *   renamed over the tail (rule W7 in docs/internals/write-path.md). Nothing is appended to the old file.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';

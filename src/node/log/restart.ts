@@ -1,7 +1,8 @@
 /**
- * Decides on opening whether the member continues from its log or restarts the log after its newest snapshot.
+ * Decides on opening whether the member continues from its log or restarts the log, which means discarding all entries
+ * and continuing after the newest snapshot.
  *
- * A crash can occur after a fetched snapshot is published but before the log restarts. A local snapshot can also cover
+ * A crash can occur after a fetched snapshot is stored but before the log restarts. A local snapshot can also cover
  * entries that are durable on a majority but not in this member's log. In both cases the log lacks the snapshot's last
  * entry, which is committed, and any conflicting entries in the log will never be committed. The log therefore restarts
  * after the snapshot. Before any entry is discarded, the entire snapshot is read and verified. A damaged snapshot is

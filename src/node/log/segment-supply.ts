@@ -1,12 +1,14 @@
 /**
- * Preallocates and recycles log segment files. The next segment is created in the background, so that appends do not
- * wait for it and a full disk is detected while the current segment still has space. Segments dropped from the head of
- * the log are retired oldest first and reused.
+ * Preallocates and recycles log segment files. The next segment is created in the background, so that appends rarely
+ * wait for it and a full disk is detected while the current segment still has space. When compaction drops the oldest
+ * segments, a few of their files are kept for reuse and the others are deleted (rules F2, F4 and F17 in ./FORMAT.md).
  *
- * - A dropped segment is renamed or removed, and the directory is synced, before the next one is touched. A crash
- *   therefore never leaves a gap in the ordinals.
- * - Only then can the file be reused. It gets a new header with a new generation, which is synced before the file is
- *   renamed. Its old batches have a different generation and salt, so they are never valid (F4).
+ * - Dropped segments are renamed or deleted oldest first, and the directory is synced after each. A crash therefore
+ *   never leaves a gap in the numbers of the segment files.
+ * - Only after that sync can a file be reused. It gets a new header, which is synced before the file gets its new name.
+ * - The new header has a new checksum salt and a new segment generation: a counter that identifies one use of a file
+ *   and is unrelated to the shard's generation. The old data stays in the file but matches neither, so it is never read
+ *   as valid.
  */
 import { randomInt } from 'node:crypto';
 import type { DiskSpace } from './files.ts';

@@ -1,7 +1,8 @@
 /**
- * Makes the source and the target of a slot migration compute the digest of its keys concurrently and in steps, so that
- * the final comparison does not stall clients. This is only an optimization: the comparison computes whatever a round
- * has left undone.
+ * Makes the source and the target of a slot migration compute the digest of the migrating keys ahead of time,
+ * concurrently and in small steps. One such computation on both shards is a round. The shards compare their digests
+ * before the slots change owner, and without a round that comparison would stall clients. This is only an optimization:
+ * the comparison computes whatever a round has left undone.
  */
 import type { Digests, MigrationFrame } from './frames.ts';
 import type { Digesting, MigrationHost } from './host.ts';

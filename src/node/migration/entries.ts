@@ -2,8 +2,14 @@
  * Defines and encodes the log entries of a slot migration. A migration is identified by its source shard and a number
  * that increases with each migration from that shard.
  *
- * The source logs {@link Start}, then `release` or `abort` (the first one is final), then `forget`. The target logs
- * {@link Import}, the keys in pieces (a separate entry kind), `prepared`, and then `own` or `drop`.
+ * The source logs {@link Start} and then its decision: `release` gives up the slots and `abort` keeps them. If both are
+ * logged, the first is final. It logs `forget` once the target has acknowledged the decision.
+ *
+ * The target logs {@link Import}, the keys in pieces (a separate entry kind), and `prepared` once it has all keys. It
+ * ends with `own`, which takes over the slots, or `drop`, which discards the imported keys.
+ *
+ * Two more entries are not part of a single migration. {@link Retire} stops a shard without slots from accepting any
+ * again, and {@link Remainder} sets the slots after a recovery from quorum loss.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';

@@ -1,15 +1,16 @@
 /**
- * Defines and encodes the frames that the primaries of two shards exchange during a slot migration. Frames may be lost,
- * duplicated, delayed or reordered, so each is retransmitted until it is answered.
+ * Defines and encodes the messages (frames) that the primaries of two shards exchange during a slot migration. The
+ * source sends the keys to the target in numbered pieces. Frames may be lost, duplicated, delayed or reordered, so each
+ * request is retransmitted until it is answered.
  *
  * | From the source | Meaning |
  * |---|---|
- * | `offer` | Requests to start sending the keys of these slots |
+ * | `offer` | Asks the target to accept the keys of these slots |
  * | `piece` | A piece of the keys |
- * | `digest` | Requests a digest once this many pieces have arrived |
- * | `prepare` | All pieces were sent; compare key count and digest |
- * | `decision` | The slots were released, or the migration was aborted |
- * | `over` | Answers `ask` if the migration has been forgotten |
+ * | `digest` | Asks the target to compute its digest once this many pieces have arrived |
+ * | `prepare` | All pieces were sent; the target must compare key count and digest |
+ * | `decision` | The source has given up the slots, or has aborted the migration |
+ * | `over` | Answers `ask` if the migration has ended and the source no longer has a record of it |
  *
  * | From the target | Meaning |
  * |---|---|
@@ -17,9 +18,9 @@
  * | `digesting` | Answers `digest`: in progress, with this many pieces |
  * | `digested` | Answers `digest`: complete for this many pieces |
  * | `refused` | The migration cannot continue, with the reason |
- * | `prepared` | All keys have arrived and are committed |
- * | `ended` | The outcome is committed |
- * | `ask` | Requests the outcome of the migration |
+ * | `prepared` | Answers `prepare`: all keys have arrived, match and are committed |
+ * | `ended` | Answers `decision`: the target has committed the outcome |
+ * | `ask` | Requests the source's decision |
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';

@@ -1,11 +1,12 @@
 /**
- * Holds the replicated state of a shard's slot migrations. Only applied log entries change it, so it is the same on all
- * members. It updates the shard's slots and adds or removes their keys.
+ * Holds the replicated state of a shard's slot migrations. It changes only when log entries are applied or a snapshot
+ * is loaded, so it is the same on all members. It updates the shard's slots and adds or removes their keys.
  *
  * Invariants:
- * - A slot belongs to at most one migration that is undecided or whose outcome is unacknowledged.
- * - Imported keys are staged, and are not part of the keyspace, until the shard owns their slots.
- * - For an export, the first decision in the log is final.
+ * - A slot is in at most one unfinished migration. A migration is unfinished until the source has decided to give up or
+ *   keep the slots, and the target has acknowledged that.
+ * - Imported keys are staged (stored outside the keyspace, invisible to clients) until the shard owns their slots.
+ * - If the source's log has several decisions for one migration, the first is final.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';

@@ -1,9 +1,11 @@
 /**
- * Drives slot migrations on a shard's primary. A goal lists which slots go to which shard. They are exported in slices,
- * one at a time (slot-export.ts); slot-imports.ts handles incoming slots.
+ * Drives slot migrations on a shard's primary. The admin API sets a goal, which lists the slots that go to each other
+ * shard. They are exported in slices (small ranges of consecutive slots), one slice at a time (slot-export.ts);
+ * slot-imports.ts handles incoming slots.
  *
- * Only the log is durable (ledger.ts). The state here is lost on a failover, and the next primary continues from the
- * log: it aborts undecided exports and sends the outcomes to their targets.
+ * Only the state in the log is durable (ledger.ts). The state here, including the goal, is lost on a failover. The next
+ * primary continues from the log: it aborts the exports that are still undecided, and sends each export's outcome to
+ * its target.
  */
 import { generationOf } from '#base/generation.ts';
 import { encodeMigrationEntry, type Span } from './entries.ts';

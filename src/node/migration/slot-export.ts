@@ -1,15 +1,22 @@
 /**
  * Exports one range of slots to another shard; it runs on the source primary. The export ends with a decision in this
- * shard's log. It does not survive a failover: the next primary aborts it if it is undecided.
+ * shard's log, to give up the slots or to keep them. It does not survive a failover: the next primary aborts it if it
+ * is undecided. Its phases:
  *
- *     starting → offering → copying → settling → deciding → over
+ *     starting  log the start of the migration
+ *     offering  wait for the target to accept
+ *     copying   send the keys while clients write to them
+ *     settling  hold writes, send the rest, and send `prepare`, which makes the target verify its copy
+ *     deciding  log the decision
+ *     over      the decision is applied
  *
- * Keys are copied while clients write to them. Writes to a key that has been copied are forwarded after it, so the
- * target always holds a state that those keys had on the source at one point in time. At the end, writes to the slots
- * are held until the decision is applied. Reads are also held once `prepare` is sent, so that no client sees a key
- * expire here and then reappear on a target whose clock is behind.
+ * Writes to a key that has been copied are forwarded after it, so the target always holds a state that those keys had
+ * on the source at one point in time. At the end, writes to the slots are held until the decision is applied. Reads are
+ * also held once `prepare` is sent, so that no client sees a key expire here and then reappear on a target whose clock
+ * is behind.
  *
- * Both shards compute the digest before writes are held, and afterwards only for what has changed (digest-round.ts).
+ * To keep that pause short, both shards compute the digest of the keys before writes are held, and afterwards only for
+ * what has changed (digest-round.ts).
  *
  * No data is sent before the batch that produced it is committed.
  */

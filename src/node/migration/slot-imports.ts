@@ -1,6 +1,10 @@
 /**
- * Imports slots from other shards; it runs on the target primary. Everything that it has confirmed is in the log, so a
- * new primary can continue the import. Only the source decides the outcome, and the target keeps asking until it has.
+ * Imports slots from other shards; it runs on the target primary. All data that the target has acknowledged is in its
+ * log, so a new primary can continue the import.
+ *
+ * Once the target has reported that it has all keys, only the source decides whether the slots change owner, and the
+ * target keeps asking until it learns the decision. Before that report, the target may drop the import if the source
+ * stops responding.
  */
 import { stepDigest } from './digest-round.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';

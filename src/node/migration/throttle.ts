@@ -1,7 +1,7 @@
 /**
- * Limits the rate at which a slot migration copies keys. One load (a chunk of keys) is in flight at a time, and the
- * migration then pauses for as long as that load took. A client's write therefore never queues behind more than one
- * load, and slow or busy disks, links and CPUs slow the migration automatically.
+ * Limits the rate at which a slot migration copies keys. The source sends one chunk of keys (called a load here), waits
+ * until the target has committed it, and then pauses for as long as that took, up to 50 ms. A client's write therefore
+ * queues behind at most one chunk, and slow or busy disks, links and CPUs slow the migration automatically.
  */
 
 /** The minimum interval between the starts of two loads. */

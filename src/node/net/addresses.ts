@@ -1,9 +1,10 @@
 /**
- * Resolves the host names of peers without delaying elections. A name is resolved only when a link is dialed, and the
- * last working address is used if DNS is slow or unavailable.
+ * Resolves the host names of peers without delaying elections. A name is resolved only when a connection to the peer is
+ * opened, and the last working address is used if DNS is slow or unavailable.
  *
- * DNS is queried directly first (c-ares), because the system resolver occupies one of the few threads that also write
- * files. The system resolver handles names that DNS does not know (/etc/hosts, short names), one at a time.
+ * DNS is queried directly first (c-ares), because a call to the system resolver occupies one of the few threads in
+ * Node's pool, which also write the log. The system resolver handles names that DNS does not know (/etc/hosts, short
+ * names), one at a time.
  */
 import { Resolver, lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';

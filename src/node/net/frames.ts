@@ -1,7 +1,9 @@
 /**
- * Writes and parses the frames of a peer link: `[payload length u32 LE][type u8][payload]`.
+ * Writes and parses the frames of a peer link, the connection between two members: `[payload length u32 LE][type
+ * u8][payload]`.
  *
- * Types 1 to 239 belong to the shard (`#node/shard/ports.ts`); 0 and 240 to 255 belong to the link itself.
+ * Types 1 to 239 carry the shard's messages, such as Raft and gossip (`#node/shard/ports.ts`). Types 0 and 240 to 255
+ * are reserved for the link itself, such as its handshake and pings.
  */
 import { ByteWriter } from '#base/bytes.ts';
 

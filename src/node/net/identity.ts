@@ -1,6 +1,7 @@
 /**
- * Identifies a TLS peer by the URI in its certificate's subject alternative names (`holdfast://<clusterId>/member` or
- * `/operator`). A valid chain to the cluster's CA alone is not sufficient.
+ * Identifies a TLS peer by the URI in its certificate's subject alternative names; a member has
+ * `holdfast://<clusterId>/member`. A valid chain to the cluster's CA alone is not sufficient, because that CA also
+ * signs the certificates of the operator and of backup jobs.
  */
 import { X509Certificate } from 'node:crypto';
 

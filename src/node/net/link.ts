@@ -1,13 +1,15 @@
 /**
- * Implements one connection to another member: both sides send a hello, and then exchange frames.
+ * Implements a link, which is one connection to another member. Both sides send a hello (their identity and addresses),
+ * and then exchange messages (frames).
  *
  * The dialing side sends its hello first. The other side replies with its own only if it accepts the link, so a link is
  * either up on both sides or closed. Frames sent in one event-loop iteration share one write. Frames that do not fit in
- * the queue are dropped, which Raft tolerates. A silent link is closed, because TCP alone would need minutes to detect
- * a dead peer. All links read into one buffer and reuse their write buffers, so replicating a batch creates no garbage
- * here.
+ * the send queue are dropped, which Raft tolerates. A link that receives nothing for too long is closed, because TCP
+ * alone would need minutes to detect a dead peer. All links read into one buffer and reuse their write buffers, so
+ * replicating a batch creates no garbage here.
  *
- * Invariants: the owner's `up` is called at most once and before any `frame`; `closed` is called exactly once and last.
+ * Invariants for the owner's callbacks: `up` is called at most once and before any `frame`; `closed` is called exactly
+ * once and last.
  */
 import type { Socket } from 'node:net';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';

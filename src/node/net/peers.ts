@@ -1,12 +1,13 @@
 /**
- * Maintains one link to every other member.
+ * Maintains one connection (link) to every other member.
  *
  * Both sides dial while no link is up. If two links to the same member exist, both sides apply the same rule. The newer
  * link wins if the same side dialed both, or if the older one has been up for a while (its peer may have died
  * silently). If both sides dialed simultaneously, the link dialed by the smaller memberId wins. Links therefore do not
- * flap, and a dead link does not block a new one. Frames sent while duplicates are resolved may be lost.
+ * flap, and a dead link does not block a new one. Messages sent while duplicates are resolved may be lost.
  *
- * A member's certificate and hello establish its identity; the addresses in `setMembers` are only hints.
+ * A member is identified by its hello (the first message on a link) and, with TLS, its certificate. The addresses in
+ * `setMembers` are only hints for where to dial.
  */
 import { connect, type Socket } from 'node:net';
 import {

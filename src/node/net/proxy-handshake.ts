@@ -1,7 +1,7 @@
 /**
- * Encodes the first frame of a proxied client connection, which identifies the client and the member that should serve
- * it. It is JSON, like the hello. The receiver trusts it, because the sender's certificate proves that it is a member
- * of the cluster.
+ * Encodes the first frame of a client connection that one member proxies to another. It identifies the client and the
+ * member that should serve it. It is JSON, like the handshake between members (`hello.ts`). The receiver trusts it,
+ * because it arrives on the peer port, where the sender's TLS certificate proves that it is a member of the cluster.
  */
 import { text, utf8 } from '#base/bytes.ts';
 

@@ -1,13 +1,14 @@
 /**
- * Provides a fast path for socket reads and writes that bypasses Node's streams, which cost a tenth of an unpipelined
- * command. Writes go to the kernel through the socket's private handle, and reads are delivered before the stream sees
- * them. The stream still handles errors, end of input, pausing and closing.
+ * Provides a fast path for socket reads and writes that bypasses Node's streams, which account for a tenth of the cost
+ * of an unpipelined command. Writes go to the kernel through the socket's private handle, and reads are delivered
+ * before the stream sees them. The stream still handles errors, end of input and closing.
  *
  * Node has no public API for this. The private API is looked up once, here. If it is missing, {@link RawStream.of}
  * returns null and callers use the stream.
  *
- * Invariants: bytes that the kernel has not accepted yet are either copies or handed over by the caller; after a write,
- * `onDrained` is called once the last of them is accepted, unless the socket is closed.
+ * Invariants: bytes that the kernel has not accepted yet do not change, because `write` copies them and the callers of
+ * `give` and `writeOwned` leave them alone. If `write` or `writeOwned` leaves bytes waiting, `onDrained` is called once
+ * the kernel has accepted the last of them, unless the socket is closed.
  */
 import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';

@@ -1,7 +1,8 @@
 /**
  * Encodes and decodes Raft messages. All messages have the same layout: type, term, from, to, then the fields of the
- * type in the order of message.ts. Integers are encoded by ByteWriter. The peer link handles framing, checksums and
- * authentication. A decoded message is well-formed: its entries follow prevIndex and their terms do not decrease.
+ * type in the order of message.ts. Integers are encoded by ByteWriter. The connection between members handles framing
+ * and, with TLS, integrity and authentication. A decoded message is well-formed: its entries follow prevIndex and their
+ * terms do not decrease.
  */
 import { ByteReader, type ByteWriter, latin1 } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';

@@ -1,11 +1,13 @@
 /**
  * Tracks the changes that Raft must persist, the writes in flight, and the messages that must wait for them.
  *
- * SPEC R7: a message that grants a vote or acknowledges entries is sent only after all changes made before it are
- * durable. The disk completes writes in order, so each message needs only the seq of the last write that it depends on.
+ * A message that requests or grants a vote, or acknowledges entries, is sent only after all changes made before it are
+ * durable (rule R7 in ./SPEC.md). Each write has a sequence number (`seq`), and the disk completes writes in that
+ * order, so a message needs to wait only for the last write that it depends on.
  *
- * Invariants: seqs are assigned and reported in order. durableIndex is the highest index up to which the member's
- * current log is on disk, regardless of writes in flight. It is 0 while a restart of the log is not yet durable.
+ * Invariants: sequence numbers are assigned and reported as durable in order. `durableIndex` is the highest index up to
+ * which the member's current log is on disk; writes in flight do not count. It is 0 while a snapshot has replaced the
+ * log (a restart) and that change is not yet durable.
  */
 import { invariant } from '#base/invariant.ts';
 import { type Entry, entryBytes } from './entry.ts';

@@ -1,11 +1,12 @@
 /**
- * Implements leader election (dissertation §3.4, §3.6.1). A pre-vote phase (§9.6) ensures that a member that cannot win
- * does not raise any member's term.
+ * Implements leader election (Raft dissertation §3.4, §3.6.1). A pre-vote phase (§9.6) ensures that a member that
+ * cannot win does not raise any member's term.
  *
- * A member that recently acknowledged a leader, or has just started, ignores pre-vote and vote requests. Leases depend
- * on this promise (SPEC R6), and it also keeps removed members from disrupting the group (§4.2.3). The promise also
- * blocks the member's vote for itself, because its heartbeat thread may have made a promise that the core has not seen
- * yet. Only the vote request of a leadership transfer bypasses it, because the leader has given up its lease.
+ * A member promises not to vote for one election timeout after it acknowledges a leader or starts, and it ignores
+ * pre-vote and vote requests during that time. Leases depend on this promise (rule R6 in ./SPEC.md), and it also keeps
+ * removed members from disrupting the group (§4.2.3). The promise is checked before the member votes for itself too,
+ * because its heartbeat thread may have acknowledged a leader without the Raft core knowing yet. Only the election of a
+ * leadership transfer bypasses the promise, because the leader has given up its lease.
  */
 import type { Core } from './core.ts';
 import { becomeLeader } from './leader/leader.ts';

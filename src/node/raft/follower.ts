@@ -1,6 +1,7 @@
 /**
- * Implements the follower role, which replicates the leader's log (dissertation §3.5). Each reply to the leader is also
- * a promise not to vote for the minimum election timeout (SPEC R6).
+ * Implements the follower role, which replicates the leader's log (Raft dissertation §3.5). Each reply to the current
+ * leader is also a promise not to vote for the minimum election timeout, on which the leader's lease depends (rule R6
+ * in ./SPEC.md).
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from './core.ts';

@@ -1,6 +1,7 @@
 /**
- * Defines the Raft hard state, which a member must keep across a crash in addition to its log. No message that depends
- * on it is sent until it is durable (SPEC R7).
+ * Defines the Raft hard state (term, vote and a hint of the commit index), which a member keeps across a crash in
+ * addition to its log. A message that depends on the term or vote is not sent until they are durable (rule R7 in
+ * ./SPEC.md).
  */
 
 export type { Membership } from './membership.ts';

@@ -1,10 +1,11 @@
 /**
- * Installs a snapshot on a follower that needs entries that the leader has compacted (dissertation §5.3). The leader
- * offers a snapshot, the caller of Raft fetches the file, and the log restarts after it.
+ * Installs a snapshot on a follower that needs entries that the leader has compacted (Raft dissertation §5.3). The
+ * leader sends only the snapshot's metadata (an offer), and the code outside the Raft core fetches the file. The
+ * follower then discards its log, unless it has the snapshot's last entry by then, and continues after the snapshot.
  *
  * Invariants: an offered snapshot covers only committed entries. A snapshot is fetched only after the term of the offer
  * is durable. This ensures that the member never again follows a leader of an earlier term, which may lack the entries
- * that the snapshot covers (SPEC R13).
+ * that the snapshot covers (rule R13 in ./SPEC.md).
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from './core.ts';

@@ -1,7 +1,7 @@
 /**
  * Implements forced recovery from quorum loss: one surviving member of a group that has permanently lost its majority
- * continues alone in a new generation (SPEC R14). No member can determine whether that is safe, so only an
- * administrator can request it.
+ * continues alone in a new generation (rule R14 in ./SPEC.md). Committed entries that this member lacks are lost. No
+ * member can determine whether the others are really gone, so only an administrator can request it.
  */
 import { firstTermOf, generationOf } from '#base/generation.ts';
 import { invariant } from '#base/invariant.ts';

@@ -3,8 +3,9 @@
  * share one buffer. A separate buffer for each would create short-lived off-heap garbage, which makes the garbage
  * collector run far more often than the heap requires.
  *
- * Payloads are stored consecutively in spans, and each span starts in the lowest gap. While few payloads are live, only
- * the front of the buffer is touched: the rest uses no physical memory, and the front stays in the CPU cache.
+ * Payloads are stored in spans, which are short runs of consecutive payloads. Each new span starts in the first free
+ * gap of the buffer that is large enough. While few payloads are live, only the front of the buffer is therefore
+ * touched: the rest uses no physical memory, and the front stays in the CPU cache.
  *
  * Invariants: live payloads do not overlap and are freed in the order in which they were added. A payload that does not
  * fit gets its own buffer, so `put` never fails.

@@ -1,12 +1,14 @@
 /**
  * The Raft core's in-memory view of the log: the terms of all entries, a cache of the newest entries, the commit index,
- * and the last index delivered to the state machine. durability.ts tracks which entries are on disk.
+ * and the last index delivered to the state machine (`handedOut`). durability.ts tracks which entries are on disk.
  *
- * The log starts at or before the entry after the snapshot. For the compacted part, only the last term is known.
+ * The log may overlap the newest snapshot, but there is never a gap between them. For the compacted part, only the last
+ * term is known.
  *
  * Invariants: firstIndex - 1 <= handedOut <= commitIndex <= lastIndex; an index at or below commitIndex is never
- * truncated; the cache is the suffix [cacheFrom, lastIndex]; entries before it are durable on disk. Cached payloads are
- * the log's own copies and their memory is reused, so a payload must not be accessed after it is trimmed.
+ * truncated; the cache holds the entries [cacheFrom, lastIndex]; entries before the cache are durable on disk. Cached
+ * payloads are the log's own copies and their memory is reused, so a payload must not be accessed after its entry
+ * leaves the cache.
  */
 import { invariant } from '#base/invariant.ts';
 import { type Entry, entryBytes } from './entry.ts';

@@ -1,11 +1,11 @@
 /**
  * The public API of the Raft consensus core. Each member of a shard has one instance, which agrees with its peers on a
- * log of opaque entries. SPEC.md lists the numbered rules; "§" refers to Ongaro's dissertation.
+ * log of opaque entries. Rule numbers such as R13 refer to ./SPEC.md, and "§" refers to Ongaro's Raft dissertation.
  *
  * The core does no I/O. Its inputs are messages, time, proposals and write completions, and `takeReady` returns the
  * data to write, send and apply. It is deterministic. Calls must not be nested.
  *
- * Times are this member's monotonic milliseconds. The caller passes the current time with each call.
+ * Times are this member's monotonic milliseconds. The core reads no clock; the caller passes in the current time.
  */
 import { invariant, unreachable } from '#base/invariant.ts';
 import { Core, type Role } from './core.ts';

@@ -1,6 +1,7 @@
 /**
- * Defines Ready, the Raft core's only output: data to persist, messages to send, entries to apply and a snapshot to
- * fetch. The caller may process these parts in any order and at any pace.
+ * Defines Ready, through which the Raft core passes work to its caller: data to persist, messages to send, entries to
+ * apply and a snapshot to fetch. The caller may process these four parts in any order, because the core holds back a
+ * message until the writes that it depends on are durable.
  */
 import type { Entry } from './entry.ts';
 import type { HardState } from './hard-state.ts';

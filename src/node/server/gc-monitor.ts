@@ -1,16 +1,19 @@
 /**
  * Collects garbage before the process reaches its memory limit.
  *
- * The budget bounds live memory. V8 does not know the limit of the whole process, and lets the heap and discarded
- * buffers grow by tens of MiB before it collects them. So the member requests a collection when its resident memory
- * is close to the limit and has grown since the last one.
+ * The member's memory budget limits live data, but not garbage. V8 does not know the limit of the whole process, and
+ * lets the heap and discarded buffers grow by tens of MiB before it collects them. While resident memory is close to
+ * the limit, the member therefore forces a collection in three cases:
+ * - Resident memory has grown since the last collection.
+ * - Many connections have closed. Their buffers become garbage without any growth, and V8 may never collect them on an
+ *   idle member.
+ * - Little memory is free. These collections repeat at growing intervals.
  *
- * Buffers also become garbage without any growth, when their connections close, and V8 may never collect them on a
- * quiet member. So while little memory is free, the member also collects at growing intervals. It also
- * collects when many connections have closed. In both cases it then returns the free pages of the C heap to the kernel.
- * Other collections keep those pages, because a busy member needs them again at once.
+ * In the last two cases, the member then returns the free pages of the C heap to the kernel. Otherwise it keeps those
+ * pages, because a member under load needs them again at once.
  *
- * The young generation is never collected away: under load it grows to 64 MiB. On a small member it is stopped earlier.
+ * A collection does not shrink V8's young generation (the heap space for new objects), which grows to 64 MiB under
+ * load. On a member with less than 1 GiB, its growth is therefore stopped early.
  */
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';

@@ -1,12 +1,12 @@
 /**
- * Receives and stores a shard's initial snapshot, which is uploaded to each first voter before the shard is formed. The
- * file stays in its own folder until a bootstrap record names it; `storage.ts` then installs it as the start of the
- * log.
+ * Receives and stores a shard's initial snapshot, which is uploaded to each of the shard's first voters before the
+ * shard is formed. The file stays in its own folder until a bootstrap record names it; `storage.ts` then installs it as
+ * the start of the log.
  *
- *     pieces arrive in order → verified and written to a temporary file → synced and renamed → held
+ *     pieces arrive in order → verified and written to a temporary file → synced and renamed → held (ready for use)
  *
- * Invariants: a held snapshot is fully verified, durable, and addressed to this member; a new upload deletes the
- * previous one. Nothing outside this folder changes before the shard is formed.
+ * Invariants: a held snapshot is fully verified, is durable, and lists this member as a voter; a new upload deletes the
+ * previous one. An upload changes nothing outside this folder.
  */
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import { invariant } from '#base/invariant.ts';

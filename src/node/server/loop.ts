@@ -1,6 +1,7 @@
 /**
- * Schedules a member's work on the Node event loop: `tick` on a timer, `turn` after client input, and `react` after
- * peer input or disk completions.
+ * Schedules three methods of a member on the Node event loop. `tick` does the periodic work and runs on a timer. `turn`
+ * runs once all client input of an event-loop iteration has been read, so that those commands share a batch. `react`
+ * runs right after peer input or a disk completion, before more input is read.
  */
 import type { Clock } from '#base/clock.ts';
 import type { Member } from '#node/shard/member.ts';

@@ -5,8 +5,9 @@
  * connections have closed, about 100 MiB of it are free but resident. Only `malloc_trim` releases such pages.
  *
  * Node has no binding for `malloc_trim`, and Holdfast has no native module. SQLite's extension loader, which is part of
- * Node, calls a named function of a shared library, so it serves as the binding. The function receives a pointer as its
- * only parameter, `pad`. That large value merely leaves the end of the heap to MALLOC_TRIM_THRESHOLD_.
+ * Node, calls a named function of a shared library, so it serves as the binding. The loader passes a pointer, which
+ * `malloc_trim` reads as `pad`, the number of bytes to keep free at the end of the heap. That huge value is harmless:
+ * free pages inside the heap are still released, and glibc shrinks the end by itself (MALLOC_TRIM_THRESHOLD_).
  */
 
 /** The part of `DatabaseSync` that is used. Node's type declarations omit the entry point. */

@@ -1,9 +1,11 @@
 /**
- * Detects jumps between the wall clock and the monotonic clock (W5). A jump means that the time was set, or that the
- * machine was suspended and the lease may have expired while the monotonic clock was stopped.
+ * Detects jumps between the wall clock and the monotonic clock. A jump means that the time was set, or that the machine
+ * was suspended and the lease may have expired while the monotonic clock was stopped. After a jump, the primary must
+ * renew its lease before it replies (rule W5 in docs/internals/write-path.md).
  *
- * Small steps must not add up unnoticed within a lease. The reference offset therefore follows the observed offset at a
- * limited rate, instead of being reset at each check.
+ * Each check compares the difference between the two clocks with a reference value. The reference follows the
+ * difference at a limited rate, instead of being reset at each check, so that many small jumps cannot add up unnoticed
+ * within a lease.
  */
 import type { Clock } from '#base/clock.ts';
 

@@ -1,11 +1,12 @@
 /**
- * Tracks the names and addresses of this shard's members and builds the shard's descriptor. The sources are the
- * bootstrap record, the operator's hints and the hellos on peer links; the newest information wins. Safety never
- * depends on an address.
+ * Tracks the names and addresses of this shard's members, and builds the descriptor that gossip distributes (the
+ * shard's slots, primary and members). The sources are the bootstrap record, the operator's address hints and the hello
+ * that a member sends when it connects; the newest information wins. Safety never depends on an address.
  *
- * The log records only memberIds, in Raft's config entries. Names and kinds are not logged, because correctness does
- * not depend on them. A leader picks a switchover target only among reachable members, and these have declared their
- * kind in their hello. Names are only for display.
+ * The log records only memberIds, in Raft's config entries. A member's name and kind (data member or log member) are
+ * not logged, because correctness does not depend on them. A leader picks a switchover target only among reachable
+ * members, and these have declared their kind in their hello. Names serve for display and to look up the host that is
+ * advertised to clients.
  */
 import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
 import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';

@@ -1,6 +1,6 @@
 /**
- * Defines the interface through which the parts of a member access it. Each part picks what it uses; `member.ts`
- * implements and documents it.
+ * Defines the interface through which the components of a member access it. Each component declares the properties and
+ * methods that it needs with TypeScript's `Pick`; `member.ts` implements and documents them.
  */
 import type { UserTable } from '#node/acl/users.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';

@@ -1,17 +1,18 @@
 /**
- * Implements a shard member without any I/O: Raft, the keyspace, sessions and the write path between them
- * (docs/internals/write-path.md, W1 to W10). The server feeds it input, ticks and disk completions. It calls
- * {@link Member.turn} after client input and {@link Member.react} after peer or disk input. All output goes through
- * ports.
+ * Implements a shard member without any I/O: Raft, the keyspace, sessions and the write path between them (rules W1 to
+ * W10 in docs/internals/write-path.md). The server feeds it input, ticks and disk completions. It calls
+ * {@link Member.turn} after client input and {@link Member.react} after peer or disk input. All output goes through the
+ * interfaces in `ports.ts`.
  *
- * One iteration: close the open batch if it is due → pass Raft's messages and entries to peers and disk → apply
- * committed entries → update the role → check the lease and release replies.
+ * One iteration: propose the open batch (the effects collected so far) if it is due → pass Raft's messages and entries
+ * to peers and disk → apply committed entries → update the role → check the lease and send replies.
  *
  * Invariants:
- * - A reply is sent only when every batch that it depends on is committed. A primary's reply also needs the lease,
- *   checked against clocks read after the last command ran (W1, W2, W5).
- * - After a step-down, nothing computed from the keyspace is sent (W6). role.ts handles the other effects of a role
- *   change.
+ * - A reply is sent only when every batch that it depends on is committed (W1, W2), unless `durability: async` allows
+ *   it earlier (`replication/loss-bound.ts`). A primary's reply also needs the lease, checked against clocks read after
+ *   the last command ran (W5).
+ * - After a step-down, nothing that the member computed from the keyspace as primary is sent (W6). role.ts handles the
+ *   other consequences of a role change.
  */
 import type { UserTable } from '#node/acl/users.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';

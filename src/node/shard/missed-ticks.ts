@@ -1,6 +1,7 @@
 /**
- * Lets background work that runs once per tick catch up when ticks are late. Deep pipelines make event-loop iterations
- * long, so with a fixed amount of work per tick, cleanup would fall behind as the load rises.
+ * Lets background work that runs once per tick catch up when ticks are late. Clients that pipeline many commands make
+ * event-loop iterations long, which delays ticks. With a fixed amount of work per tick, background work would then fall
+ * behind as the load rises.
  */
 
 /** The interval between two ticks of a busy member. */

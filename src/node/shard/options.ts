@@ -1,4 +1,4 @@
-/** Defines what a member receives at startup: its options, limits and ports. */
+/** Defines what a member receives at startup: its options, its limits and its I/O interfaces (`ports.ts`). */
 import type { Clock } from '#base/clock.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';

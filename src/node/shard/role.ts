@@ -1,11 +1,13 @@
 /**
- * Manages a member's serving state (replica, pending, primary). The member becomes the primary when it is the Raft
- * leader and has applied all entries. It steps down when it loses leadership, and starts a switchover on request or if
- * it is unfit to lead.
+ * Manages a member's serving state: replica, pending or primary. A data member that wins an election is pending, and
+ * its clients' commands wait, until an entry of its own term is committed and all committed entries are applied. It
+ * then becomes the primary, and steps down when it loses leadership. A leader starts a switchover on request, or if it
+ * is unfit to lead: it is a log member, or its disk is stalled or full.
  *
  * Invariants:
  * - The keyspace records effects only while this member is the serving primary of its term.
- * - After a step-down, the keyspace matches the log or is being rebuilt (W6).
+ * - After a step-down, changes that the log does not keep are undone, or the keyspace is rebuilt from the log (rule W6
+ *   in docs/internals/write-path.md).
  */
 import { invariant } from '#base/invariant.ts';
 import type { ServingView } from './clients/clients-state.ts';

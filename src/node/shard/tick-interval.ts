@@ -1,6 +1,6 @@
 /**
- * Computes the delay until a member's next tick. A busy member ticks every few milliseconds. An idle member wakes only
- * for its timers, so it uses almost no CPU.
+ * Computes the delay until a member's next tick. A member with recent input or unfinished work ticks every 10 ms. An
+ * idle member wakes only for its timers and a few times per election timeout, so it uses almost no CPU.
  */
 import type { ServingView } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';

@@ -1,12 +1,14 @@
 /**
- * Manages the member's snapshot directory (FORMAT.md §9). A file gets its final name only after its content is synced,
- * so every file listed after a crash is complete.
+ * Manages the member's snapshot directory (../FORMAT.md §9). A file gets its final name only after its content is
+ * synced, so every file listed after a crash is complete.
  *
  * Opening checks the header, name and length of each file. It does not check the content, which may be hundreds of
- * gigabytes and is read before use anyway. Each frame is verified whenever it is read, so damaged bytes are never
- * returned. `verify` checks an entire file without blocking, for a file that will be relied on later.
+ * gigabytes and is read before use anyway. The content is stored in frames (64 KiB blocks with their own checksums).
+ * Each frame is verified when it is read, so damaged bytes are never returned. `verify` checks an entire file without
+ * blocking, for a file that will be relied on later.
  *
- * The snapshot directory has no lock of its own. The identity lock on the data directory excludes other processes.
+ * The snapshot directory has no lock of its own. The lock on the member's data directory (`../identity.ts`) excludes
+ * other processes.
  */
 import path from 'node:path';
 import { type KeyRing, NO_KEYS } from '#node/log/cipher.ts';

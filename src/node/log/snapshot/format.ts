@@ -1,7 +1,8 @@
 /**
- * Encodes and decodes snapshot files as defined in FORMAT.md §9: a one-page header, then the content in fixed-size
- * frames, each with its own checksum. A read at any offset can therefore verify its data, and a frame at the wrong
- * offset is rejected. These functions work on byte arrays and do no I/O.
+ * Encodes and decodes snapshot files as defined in ../FORMAT.md §9: a 4096-byte header, then the content in frames of
+ * 64 KiB (the last may be shorter), each with its own checksum. A read at any offset can therefore verify its data, and
+ * a frame at the wrong offset is rejected. The content itself is opaque here. These functions work on byte arrays and
+ * do no I/O.
  */
 import { checksum } from '#node/log/checksum.ts';
 import type { FileCipher, KeyRing } from '#node/log/cipher.ts';

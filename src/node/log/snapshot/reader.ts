@@ -1,4 +1,7 @@
-/** Reads snapshot files. Every frame is verified before any of its bytes are returned. */
+/**
+ * Reads snapshot files. Their content is stored in frames (64 KiB blocks with their own checksums; ../FORMAT.md §9),
+ * and every frame is verified before any of its bytes are returned.
+ */
 import { invariant } from '#base/invariant.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { SnapshotDamagedError } from '#node/log/errors.ts';

@@ -1,7 +1,10 @@
 /**
- * Writes a new snapshot file. Incoming bytes are split into frames and written to a temporary file in the background,
- * one write at a time. The header, which contains the content length, is written last. The file is then synced and
- * renamed. Any failure removes the file and affects nothing else, so a full disk fails the snapshot but never the log.
+ * Writes a new snapshot file. Incoming bytes are split into frames (64 KiB blocks with their own checksums;
+ * ../FORMAT.md §9) and written to a temporary file in the background, one write at a time. The header, which contains
+ * the content length, is written last. The file is then synced and renamed.
+ *
+ * A failure discards only this file. Writing also fails if it reaches the disk space that is reserved for the log, so
+ * that the log can continue.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * The reference model for the crash test. It computes the log that results from a prefix of the requests, including the
- * restart that opening performs for a snapshot beyond the log. It is deliberately simple and slow.
+ * The reference model for the log's crash test. It computes the log that results if only the first N write requests
+ * reached the disk. Like the real log on opening, it discards all entries if a snapshot is ahead of them. It is
+ * deliberately simple and slow.
  */
 import assert from 'node:assert/strict';
 import type { Entry } from '#node/raft/entry.ts';

@@ -1,9 +1,9 @@
 /**
  * Implements the leader role. The leader replicates its log, commits entries that are durable on a majority, renews its
- * lease, and steps down if it cannot reach a majority (CheckQuorum, dissertation §6.2).
+ * lease, and steps down if it cannot reach a majority (CheckQuorum, Raft dissertation §6.2).
  *
- * Entries are sent with the next Ready, before they are on the leader's own disk. The leader's copy counts only once it
- * is durable (§10.2.1). Only entries of the leader's own term are committed by counting replicas (§3.6.2).
+ * Entries are sent to followers without waiting for the leader's own disk. The leader's copy counts toward the majority
+ * only once it is durable (§10.2.1). Only entries of the leader's own term are committed by counting copies (§3.6.2).
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from '#node/raft/core.ts';

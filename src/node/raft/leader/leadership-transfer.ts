@@ -1,11 +1,12 @@
 /**
- * Implements leadership transfer to a chosen voter (dissertation §3.10).
+ * Implements leadership transfer to a chosen voter (Raft dissertation §3.10).
  *
- *   1. After `startTransfer`, the leader accepts no proposals.
- *   2. When the target has the entire log on disk, the leader sends it TimeoutNow. From then on the leader has no lease
- *      in its term, because the target's vote requests bypass all promises not to vote.
- *   3. If the leader is still the leader an election timeout later, it starts an election in the next term itself. This
- *      invalidates a delayed TimeoutNow, because the target could then only campaign in a term that is taken.
+ * 1. After `startTransfer`, the leader accepts no proposals. If the target does not catch up within an election
+ *    timeout, the transfer is canceled and the leader continues.
+ * 2. When the target has the entire log on disk, the leader sends it TimeoutNow. From then on the leader has no lease
+ *    in its term, because members vote for the target at once instead of waiting for that lease to end.
+ * 3. If the leader is still the leader an election timeout after TimeoutNow, it starts an election in the next term
+ *    itself. This invalidates a delayed TimeoutNow, which belongs to the old term.
  */
 import type { Core } from '#node/raft/core.ts';
 import { campaign } from '#node/raft/election.ts';

@@ -1,10 +1,11 @@
 /**
- * The leader lease: the period in which a leader can serve reads without contacting followers (dissertation §6.4.1).
+ * The leader lease: the period in which a leader can serve reads without contacting followers (Raft dissertation
+ * §6.4.1).
  *
  * A member that acknowledges a heartbeat or append promises not to vote for the minimum election timeout, counted from
  * when it received the message. That is after the send time, so once a majority has acknowledged, no other leader can
- * be elected before `sendTime + electionTimeout`. The lease is shortened by the factor `leaseFraction`, because the
- * followers' clocks may run faster than the leader's (SPEC R6).
+ * be elected before `sendTime + electionTimeout`. The lease lasts only `leaseFraction` of that timeout, because the
+ * followers' clocks may run faster than the leader's (rule R6 in ../SPEC.md).
  */
 export class Lease {
   readonly #lengthMs: number;

@@ -1,6 +1,6 @@
 /**
- * Checks the Raft invariants of a simulated cluster from outside. It applies the rules in rules.ts, plus the rules that
- * need a member's Ready output and snapshot files.
+ * Checks the Raft invariants (the numbered rules in ../SPEC.md) of a simulated cluster from outside. It applies the
+ * checks in rules.ts, plus those that need a member's `Ready` output and snapshot files.
  */
 import { invariant } from '#base/invariant.ts';
 import { ENTRY_CONFIG, type Entry } from '#node/raft/entry.ts';

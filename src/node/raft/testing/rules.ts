@@ -1,6 +1,7 @@
 /**
- * Checks the rules of SPEC.md that any simulation can verify from outside, using true time and a view of every disk and
- * message. It keeps its own records and trusts no member. A violation ends the run.
+ * Checks the numbered Raft rules in ../SPEC.md that any simulation can verify from outside, using the simulation's own
+ * clock instead of the members' drifting ones, and a view of every disk and message. It keeps its own records and
+ * trusts no member. A violation ends the run.
  */
 import { equalBytes } from '#base/bytes.ts';
 import type { Entry } from '#node/raft/entry.ts';

@@ -1,10 +1,10 @@
 /**
  * Indexes blocked commands (`#node/commands/blocked-command.ts`) by deadline and, for WAIT and WAITAOF, by the number
- * of copies that they need. Replica progress therefore retries only commands that may be able to reply. The waker
- * indexes commands that are blocked on keys.
+ * of members that must have the client's last write. When a replica makes progress, only the commands that may now be
+ * able to reply are retried. Commands such as BLPOP are indexed by key elsewhere (`#node/session/blocking/waker.ts`).
  *
- * Commands that need the same number of copies share one queue, ordered by the batch of their write. A log has no gaps,
- * so if the first command cannot reply, no later one can.
+ * Commands that need the same number of members share one queue, ordered by the batch of the write that they wait for.
+ * A member that has a later write also has all earlier ones, so if the first command cannot reply, no later one can.
  */
 import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
 import { ERRORS } from '#node/resp/errors.ts';

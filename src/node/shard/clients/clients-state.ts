@@ -1,6 +1,6 @@
 /**
  * Defines the interface through which other parts of the shard use the member's client-serving side (`serving.ts`).
- * Each part picks the members that it needs.
+ * Each part declares the properties and methods that it needs with TypeScript's `Pick`.
  */
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';

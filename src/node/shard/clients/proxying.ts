@@ -1,9 +1,9 @@
 /**
  * Proxies clients to the primary in standalone mode. When a client of a replica sends a command that needs the primary,
- * the replica first sends its outstanding replies. It then forwards the remaining input and relays the connection from
- * then on.
+ * the replica first sends the client its outstanding replies. It then forwards that command and the remaining input to
+ * the primary, and relays the connection from then on.
  *
- * The primary treats a proxied client like any other, with two exceptions: it never proxies the client again, and it
+ * The primary treats a proxied client like any other, with two exceptions: it never proxies the client onward, and it
  * closes the connection when it steps down.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';

@@ -1,8 +1,10 @@
 /**
- * Relays Pub/Sub messages (PUBLISH, SPUBLISH) to and from other members that may have subscribers. Outgoing messages
- * wait for commits like local pushes and keep their order. A step-down discards the unsent ones.
+ * Relays Pub/Sub messages (PUBLISH, SPUBLISH) to and from other members that may have subscribers. As for local
+ * subscribers, an outgoing message is sent only when everything that its command, transaction or script read or changed
+ * is committed. Messages keep their order. A step-down discards the unsent ones.
  *
- * Delivery is best effort, as in Redis: a message that does not fit into a link's queue is dropped and counted.
+ * Delivery is best effort, as in Redis: a message is dropped and counted if too many messages are waiting for a commit,
+ * or if the send queue to a member is full.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';

@@ -1,11 +1,14 @@
 /**
  * Implements the client-serving side of a member. It creates sessions, decides whether a command may run on this member
- * (slots, role, switchover, limits), and releases replies.
+ * (slots, role, switchover, limits), and decides when replies are released, which means sent to the client.
  *
- * Sessions write replies into one shared buffer, `replies`, and are listed in `#turn`. At the end of the event-loop
- * iteration the clocks are read, and each session is released up to the newest committed batch. Sessions that must wait
- * longer join the pending sessions, which are released after later commits or when the lease is renewed. A reply
- * therefore needs no timer and no closure, and is copied only if it waits.
+ * During an event-loop iteration (a turn), sessions write replies into one shared buffer, `replies`, and are listed in
+ * `#turn`. At the end of the iteration, a primary checks its lease, and each listed session sends the replies that
+ * depend only on committed batches. Sessions with remaining replies join the pending sessions, which send them after
+ * later commits or when the lease is renewed. A reply therefore needs no timer and no closure, and is copied out of the
+ * shared buffer only if it waits.
+ *
+ * Rule numbers such as W7 refer to docs/internals/write-path.md.
  */
 import type { Clock } from '#base/clock.ts';
 import { AclLog } from '#node/acl/log.ts';

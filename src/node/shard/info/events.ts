@@ -1,6 +1,6 @@
 /**
- * Defines the events that a member reports to administrators. The server writes them to its log. They contain no user
- * data except the key name of a conflict.
+ * Defines the events that a member reports to administrators. The server writes them to the process log. They contain
+ * no keys or values, except that a conflict event names its key.
  */
 export interface MemberEvents {
   leaderChanged(term: number, leaderId: string, role: string): void;

@@ -1,13 +1,16 @@
 /**
- * Implements group commit: the open batch collects effects while earlier batches are being replicated.
+ * Implements group commit. The open batch collects effects while earlier batches are being replicated. It is then
+ * closed, which means proposed to Raft, and is in flight until it is committed.
  *
  * Batches are numbered from 1 for the life of the process. A reply waits for a batch number, not for a log index,
- * because a batch gets its indexes only when it closes, and a large unit takes several entries.
+ * because a batch gets its indexes only when it closes, and a large batch takes several entries.
  *
  * Invariants:
  * - The number increases by one with each closed batch. In-flight batches are ordered by number, index and term.
- * - A batch is committed only when its last entry is committed *in the term that proposed it*.
- * - Every effect executed on this member is in the open batch, in flight or committed.
+ * - A batch is committed only when its last entry is committed *in the term that proposed it*. An entry of another term
+ *   at that index means that another leader has replaced the batch.
+ * - Every effect that this member executed as primary is in the open batch, in flight or committed, unless it is
+ *   discarded after a step-down.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';

@@ -1,13 +1,14 @@
 /**
- * Applies committed log entries to this member's state: the keyspace (on data members), settings, membership and shard
- * time. It starts from a snapshot if there is one.
+ * Applies committed log entries to this member's state: the keyspace (on data members), settings, membership, slots and
+ * shard time. It starts from a snapshot if there is one.
  *
- * Invariants:
- * - Each entry is applied once, in order, and only when committed. `appliedIndex` never exceeds the commit index.
+ * Invariants (rules W4 and W6 in docs/internals/write-path.md):
+ * - Entries are applied in order and only when committed. Each is applied once, unless the keyspace is rebuilt.
+ *   `appliedIndex` never exceeds the commit index.
  * - Effects that this member executed as primary are not applied again. If another leader's entry replaced them, they
- *   are undone; if that is impossible, the keyspace is rebuilt from the log (W6).
- * - A unit in several parts is applied when its last part is committed, or never (W4).
- * - No entry is applied to a partially loaded snapshot: `appliedIndex` stays before the log until loading ends.
+ *   are undone; if that is impossible, the keyspace is rebuilt from the snapshot and the log (W6).
+ * - An execution unit that spans several entries is applied when its last entry is committed, or not at all (W4).
+ * - No entry is applied to a partially loaded snapshot: `appliedIndex` stays 0 until loading ends.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';

@@ -3,12 +3,14 @@
  * (`#base/generation.ts`), and members of earlier generations are fenced off.
  *
  * Invariants:
- * - A member starts a generation only on a request that names the last entry of its log, and never while a majority is
- *   reachable.
- * - Members of different generations do not process each other's Raft messages. A member of an earlier generation gives
- *   up its memberId as soon as it learns of a later one.
- * - The first entry of a generation sets the shard's slots from those that other shards do not own. No client is served
- *   before it is applied.
+ * - A member starts a generation only on an administrator's request, and never while a majority is reachable. The
+ *   request must name the last entry of the member's log, which proves that the log has not changed since it was
+ *   chosen.
+ * - Members of different generations do not process each other's Raft messages, except that a new member with an empty
+ *   log can join any generation. A member of an earlier generation gives up its memberId and archives its data as soon
+ *   as it learns of a later one.
+ * - The first entry of a generation sets the shard's slots to those that no other shard owns, because the surviving log
+ *   may have missed slot migrations. No client is served before that entry is applied.
  */
 import { firstTermOf, generationAfter, generationOf, LAST_GENERATION } from '#base/generation.ts';
 import { encodeMigrationEntry } from '#node/migration/entries.ts';

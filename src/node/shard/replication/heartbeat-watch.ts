@@ -1,10 +1,12 @@
 /**
- * Connects the Raft core to the heartbeat thread: it publishes the core's term and role, and feeds received heartbeats
- * and acknowledgments into the core. Without a heartbeat thread it does nothing.
+ * Connects the Raft core to the heartbeat thread. It writes the core's term and role to the memory that the threads
+ * share, and passes the heartbeats and acknowledgments that the thread has received to the core. Without a heartbeat
+ * thread it does nothing.
  *
  * Invariants:
- * - The term and role are published after every call into the core, before its messages are answered.
- * - Heartbeats are collected before any member is considered unreachable, and before the lease is considered expired.
+ * - The term and role are written after every call into the core, before the resulting messages are sent.
+ * - The thread's results are passed to the core before any member is considered unreachable, and before the lease is
+ *   considered expired. A command thread that was busy therefore does not mistake its own delay for a failure.
  */
 import type { Clock } from '#base/clock.ts';
 import type { Raft } from '#node/raft/raft.ts';

@@ -1,6 +1,7 @@
 /**
- * Measures commit latency, replication lag and throttling for metrics. It is updated per tick and event-loop iteration
- * instead of per command, and times only a sample of the batches.
+ * Measures, for metrics, commit latency, replication lag and the time for which client input is paused because too much
+ * data waits for its commit. To stay cheap, it is updated per tick and event-loop iteration instead of per command, and
+ * times only a sample of the batches.
  */
 import type { Clock } from '#base/clock.ts';
 import { Histogram } from '#base/histogram.ts';

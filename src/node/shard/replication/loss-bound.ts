@@ -1,13 +1,17 @@
 /**
- * Limits the acknowledged writes that can be lost with the primary under `durability: async`.
+ * Limits the acknowledged writes that can be lost with the primary under `durability: async`. The limit, called the
+ * bound, is a duration (`async-loss-bound-ms`).
  *
- * While the oldest uncommitted write is younger than half the bound, replies wait only for the lease. After that, new
- * writes wait for commits to catch up. At the bound, no write is acknowledged before its commit. Lost writes were
- * therefore acknowledged within the bound, and a client that outpaces the disks is slowed down. Writes are refused only
+ * The age of the oldest uncommitted write decides:
+ * - Below half the bound, writes run and their replies wait only for the lease.
+ * - From half the bound, new writes wait for commits to catch up, which slows a client that outpaces the disks.
+ * - From the full bound, no write is acknowledged before its commit.
+ *
+ * All writes that a failure loses were therefore acknowledged within one period of that length. Writes are refused only
  * if nothing has been committed for the whole bound, which means that a majority is down or its disks are stalled.
  *
- * A batch has a nearly fixed cost for the disk and this thread. No reply waits for it, so batches close one fiftieth of
- * the bound apart.
+ * Each batch has a nearly fixed cost for the disk and the command thread, and normally no reply waits for it. A small
+ * batch therefore collects effects for one fiftieth of the bound before it is proposed, if that is at least 10 ms.
  */
 import type { Batches } from './batches.ts';
 

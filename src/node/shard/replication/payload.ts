@@ -1,10 +1,11 @@
 /**
- * Defines the kinds and payload encodings of the shard's log entries. Raft treats the payloads as opaque; its own kinds
- * are below {@link KIND_EFFECTS}.
+ * Defines the kinds and payload encodings of the shard's log entries. Raft treats the payloads as opaque; the kinds
+ * that Raft itself uses have numbers below {@link KIND_EFFECTS}.
  *
- * An EFFECTS entry holds complete execution units (W4): `[shard time f64][flags u8][effects]`. A unit that is too large
- * for one entry spans several. The first has {@link FIRST_PART}, the last has {@link LAST_PART}, and none is applied
- * before the last is committed. An entry of complete units has both flags.
+ * An EFFECTS entry is `[shard time f64][flags u8][effects]`. It normally holds complete execution units, and then has
+ * both flags, {@link FIRST_PART} and {@link LAST_PART}. Effects that are too large for one entry span several: the
+ * first entry has only the first flag, and the last entry only the last. None of them is applied before the last is
+ * committed, so an execution unit stays atomic (rule W4 in docs/internals/write-path.md).
  *
  * A new entry kind gets a new format level (`#node/raft/entry.ts`) and is proposed only after every member has declared
  * that it reads that level ({@link FormatNegotiation}). New content in an existing kind must follow an entry that

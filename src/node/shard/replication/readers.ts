@@ -1,9 +1,10 @@
 /**
  * Notifies the leader while clients read from this replica. The leader then announces each commit to the replica
- * immediately, so a client that has the reply to a write finds the write here. Without readers, the commit index
- * arrives with the next entries at no extra cost.
+ * immediately, so a client that has the reply to a write usually finds the write here. Without such readers, the
+ * replica learns the commit index from the next entries or heartbeat, which needs no extra message.
  *
- * Invariant: while a client reads here, the current leader is notified more often than every {@link READERS_MS}.
+ * Invariant: while a client reads here, the notification is repeated before it expires on the leader
+ * ({@link READERS_MS}).
  */
 import type { Raft } from '#node/raft/raft.ts';
 import type { Session } from '#node/session/session.ts';

@@ -1,7 +1,8 @@
 /**
- * Implements a switchover, the planned change of primary under load (Raft dissertation §3.10). Commands are parked,
- * in-flight batches commit, and then Raft transfers leadership. If the target does not take over in time, this member
- * resumes serving.
+ * Implements a switchover, the planned change of primary while clients are active (Raft dissertation §3.10). New
+ * commands are parked (they wait without running), the batches already proposed commit, and then Raft transfers
+ * leadership. If the target does not take over in time, this member resumes serving. A leader that cannot serve at all
+ * transfers leadership without waiting for those commits.
  */
 import type { Raft } from '#node/raft/raft.ts';
 import type { Peers } from '#node/shard/ports.ts';

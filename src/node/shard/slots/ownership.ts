@@ -1,9 +1,9 @@
 /**
- * Records which slots this shard owns, and since which epoch. It is the single source for routing, gossip and CLUSTER
- * replies. If two shards claim a slot, the claim with the higher epoch wins.
+ * Records which slots this shard owns, and since which epoch. Routing, gossip and CLUSTER replies all take this shard's
+ * slots from here. If two shards claim a slot, the claim with the higher epoch wins.
  *
- * Ownership is log state and changes when an entry is applied. Before the first such entry, the shard owns the slots in
- * its bootstrap record.
+ * Ownership is replicated through the log and changes when an entry is applied. Before the first such entry, the shard
+ * owns the slots in its bootstrap record.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { SlotRange } from '#node/cluster/descriptor.ts';

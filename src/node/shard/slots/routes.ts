@@ -1,6 +1,7 @@
 /**
  * Builds Redis Cluster redirects for slots that this member does not serve: to another shard known from gossip, or to
- * this shard's primary. A redirect names the endpoint of the listener that accepted the client.
+ * this shard's primary. A member can advertise one address for each listener, so a redirect names the target's address
+ * for the same listener through which the client connected here.
  */
 import { endpointOf } from '#node/cluster/descriptor.ts';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';

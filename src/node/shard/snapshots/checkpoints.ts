@@ -1,10 +1,11 @@
 /**
  * Decides when the shard takes snapshots, and connects snapshots to the log and the keyspace. The primary logs a
  * checkpoint entry, which fixes the snapshot's index, and then a digest entry with the hash of its keyspace at that
- * index. All members therefore have snapshots at the same indexes and can detect divergence.
+ * index. All members therefore take snapshots at the same indexes, and each data member can detect that its data
+ * differs from the primary's.
  *
- * Invariant: when a snapshot scan begins, the keyspace is exactly as of the checkpoint entry. So are the settings and
- * the membership in the file's header.
+ * Invariant: when a member starts to scan its keyspace for a snapshot, the keyspace is exactly as of the checkpoint
+ * entry. So are the settings and the membership in the file's header.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';

@@ -1,12 +1,13 @@
 /**
- * Fetches a snapshot file from another member in chunks. A log member needs it to compact its log, and a member that is
- * behind the leader's log needs it for its keyspace. Chunks are verified as they arrive, and the file is published only
- * when it is complete, valid and durable.
+ * Fetches a snapshot file from another member in chunks. A log member needs the file to compact its log. A member also
+ * needs it if the leader has compacted entries that the member lacks, or if its keyspace differs from the primary's.
+ * Chunks are verified as they arrive, and the file gets its final name only when it is complete, valid and durable.
  *
  * One chunk is requested at a time, and requested again on a timeout. If the source lacks the file, stops responding or
- * sends corrupt data, the fetch restarts from offset 0 at the next member, because members store the same keys in
- * different orders. After all members have failed, the fetch is abandoned; the caller will learn of a newer snapshot. A
- * background fetch is paced, to leave capacity for other work.
+ * sends corrupt data, the fetch restarts at the next member. It restarts from offset 0, because members store the same
+ * keys in different orders. After all members have failed, the fetch is abandoned, and the caller starts another one
+ * later. Unless the member needs the file to catch up with the leader, it pauses between chunks to leave capacity for
+ * other work.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import {

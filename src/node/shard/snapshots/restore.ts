@@ -1,4 +1,6 @@
-/** Loads a snapshot file into the keyspace in slices, so that the member can keep replicating and voting meanwhile. */
+/**
+ * Loads a snapshot file into the keyspace in small steps, so that the member can keep replicating and voting meanwhile.
+ */
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';

@@ -1,17 +1,21 @@
 /**
  * Manages a member's snapshot files. It creates them from the keyspace at the shard's checkpoints or fetches them from
  * another member, and it deletes the older files and log entries that they replace
- * (docs/internals/snapshots-and-backups.md).
+ * (docs/internals/snapshots-and-backups.md). A file is published when it durably gets its final name.
  *
- *   data members: checkpoint entry → scan in slices → temporary file → digest committed and equal → published
- *   log members:  digest committed → fetched → verified → published
+ * - At a checkpoint entry, a data member scans its keyspace in small steps into a temporary file. It publishes the file
+ *   if its digest equals the one that the primary commits to the log.
+ * - A log member waits for that committed digest, and then fetches, verifies and publishes another member's file. So
+ *   does a data member whose keyspace differs from the primary's.
+ * - Any member fetches a file if the leader has compacted entries that it lacks.
  *
  * Invariants:
- * - A file is published only when the entry that it covers is committed and on this member's disk, and its content
- *   matches the leader's at that entry.
- * - The log is compacted only up to the older of this member's two durable files. A file that another member is reading
- *   is kept, together with the log after it.
- * - A scan is abandoned when its state becomes invalid: at a step-down, and when the keyspace is rebuilt.
+ * - A file covers only committed entries. A file that this member creates is published only when the checkpoint entry
+ *   is on its own disk. A fetched file is deleted if it is known to differ from the committed digest.
+ * - A member keeps two files and the log after the older one, or only one file if disk space is low. A file that
+ *   another member is reading is kept, together with the log after it.
+ * - A scan is abandoned when the keyspace may no longer match the log: at a step-down, and when the keyspace is
+ *   rebuilt.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
