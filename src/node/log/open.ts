@@ -26,9 +26,9 @@ const LOCK_FILE = 'log-lock';
 const MIN_SEGMENT_BYTES = 64 * 1024;
 
 /**
- * Opens or creates the log in `options.directory`. Blocks until all recovered data is durable (rule W7). Throws errors
- * with a `code`: LOG_LOCKED, LOG_CORRUPT, LOG_VERSION, LOG_WITHOUT_SNAPSHOT, KEY_MISSING, KEY_WRONG, or a system error
- * code.
+ * Opens or creates the log in `options.directory`. Blocks until all recovered data is durable (rule W7 in
+ * docs/internals/write-path.md). Throws errors with a `code`: LOG_LOCKED, LOG_CORRUPT, LOG_VERSION,
+ * LOG_WITHOUT_SNAPSHOT, KEY_MISSING, KEY_WRONG, or a system error code.
  */
 export function openLog(options: LogOptions): { log: Log; recovered: RecoveredLog } {
   const complete = withDefaults(options);

@@ -11,7 +11,10 @@ export interface LogOptions {
   readonly directory: string;
   /** Everything up to the request `seq` is durable. Called in order, never from inside `persist`. */
   readonly onPersisted: (seq: number) => void;
-  /** Called at most once, when a write or sync fails (rule W7). The log accepts no further requests. */
+  /**
+   * Called at most once, when a write or sync fails. The log accepts no further requests (rule W7 in
+   * docs/internals/write-path.md).
+   */
   readonly onFailed: (error: Error) => void;
   /**
    * Called with true when the disk has no space for the next segment. The log continues until the current segment is

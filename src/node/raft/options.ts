@@ -17,7 +17,7 @@ export interface LogReader {
 
 /**
  * The interface to the heartbeat thread, which acknowledges the current leader while the command thread is busy. Each
- * acknowledgment is a promise not to vote, like one from the core (SPEC R6).
+ * acknowledgment is a promise not to vote, like one from the core (rule R6 in ./SPEC.md).
  */
 export interface VotePort {
   /**

@@ -25,7 +25,10 @@ export interface MemberLimits {
   readonly maxEntryBytes: number;
   /** The open batch closes at this size even while another is being synced. */
   readonly maxBatchBytes: number;
-  /** Sockets are not read while closed but uncommitted batches exceed this many bytes (W9). */
+  /**
+   * Client sockets are not read while proposed but uncommitted batches exceed this many bytes (rule W9 in
+   * docs/internals/write-path.md).
+   */
   readonly maxInFlightBytes: number;
   /** Sockets are not read while the pending replies of all connections exceed this many bytes (W9). */
   readonly maxPendingBytes: number;

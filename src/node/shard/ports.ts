@@ -13,7 +13,7 @@ export interface Disk {
   /**
    * Writes hard state and entries to disk in call order, and returns immediately. `onPersisted(seq)` is called, in
    * order, when both are durable; payloads may change after that. After a failed write or sync, nothing more is
-   * reported and the member must stop (W7).
+   * reported and the member must stop (rule W7 in docs/internals/write-path.md).
    */
   persist(request: Persist): void;
   /** Entries [from, toExclusive) in order: at least one if `from` exists, then as many as fit `maxBytes`. */

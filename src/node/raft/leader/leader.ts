@@ -164,7 +164,7 @@ export function onHeartbeatReply(
 
 /**
  * Records that voter `id` acknowledged a thread heartbeat that this member sent in the current term. After TimeoutNow
- * has been sent, acknowledgments of this term are ignored (SPEC R6.3).
+ * has been sent, acknowledgments of this term are ignored (rule R6.3 in ../SPEC.md).
  */
 export function onThreadHeartbeatAck(
   core: Core,

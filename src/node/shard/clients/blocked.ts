@@ -94,7 +94,10 @@ export class BlockedSessions {
     }
   }
 
-  /** Ends all blocked commands after a step-down, because their conditions may never be met (W6). */
+  /**
+   * Ends all blocked commands after a step-down, because their conditions may never be met (rule W6 in
+   * docs/internals/write-path.md).
+   */
   unblock(): void {
     for (const session of this.#awaited.keys()) {
       this.#host.runner.waker.unblock(session, ERRORS.unblockedByRole);

@@ -129,7 +129,8 @@ export class Switchover {
   }
 
   /**
-   * W7: a primary whose disk is too full for writes switches over to a member with `neededBytes` free.
+   * A primary whose disk is too full for writes switches over to a member with `neededBytes` free (rule W7 in
+   * docs/internals/write-path.md).
    *
    * @param diskFull this member's disk is full, and a majority has free space.
    */
