@@ -41,8 +41,8 @@ interface WatchedKey {
 export interface ChangeListener {
   /** The key was created, changed or removed. Its stored name is given with one character for each byte. */
   changed(key: string): void;
-  /** Any key may have changed. */
-  allChanged(): void;
+  /** Any key may have changed. `isLogged` is false if the change records no effect, as when slots were exported. */
+  allChanged(isLogged: boolean): void;
 }
 
 /** A power of two, large enough that ten thousand keys leave most groups empty. */
@@ -179,8 +179,8 @@ export class Watches {
    * Notifies the change listeners that many keys were dropped or restored. Watched and awaited keys are reported
    * separately.
    */
-  manyChanged(): void {
-    for (const listener of this.#changeListeners) listener.allChanged();
+  manyChanged(isLogged = true): void {
+    for (const listener of this.#changeListeners) listener.allChanged(isLogged);
   }
 
   /** Marks the watched and awaited keys of these tables as changed, after the slots were imported or exported. */

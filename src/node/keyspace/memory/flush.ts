@@ -105,7 +105,7 @@ export function discardTables(
 /** Deletes the keys of slots that another shard now owns. See `KeyspaceCore.dropSlots`. */
 export function dropExportedSlots(store: Store, first: number, last: number): number {
   const { index, memory, undo, watches } = store;
-  watches.manyChanged();
+  watches.manyChanged(false);
   // Undoing a FLUSHALL must not restore these keys.
   for (const part of undo.parts) {
     if (part.index === null) continue;

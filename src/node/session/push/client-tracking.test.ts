@@ -54,6 +54,17 @@ test('expiry and FLUSHALL also send invalidations', () => {
   expect(reader.connection.take()).toBe(EVERYTHING);
 });
 
+test('exporting slots invalidates caches without waiting for another write', () => {
+  const { host, reader, writer } = start();
+  writer.send('SET', 'k', 'v');
+  reader.send('GET', 'k');
+  host.commit();
+  reader.connection.take();
+  host.keyspace.dropSlots(0, 16_383);
+  host.pushes.release(host.keyspace.openBatch - 1);
+  expect(reader.connection.take()).toBe(EVERYTHING);
+});
+
 test('above tracking-table-max-keys, a key is evicted with an invalidation that follows its value', () => {
   const { host, reader } = start();
   host.durable = false;

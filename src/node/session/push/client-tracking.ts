@@ -199,9 +199,12 @@ export class ClientTracking implements ChangeListener {
     }
   }
 
-  allChanged(): void {
+  allChanged(isLogged: boolean): void {
     this.keys.clear();
-    for (const session of this.#sessions) this.#invalidate(session, null, this.#changeAwaits);
+    for (const session of this.#sessions) {
+      // An unlogged change must not wait for the open batch, which never commits while it is empty.
+      this.#invalidate(session, null, isLogged ? this.#changeAwaits : this.#afterReplies(session));
+    }
   }
 
   /** Queues the invalidations for BCAST clients. Call it once per event-loop iteration, before pushes are released. */
