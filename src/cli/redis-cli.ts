@@ -3,6 +3,7 @@
  * and contains no password: redis-cli prompts for it.
  */
 import { resolve } from 'node:path';
+import { shellWord } from '#base/shell-word.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { DEFAULT_USER } from '#node/acl/users.ts';
 
@@ -24,10 +25,5 @@ export function redisCli({
   if (!user.noPassword) args.push('--askpass');
   // redis-cli sends the user name only with a password. A user without a password accepts any.
   else if (user.name !== DEFAULT_USER) args.push('--pass', '', '--no-auth-warning');
-  return args.map(quoted).join(' ');
-}
-
-/** Quotes an argument for a POSIX shell. */
-function quoted(argument: string): string {
-  return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
+  return args.map(shellWord).join(' ');
 }

@@ -388,7 +388,7 @@ export class LocalCluster {
       if (waiting === '' || this.#stopping) return;
       onEvent?.({ type: 'waiting', why: waiting });
       if (performance.now() > deadlineMs) {
-        const message = `not ready after ${readyWithinMs} ms: ${waiting}; see ${this.#files.root}/*/node.log`;
+        const message = `not ready after ${readyWithinMs} ms (see ${this.#files.root}/*/node.log): ${waiting}`;
         throw new LocalClusterError('NOT_READY', message);
       }
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));

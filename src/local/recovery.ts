@@ -3,9 +3,11 @@
  * request. The request is stored in a file, so it can be made while the cluster is running or stopped.
  */
 import { rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { NodeClient } from '#admin-client/client.ts';
 import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
 import { truncatedList } from '#api/truncated-list.ts';
+import { shellWord } from '#base/shell-word.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#operator/topology/recovery.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
@@ -26,6 +28,17 @@ export function requestRecovery(directory: string, cluster: string, argument: st
   return true;
 }
 
+/** Returns the members that have a disk but have not reported its contents yet. */
+function returningMembers(files: ClusterFiles, shard: ShardView): string[] {
+  return shard.members
+    .filter(
+      ({ status }) =>
+        status === null || (status.formed && !status.damage && status.voters.length === 0),
+    )
+    .map(({ name }) => name)
+    .filter((name) => hasDisk(files, name));
+}
+
 /**
  * Describes the options for a shard without a majority, as text that follows its name. Returns null if it has a
  * majority.
@@ -38,13 +51,7 @@ export function describeLoss(
   const remainder = remainderOf(shard);
   if (remainder === null) return null;
   // Recovery would discard writes that these members still have.
-  const returning = shard.members
-    .filter(
-      ({ status }) =>
-        status === null || (status.formed && !status.damage && status.voters.length === 0),
-    )
-    .map(({ name }) => name)
-    .filter((name) => hasDisk(files, name));
+  const returning = returningMembers(files, shard);
   if (returning.length > 0) {
     return (
       `has no majority while it waits for ${truncatedList(returning)}, whose data is still there. A member that is stuck is ` +
@@ -54,7 +61,8 @@ export function describeLoss(
   return describeRemainder(
     remainder,
     shard.name,
-    (survivor) => `holdfast recover ${cluster} ${survivor}`,
+    (survivor) =>
+      `holdfast recover ${cluster} ${survivor} --data ${shellWord(dirname(files.root))}`,
   );
 }
 
@@ -67,6 +75,7 @@ export interface RecoveryOptions {
 
 export class Recovery {
   readonly #options: RecoveryOptions;
+  readonly #startedMs = performance.now();
   /** For each shard without a majority: when the wait started, and the last reported message. */
   readonly #lost = new Map<string, { readonly sinceMs: number; readonly reported: string }>();
 
@@ -83,6 +92,7 @@ export class Recovery {
     for (const shard of shards) this.#watch(shard);
     const argument = readText(files.recovery)?.trim();
     if (argument === undefined) return;
+    if (this.#waitsForMembers(argument, shards)) return;
     const plan = planRecovery(argument, shards, before);
     if ('waitsFor' in plan) return;
     let refused = 'refused' in plan ? plan.refused : '';
@@ -99,6 +109,18 @@ export class Recovery {
     }
     rmSync(files.recovery, { force: true });
     if (refused !== '') report(`the recovery request ${argument} is refused: ${refused}`);
+  }
+
+  /**
+   * A request can be made while the cluster is stopped. It waits for the member that it names, and for a limited time
+   * for other members with a disk, because they may restore the majority without any loss.
+   */
+  #waitsForMembers(argument: string, shards: readonly ShardView[]): boolean {
+    const [shardName, survivor] = argument.split(/[/:]/);
+    const shard = shards.find(({ name }) => name === shardName);
+    const returning = shard === undefined ? [] : returningMembers(this.#options.files, shard);
+    if (returning.includes(survivor)) return true;
+    return returning.length > 0 && performance.now() - this.#startedMs < REPORT_AFTER_MS;
   }
 
   #watch(shard: ShardView): void {
