@@ -157,7 +157,7 @@ const snapshot: KindDefinition = {
     { name: 'Keys', type: 'integer', jsonPath: '.status.keys' },
     age,
     { name: 'Source', type: 'string', jsonPath: '.status.source', wide: true },
-    { name: 'Location', type: 'string', jsonPath: '.status.place', wide: true },
+    { name: 'Place', type: 'string', jsonPath: '.status.place', wide: true },
   ],
 };
 

@@ -103,7 +103,7 @@ function toCommandError({ code, message, cluster }: ManagementError): Error {
 export function wantsJson({ output }: ParsedFlags): boolean {
   if (output === undefined) return false;
   if (output === 'json') return true;
-  throw new UsageError(`--output ${String(output)} must be json`);
+  throw new UsageError(`invalid --output ${String(output)}: expected json`);
 }
 
 export function writeJson(value: unknown): void {

@@ -56,8 +56,8 @@ test('--version prints the version, even after a subcommand', () => {
 test.each([
   [['serve'], 'unknown command serve'],
   [['local'], 'local requires at least one manifest'],
-  [['local', 'x.yaml', '--base-port', '80'], '--base-port 80 must be 1024 to 65535'],
-  [['local', '--test-commands', '--shards', '0'], '--shards 0 must be 1 to 100'],
+  [['local', 'x.yaml', '--base-port', '80'], 'invalid --base-port 80: expected 1024 to 65535'],
+  [['local', '--test-commands', '--shards', '0'], 'invalid --shards 0: expected 1 to 100'],
   [['local', 'x.yaml', '--shards', '2'], '--shards cannot be used with a manifest'],
   [['local', 'x.yaml', '--plain'], '--plain cannot be used with a manifest'],
   [

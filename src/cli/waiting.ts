@@ -30,7 +30,7 @@ export function readWaitOptions(options: ParsedFlags): WaitOptions {
   const given = String(options['timeout'] ?? DEFAULT_TIMEOUT);
   const [, amount, unit] = /^([1-9]\d*)([smh])$/.exec(given) ?? [];
   if (unit === undefined)
-    throw new UsageError(`--timeout ${given} must be a duration such as 90s, 10m or 2h`);
+    throw new UsageError(`invalid --timeout ${given}: expected a duration such as 90s, 10m or 2h`);
   const timeoutMs = options['no-wait'] === true ? null : Number(amount) * UNITS_MS[unit];
   return { timeoutMs, asJson: wantsJson(options) };
 }

@@ -44,7 +44,9 @@ export function chooseCluster(options: KubeConfigOptions): ChosenCluster {
   const cluster = config.getCurrentCluster();
   if (context === null || cluster === null) {
     throw new KubeConfigError(
-      `the kubeconfig has no current context; choose one with --context: ${contexts.join(', ') || 'there is none'}`,
+      contexts.length === 0
+        ? 'the kubeconfig has no contexts; add one with kubectl config set-context'
+        : `the kubeconfig has no current context; choose one with --context: ${contexts.join(', ')}`,
     );
   }
   return { config, server: cluster.server, namespace: context.namespace || 'default' };

@@ -176,7 +176,8 @@ export const CLUSTER_CONDITIONS = {
       IdentityConflict: [
         'The volume of a member or the bootstrap record of a shard belongs to another cluster.',
         'Attach the correct volume to the member named in the message, or delete its claim and its pod to replace it ' +
-          'with a new member.',
+          'with a new member. If the message names a bootstrap record, the ConfigMap `CLUSTER-SHARD-identity` is from ' +
+          'another cluster.',
       ],
     },
   },

@@ -117,7 +117,7 @@ test('a missing or invalid argument is named in the error', async () => {
   const never = holdfast('restore', 'location', 'backup', 'manifest', '--expiry', 'never');
   await expect(never).rejects.toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/--expiry never must be keep or shift/),
+    stderr: expect.stringMatching(/invalid --expiry never: expected keep or shift/),
   });
   await expect(holdfast('backups', 's3://x')).rejects.toMatchObject({
     code: 2,

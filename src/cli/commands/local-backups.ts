@@ -136,7 +136,7 @@ export const exportRdb: Subcommand = {
     const given = options['rdb-version'] ?? '11';
     const version = ([10, 11, 12] as const).find((known) => String(known) === given);
     if (version === undefined) {
-      throw new UsageError(`--rdb-version ${String(given)} must be 10, 11 or 12`);
+      throw new UsageError(`invalid --rdb-version ${String(given)}: expected 10, 11 or 12`);
     }
     const task = { ...accessOf(location, options), task: 'export', manifest, version } as const;
     const { object, sizeBytes, leftOut } = await runTask(task, 'exported');
@@ -148,7 +148,7 @@ export const exportRdb: Subcommand = {
 export const localRestore: CommandForm = {
   synopsis: 'restore LOCATION BACKUP MANIFEST… [--data DIR] [--once]',
   description: [
-    'Run a new cluster on this machine, as `local` does, with the data of a backup. The manifest may specify any number of shards.',
+    'Run a new cluster on this machine, as `local` does, with the data of a backup. `MANIFEST` is the Kubernetes manifest of the new cluster, which may have any number of shards.',
     '`BACKUP` is a path that `backups` prints, an RDB file (`.rdb`), or a folder of RDB files (ending in `/`). Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',
     LOCATION_HELP,
   ],
@@ -199,7 +199,7 @@ export const localRestore: CommandForm = {
 
 export function readExpiry({ expiry = 'keep' }: ParsedFlags): Expiry {
   if (expiry === 'keep' || expiry === 'shift') return expiry;
-  throw new UsageError(`--expiry ${String(expiry)} must be keep or shift`);
+  throw new UsageError(`invalid --expiry ${String(expiry)}: expected keep or shift`);
 }
 
 const NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
@@ -209,7 +209,7 @@ export function readBackupName({ name }: ParsedFlags, prefix = ''): string {
   if (name === undefined) return `${prefix}${timeName(new Date())}`;
   if (NAME.test(String(name))) return String(name);
   throw new UsageError(
-    `--name ${String(name)} must be up to 63 lowercase letters, digits and "-", with no "-" at either end`,
+    `invalid --name ${String(name)}: expected up to 63 lowercase letters, digits and "-", with no "-" at either end`,
   );
 }
 

@@ -120,7 +120,7 @@ function manifestsOf(
     throw new UsageError('--plain cannot be used with --shards: standalone mode has one shard');
   const numShards = given === undefined ? 1 : Number(given);
   if (!Number.isInteger(numShards) || numShards < 1 || numShards > MAX_SHARDS) {
-    throw new UsageError(`--shards ${String(given)} must be 1 to ${MAX_SHARDS}`);
+    throw new UsageError(`invalid --shards ${String(given)}: expected 1 to ${MAX_SHARDS}`);
   }
   const clusterMode = plain !== true;
   const object = {
@@ -143,7 +143,7 @@ export function readBasePort({ 'base-port': given }: ParsedFlags): number | null
   if (given === undefined) return null;
   const port = Number(given);
   if (!Number.isInteger(port) || port < 1024 || port > HIGHEST_PORT) {
-    throw new UsageError(`--base-port ${String(given)} must be 1024 to ${HIGHEST_PORT}`);
+    throw new UsageError(`invalid --base-port ${String(given)}: expected 1024 to ${HIGHEST_PORT}`);
   }
   return port;
 }

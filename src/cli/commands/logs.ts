@@ -57,7 +57,7 @@ export const logs: Subcommand = {
 function linesOf({ tail }: ParsedFlags): number {
   const lines = tail === undefined ? DEFAULT_LINES : Number(tail);
   if (Number.isInteger(lines) && lines >= 0) return lines;
-  throw new UsageError(`--tail ${String(tail)} must be a non-negative integer`);
+  throw new UsageError(`invalid --tail ${String(tail)}: expected a non-negative integer`);
 }
 
 async function follow(

@@ -71,7 +71,7 @@ function readOverrides(options: ParsedFlags): Omit<RestoreRequest, 'snapshotName
   const count = (option: string): number => {
     const given = String(options[option]);
     if (!/^\d+$/.test(given))
-      throw new UsageError(`--${option} ${given} must be a non-negative integer`);
+      throw new UsageError(`invalid --${option} ${given}: expected a non-negative integer`);
     return Number(given);
   };
   const { like, acl, shards, replicas } = options;

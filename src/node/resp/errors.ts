@@ -268,7 +268,7 @@ export const ERRORS = {
   readOnlyScript: 'ERR Write commands are not allowed from read-only scripts.',
   scriptCrossSlot: 'ERR Script attempted to access keys that do not hash to the same slot',
   scriptMovingSlot:
-    'TRYAGAIN A slot migration is blocking writes from this script; retry the script',
+    'TRYAGAIN A slot migration is blocking a command in this script; retry the script',
   scriptForeignSlot: 'ERR Script attempted to access a non local key in a cluster node',
   commandTooLargeForScript: 'ERR The command exceeds client-query-buffer-limit; split it',
   replyTooLargeForScript: 'ERR The reply is too large for a script',

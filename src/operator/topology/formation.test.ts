@@ -128,12 +128,13 @@ test('a disk or a record of another cluster blocks the shard', () => {
   const foreign = members((at) => ({ ...formed(at), ...(at === 1 ? { clusterId: 'other' } : {}) }));
   expect(view(foreign, { record: RECORD }).formation).toMatchObject({
     reason: 'IdentityConflict',
-    message: 'the volume of shop-0001-002 belongs to the cluster other',
+    message: "the volume of shop-0001-002 belongs to the cluster other, but this cluster's ID is c",
   });
   const { formation, membership } = view(members(formed), { record: RECORD, clusterId: 'new' });
   expect(formation).toMatchObject({
     reason: 'IdentityConflict',
-    message: 'the record of shard 0001 names the cluster c, which is not this one',
+    message:
+      "the bootstrap record of shard 0001 belongs to the cluster c, but this cluster's ID is new",
   });
   expect(membership).toBeNull();
 });

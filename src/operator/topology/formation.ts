@@ -187,7 +187,7 @@ function withRecord(
   record: BootstrapRecord,
 ): FormationStep {
   if (record.clusterId !== clusterId) {
-    const message = `the record of shard ${shard} names the cluster ${record.clusterId}, which is not this one`;
+    const message = `the bootstrap record of shard ${shard} belongs to the cluster ${record.clusterId}, but this cluster's ID is ${clusterId}`;
     return { step: 'blocked', reason: 'IdentityConflict', message };
   }
   const unformed: string[] = [];
@@ -196,7 +196,7 @@ function withRecord(
     if (status === null) continue;
     if (status.formed) {
       if (status.clusterId === clusterId) continue;
-      const message = `the volume of ${name} belongs to the cluster ${status.clusterId}`;
+      const message = `the volume of ${name} belongs to the cluster ${status.clusterId}, but this cluster's ID is ${clusterId}`;
       return { step: 'blocked', reason: 'IdentityConflict', message };
     }
     // An empty disk that the record does not name is a new member, which joins by a membership change.

@@ -46,7 +46,7 @@ spec:
           type: string
           jsonPath: .status.source
           priority: 1
-        - name: Location
+        - name: Place
           type: string
           jsonPath: .status.place
           priority: 1
