@@ -45,7 +45,7 @@ test('a version without the type refuses the snapshot', () => {
   onTestFinished(unregister);
   const file = fileOf(primaryWithLabels().keyspace);
   unregister();
-  expect(() => load(file)).toThrow('extended type 127, which requires a newer version of Holdfast');
+  expect(() => load(file)).toThrow('extended type 127 requires a newer version of Holdfast');
 });
 
 test.each([3, 1000, 2000])('the record filer writes an extended type with %i elements', (size) => {
