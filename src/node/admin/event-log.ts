@@ -28,7 +28,8 @@ export function logMemberEvents(log: Logger): MemberEvents {
     snapshotPublished: (index, sizeBytes, tookMs) =>
       log.info({ index, sizeBytes, tookMs: Math.round(tookMs) }, 'snapshot published'),
     snapshotDiscarded: (index, reason) => log.warn({ index, reason }, 'snapshot discarded'),
-    snapshotDiffers: (index) => log.error({ index }, 'this keyspace differs from the primary’s'),
+    snapshotDiffers: (index) =>
+      log.error({ index }, 'a snapshot on this member differs from the primary’s data'),
     conflict: (index, key, reason) =>
       log.error(
         { index, key: key === null ? undefined : printableKey(key), reason },

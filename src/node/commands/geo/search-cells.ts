@@ -1,7 +1,7 @@
 /**
  * Computes the score ranges that a geo search must scan: the cell that contains the center, and those of its eight
- * adjacent cells that the shape overlaps. The cells are in the same order as in Redis, because that order determines an
- * unsorted reply.
+ * adjacent cells that the shape's bounding box may overlap. The cells are in the same order as in Redis, because that
+ * order determines an unsorted reply.
  */
 import { type Shape, toDegrees, toLongitude } from './distance.ts';
 import {

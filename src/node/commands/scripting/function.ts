@@ -1,6 +1,6 @@
 /**
- * Implements the FUNCTION container command, FUNCTION DELETE and FUNCTION FLUSH. Function libraries are stored in the
- * shard's log.
+ * Implements the FUNCTION container command, FUNCTION DELETE and FUNCTION FLUSH. Function libraries are replicated and
+ * persisted like keys, separately in each shard.
  */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';

@@ -2,8 +2,8 @@
  * The node layout and node operations of the B+-tree that orders a large sorted set (score-tree.ts). Each node is a 1
  * KiB arena block.
  *
- *     leaf    [count][next][previous][-]   84 scores at byte 16, 84 entry addresses at byte 688
- *     inner   [count | INNER][-][-][-]     50 separators: scores at byte 16, entry addresses at byte 416;
+ *     leaf    [count][next][previous][padding]   84 scores at byte 16, 84 entry addresses at byte 688
+ *     inner   [count | INNER][padding]           50 separators: scores at byte 16, entry addresses at byte 416;
  *                                          50 children at byte 616; their subtree entry counts at byte 816
  *
  * A separator is the first entry in its child's subtree. The separator of child 0 is not stored here: it is the node's

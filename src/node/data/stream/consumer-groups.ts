@@ -3,12 +3,13 @@
  * root refers to a list of groups, and each group to a list of consumers. Both lists are sorted by name.
  *
  *     group       [anchor of the pending entries, with their count][last delivered id, 16 bytes][entries read, f64]
- *                 [consumers][consumers by number, 0 if unused][lower bound of unused numbers][name length][name]
- *     consumer    [number][pending count][seen at, f64][active at, f64][name length][-]
+ *                 [address of the consumer list][address of the number table][search start][name length][name]
+ *     consumer    [number][pending count][seen at, f64][active at, f64][name length][padding]
  *                 [lower bound of pending ids][upper bound of pending ids][name]
  *
  * The anchor is the start of the linked list that stores the pending entries (id-chain.ts). A pending entry refers to
- * its consumer by a number that is internal to the group. "Consumers by number" maps these numbers back to consumers.
+ * its consumer by a number that is internal to the group. The number table maps each number to its consumer's address,
+ * or to 0 if the number is free. The search for a free number begins at "search start"; all lower numbers are in use.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
