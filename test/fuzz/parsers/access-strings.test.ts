@@ -26,6 +26,16 @@ function permissionsOf(selectors: readonly Selector[]): string[] {
   });
 }
 
+/**
+ * Holdfast lists selectors as Redis does, and that list is ambiguous in two cases. `%RW~*` is listed as `~*`, which
+ * also matches the empty key. Within parentheses, a rule that ends with `)` reads as the end of the selector.
+ */
+function isListedAmbiguously(selector: Selector, index: number): boolean {
+  const rules = selector.describe().split(' ');
+  if (!selector.allKeys && rules.includes('~*')) return true;
+  return index > 0 && rules.some((rule) => rule.endsWith(')'));
+}
+
 test(
   `an access string is refused, or its normal form grants the same permissions (SEED=${SEED})`,
   OPTIONS,
@@ -36,6 +46,7 @@ test(
       const text = dice.chance(0.5) ? valid : latin1(mutated(dice, utf8(valid)));
       const rules = parseAccessString(text, REDIS_CATALOG);
       if (isAccessError(rules)) return;
+      if (rules.selectors.some(isListedAmbiguously)) return;
       accepted++;
       const again = parseAccessString(describeAccess(rules.selectors), REDIS_CATALOG);
       const permissions = isAccessError(again) ? again.message : permissionsOf(again.selectors);
