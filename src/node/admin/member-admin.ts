@@ -224,7 +224,7 @@ export class MemberAdmin implements AdminHandler {
     }
     if (request.reason === 'removed' && hasNewerConfig(member, request)) {
       const { configIndex } = raft;
-      const message = `the configuration at index ${configIndex} includes this member`;
+      const message = `cannot archive the data: the Raft configuration at index ${configIndex} still includes this member`;
       return refuse('StaleConfig', message, { configIndex });
     }
     this.#node.archiveData();

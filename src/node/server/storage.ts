@@ -37,7 +37,7 @@ class LogLostError extends Error {
 
   constructor(what: string) {
     super(
-      `this disk belongs to a shard, but ${what} is missing: what this member acknowledged is lost, and it` +
+      `this disk belongs to a shard, but ${what} is missing: the entries that this member acknowledged are lost, and it` +
         ' must not vote again under its memberId. While the other voters are a healthy majority, it is rebuilt automatically.',
     );
   }

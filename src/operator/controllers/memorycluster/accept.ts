@@ -312,7 +312,7 @@ function whyMemoryCannotShrink(
 function evaluateNames({ tls }: MemoryClusterSpec): readonly Refusal[] {
   const { broken } = splitNames(tls.extraNames);
   if (broken.length === 0) return [];
-  const message = `tls.extraNames: ${truncatedList(broken)} is not a valid address and is ignored`;
+  const message = `tls.extraNames: the certificate omits invalid IP addresses (${truncatedList(broken)}); correct or remove them`;
   return [{ reason: 'NameInvalid', message }];
 }
 

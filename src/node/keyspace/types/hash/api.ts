@@ -1,7 +1,8 @@
 /**
- * The type API through which commands read and change hashes. Reads apply to the open hash, which `Keyspace.find` or
+ * The API through which commands read and change hashes. Reads apply to the open hash, which `Keyspace.find` or
  * `open` selected last. `field` and `value` point into the arena and are valid until the next change to any value. A
- * method that changes a hash takes its key, records the effect, makes the key a hazard, and leaves that hash open.
+ * method that changes a hash takes its key, records the effect, marks the key as uncommitted (so that replies that
+ * depend on it wait), and leaves that hash open.
  *
  * Fields can expire. With its first field expiry, a hash permanently gets the `ENCODING_TIMED` bit, and each of its
  * values then starts with the expiry time. Code that copies, digests or stores hashes therefore includes the times

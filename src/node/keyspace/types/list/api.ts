@@ -1,8 +1,8 @@
 /**
- * The type API through which commands read and change lists. Reads apply to the open list, which `Keyspace.find` or
+ * The API through which commands read and change lists. Reads apply to the open list, which `Keyspace.find` or
  * `open` selected last. `element` points into the arena and is valid until the next change to any value. Indexes count
- * from 0 at the head. A method that changes a list takes its key, records the effect, makes the key a hazard, and
- * leaves that list open.
+ * from 0 at the head. A method that changes a list takes its key, records the effect, marks the key as uncommitted (so
+ * that replies that depend on it wait), and leaves that list open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { equalBytes } from '#base/bytes.ts';

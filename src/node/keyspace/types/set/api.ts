@@ -1,7 +1,8 @@
 /**
- * The type API through which commands read and change sets. Reads apply to the open set, which `Keyspace.find` or
+ * The API through which commands read and change sets. Reads apply to the open set, which `Keyspace.find` or
  * `open` selected last. `member` points into the arena and is valid until the next change to any value. A method that
- * changes a set takes its key, records the effect, makes the key a hazard, and leaves that set open.
+ * changes a set takes its key, records the effect, marks the key as uncommitted (so that replies that depend on it
+ * wait), and leaves that set open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';

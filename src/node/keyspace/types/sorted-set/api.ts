@@ -1,8 +1,9 @@
 /**
- * The type API through which commands read and change sorted sets, which are ordered by score and then by member bytes.
+ * The API through which commands read and change sorted sets, which are ordered by score and then by member bytes.
  * Reads apply to the open sorted set, which `Keyspace.find` or `open` selected last. `member` and `score` describe the
  * current member and are valid until the next change to any value. A method that changes a sorted set takes its key,
- * records the effect, makes the key a hazard, and leaves that sorted set open.
+ * records the effect, marks the key as uncommitted (so that replies that depend on it wait), and leaves that sorted
+ * set open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';

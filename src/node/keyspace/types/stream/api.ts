@@ -1,10 +1,11 @@
 /**
- * The type API through which commands read and change the entries of streams, which are ordered by ID. Consumer groups
+ * The API through which commands read and change the entries of streams, which are ordered by ID. Consumer groups
  * are in groups.ts.
  *
  * Reads apply to the open stream, which `Keyspace.find` or `open` selected last. `id`, `field` and `value` describe the
  * current entry and are valid until the next change to any value. A method that changes a stream takes its key,
- * records the effect, makes the key a hazard, and leaves that stream open. A stream without entries is not deleted.
+ * records the effect, marks the key as uncommitted (so that replies that depend on it wait), and leaves that stream
+ * open. A stream without entries is not deleted.
  *
  * IDs that are passed as arguments are not retained. ID properties are overwritten when another stream is opened or
  * this one changes, so copy an ID to keep it (`StreamId.copyFrom`).

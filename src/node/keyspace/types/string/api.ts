@@ -1,5 +1,5 @@
 /**
- * The type API that sets strings and writes into them. A string is stored in its key's record. It is overwritten in
+ * The API that sets strings and writes into them. A string is stored in its key's record. It is overwritten in
  * place if the block has about the right size, and reallocated otherwise.
  *
  * A growing string gets 50% extra capacity, so repeated appends copy each byte a bounded number of times on average.
