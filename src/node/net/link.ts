@@ -3,13 +3,13 @@
  * and then exchange messages (frames).
  *
  * The dialing side sends its hello first. The other side replies with its own only if it accepts the link, so a link is
- * either up on both sides or closed. Frames sent in one event-loop iteration share one write. Frames that do not fit in
+ * either up on both sides or closed. Frames sent during one callback usually share one write. Frames that do not fit in
  * the send queue are dropped, which Raft tolerates. A link that receives nothing for too long is closed, because TCP
  * alone would need minutes to detect a dead peer. All links read into one buffer and reuse their write buffers, so
  * replicating a batch creates no garbage here.
  *
  * Invariants for the owner's callbacks: `up` is called at most once and before any `frame`; `closed` is called exactly
- * once and last.
+ * once and last, unless the owner takes the socket with {@link Link.give}. No callback follows `give`.
  */
 import type { Socket } from 'node:net';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';
