@@ -1,11 +1,11 @@
 /**
- * Types for declaring commands. Each command is one file with one spec and one `run` function, and its tests are in the
- * same folder.
+ * Types for declaring commands. Each command or subcommand has one spec. Most commands have their own file, with their
+ * tests in the same folder.
  *
  * The server reads everything that it must know about a command without running it (arity, flags, ACL categories, key
- * positions, what the reply waits for, the COMMAND reply) from the spec, so shared code does not refer to individual
- * commands. The fields and values match Redis' COMMAND, COMMAND DOCS and key specifications, but the descriptive text
- * is our own.
+ * positions, what the reply waits for, the COMMAND reply) from the spec. Shared code names individual commands only in
+ * special cases, such as those that run immediately inside MULTI (command-index.ts). The fields and values match Redis'
+ * COMMAND, COMMAND DOCS and key specifications, but the descriptive text is our own.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
