@@ -1,13 +1,15 @@
 /** The entry point of `holdfast`: runs the subcommand and converts errors to messages and exit codes. */
 import { readFileSync } from 'node:fs';
-import { BackupError } from '#cli/commands/local-backups.ts';
+import { join } from 'node:path';
 import { LocalClusterError } from '#local/cluster.ts';
 import { DamagedFileError } from '#local/files.ts';
 import { ManifestError } from '#local/manifest/manifest.ts';
 import { PortError } from '#local/ports.ts';
 import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
+import { BackupError } from './commands/local-backups.ts';
 import { complete, parsePartial } from './complete.ts';
 import { helpText, usageHint } from './help.ts';
+import { PACKAGE_ROOT } from './package-root.ts';
 import { CommandError, UsageError } from './subcommand.ts';
 
 async function run(args: readonly string[]): Promise<void> {
@@ -19,7 +21,7 @@ async function run(args: readonly string[]): Promise<void> {
 }
 
 function version(): string {
-  const file = new URL('../../package.json', import.meta.url);
+  const file = join(PACKAGE_ROOT, 'package.json');
   const { version } = JSON.parse(readFileSync(file, 'utf8')) as { version: string };
   return version;
 }
