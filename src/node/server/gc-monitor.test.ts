@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { GarbageWatch } from './gc-monitor.ts';
+import { GcMonitor } from './gc-monitor.ts';
 
 const MIB = 1024 * 1024;
 
@@ -18,7 +18,7 @@ function run(
   vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => residentMibAt(nowMs) * MIB);
   const collections: number[] = [];
   const trims: number[] = [];
-  const watch = new GarbageWatch(
+  const watch = new GcMonitor(
     1024 * MIB,
     () => void collections.push(nowMs / 1000),
     () => void trims.push(nowMs / 1000),

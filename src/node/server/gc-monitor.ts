@@ -40,7 +40,7 @@ const RECLAIMABLE_BYTES = 40 * MIB;
 /** Reading the resident size takes a system call. */
 const CHECK_EVERY_MS = 5;
 
-export class GarbageWatch {
+export class GcMonitor {
   /** The cgroup's limit less the process' own memory, as of the last check; infinite without such a limit. */
   freeBytes = Number.POSITIVE_INFINITY;
   readonly #containerBytes = containerBytes() || Number.POSITIVE_INFINITY;

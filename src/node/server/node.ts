@@ -39,7 +39,7 @@ import type { Directory } from '#node/shard/directory.ts';
 import { Member } from '#node/shard/member.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
-import { GarbageWatch } from './gc-monitor.ts';
+import { GcMonitor } from './gc-monitor.ts';
 import { InitialSnapshotFiles } from './initial-snapshot.ts';
 import { createIoThreadPool } from './io-thread-pool.ts';
 import { Loop } from './loop.ts';
@@ -389,7 +389,7 @@ export class Node implements AdminNode {
   }
 
   #newLoop(): Loop {
-    const garbage = new GarbageWatch(this.#options.memoryLimit);
+    const garbage = new GcMonitor(this.#options.memoryLimit);
     return new Loop({
       clock,
       electionTimeoutMs: this.#options.electionTimeoutMs,

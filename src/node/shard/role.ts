@@ -10,7 +10,7 @@
  *   in docs/internals/write-path.md).
  */
 import { invariant } from '#base/invariant.ts';
-import type { ServingView } from './clients/clients-state.ts';
+import type { ServingView } from './clients/serving-view.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import {

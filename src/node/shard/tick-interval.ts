@@ -2,7 +2,7 @@
  * Computes the delay until a member's next tick. A member with recent input or unfinished work ticks every 10 ms. An
  * idle member wakes only for its timers and a few times per election timeout, so it uses almost no CPU.
  */
-import type { ServingView } from './clients/clients-state.ts';
+import type { ServingView } from './clients/serving-view.ts';
 import type { MemberState } from './member-state.ts';
 import { TICK_MS } from './missed-ticks.ts';
 

@@ -4,7 +4,7 @@ import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
 import type { ClientTimeouts } from './client-timeouts.ts';
-import type { ServingView } from './clients-state.ts';
+import type { ServingView } from './serving-view.ts';
 
 type SettingsHost = Pick<
   ServingView,

@@ -26,7 +26,7 @@ import type {
   UpstreamConnection,
 } from '#node/shard/ports.ts';
 import { PARK } from '#node/shard/slots/routes.ts';
-import type { ServingView } from './clients-state.ts';
+import type { ServingView } from './serving-view.ts';
 
 type ProxyMember = Pick<MemberState, 'raft' | 'state'>;
 type ProxyHost = SessionHost & Pick<ServingView, 'clock' | 'electing' | 'freshReplica' | 'serve'>;

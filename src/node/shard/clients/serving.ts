@@ -49,7 +49,7 @@ import type { Ownership } from '#node/shard/slots/ownership.ts';
 import { PARK, Routes } from '#node/shard/slots/routes.ts';
 import { BlockedSessions } from './blocked.ts';
 import { ClientTimeouts } from './client-timeouts.ts';
-import type { ServingView } from './clients-state.ts';
+import type { ServingView } from './serving-view.ts';
 import { clientMemoryLimitsOf, updateMemoryLimits, applySettings } from './host-settings.ts';
 import { Pause } from './pause.ts';
 import { PendingSessions } from './pending-sessions.ts';

@@ -2,7 +2,7 @@
 import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
-import type { ServingView } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 

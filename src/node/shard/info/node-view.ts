@@ -25,7 +25,7 @@ import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
-import type { ServingView } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { advertisedPrimaryOf } from '#node/shard/slots/advertised-primary.ts';

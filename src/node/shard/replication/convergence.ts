@@ -8,7 +8,7 @@
  */
 import { clientNameStart } from '#node/keyspace/databases.ts';
 import type { Conflict } from '#node/keyspace/effects/conflicts.ts';
-import type { ServingView } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { PEER_FRAME_COMPARE, type Peers } from '#node/shard/ports.ts';

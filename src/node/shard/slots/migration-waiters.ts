@@ -3,7 +3,7 @@ import { slotOfKey } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Session } from '#node/session/session.ts';
-import type { ServingView } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { Routes } from './routes.ts';
 
 type WaitersHost = Pick<ServingView, 'blocked' | 'owns' | 'publisher' | 'resumeLater'>;

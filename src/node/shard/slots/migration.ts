@@ -7,7 +7,7 @@ import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
 import type { MigrationHost } from '#node/migration/host.ts';
 import { Ledger } from '#node/migration/ledger.ts';
 import { Migrations, type MigrationStatus } from '#node/migration/migrations.ts';
-import type { ServingView } from '#node/shard/clients/clients-state.ts';
+import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { PEER_FRAME_MIGRATION, type Peers } from '#node/shard/ports.ts';
