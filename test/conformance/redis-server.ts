@@ -8,7 +8,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { once } from 'node:events';
-import { type OracleName, oracleProgram } from './oracles.ts';
+import { oracleProgram, type ServerName } from './oracles.ts';
 import { ReplyParser } from './reply-parser.ts';
 
 export interface RedisServer {
@@ -35,7 +35,7 @@ async function freePort(): Promise<number> {
 }
 
 /** Starts a server in cluster mode and waits until it serves all slots. Throws if that takes more than 30 s. */
-export async function startRedis(name: OracleName = 'redis-server'): Promise<RedisServer> {
+export async function startRedis(name: ServerName = 'redis-server'): Promise<RedisServer> {
   const cluster = (busPort: number): Options => ({
     'cluster-port': busPort,
     'cluster-enabled': 'yes',
@@ -48,9 +48,21 @@ export async function startRedis(name: OracleName = 'redis-server'): Promise<Red
   });
 }
 
+/** Starts a non-cluster server with the extra `options`, and waits until it has loaded its data. */
+export async function startStandalone(
+  name: ServerName,
+  options: Options = {},
+): Promise<RedisServer> {
+  return await startServer(
+    name,
+    () => options,
+    async (connection) => async () => (await connection.call('PING')) === '+PONG\r\n',
+  );
+}
+
 /** Starts a non-cluster server with an append-only file. It replicates `primary`, unless that is null. */
 export async function startReplicated(
-  name: OracleName,
+  name: ServerName,
   primary: RedisServer | null,
 ): Promise<RedisServer> {
   const replicaOf = primary === null ? {} : { replicaof: `127.0.0.1 ${primary.port}` };
@@ -83,7 +95,7 @@ export async function startWithTls(
 }
 
 /** Starts a Sentinel that monitors only `primary`, under the name `shop`. */
-export async function startSentinel(name: OracleName, primary: RedisServer): Promise<RedisServer> {
+export async function startSentinel(name: ServerName, primary: RedisServer): Promise<RedisServer> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-sentinel-'));
   const file = join(directory, 'sentinel.conf');
   await writeFile(file, `sentinel monitor shop 127.0.0.1 ${primary.port} 1\n`);
@@ -117,7 +129,7 @@ function untilListening(child: ChildProcessWithoutNullStreams): Promise<void> {
 
 /** Starts the process. A free port can be taken before the server binds it, so this retries with other ports. */
 async function launch(
-  name: OracleName,
+  name: ServerName,
   extra: (secondPort: number) => Options,
   first: readonly string[],
 ): Promise<RedisServer & { readonly secondPort: number }> {
@@ -159,7 +171,7 @@ async function launch(
  * @param first arguments that precede all options
  */
 async function startServer(
-  name: OracleName,
+  name: ServerName,
   extra: (secondPort: number) => Options,
   prepare: (connection: RedisConnection) => Promise<() => Promise<boolean>>,
   first: readonly string[] = [],
