@@ -417,7 +417,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'scripts read at any replica',
     patches: [
       {
-        file: 'src/node/shard/clients/serving.ts',
+        file: 'src/node/shard/clients/routing.ts',
         find: '    let refusal = this.#routeByRole(slot, write, session);\n',
         replace:
           "    if (entry.name === 'eval_ro') return null;\n" +

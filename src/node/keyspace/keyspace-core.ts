@@ -142,6 +142,11 @@ export class KeyspaceCore {
     return this.store.libraries;
   }
 
+  /** The scripts that SCRIPT LOAD has stored, by SHA-1. */
+  get scripts(): Libraries {
+    return this.store.scripts;
+  }
+
   /** Keyspace events (`notify-keyspace-events`). */
   get events(): KeyEvents {
     return this.store.events;
@@ -263,6 +268,7 @@ export class KeyspaceCore {
     this.store.hazards.committed(batch);
     this.store.undo.committed(batch);
     this.store.libraries.committed(batch);
+    this.store.scripts.committed(batch);
   }
 
   /** Where {@link apply} and {@link load} report data that does not fit. */
@@ -292,6 +298,7 @@ export class KeyspaceCore {
     store.undo.takeRows(afterBatch, this.#undoRow);
     store.recording = recording;
     store.libraries.undo(afterBatch);
+    store.scripts.undo(afterBatch);
     store.hazards.undone(afterBatch);
     store.forget();
     return true;
@@ -326,7 +333,8 @@ export class KeyspaceCore {
   };
 
   /**
-   * Discards all keys, libraries, hazards and recorded effects without logging anything, for a rebuild from the log.
+   * Discards all keys, libraries, scripts, hazards and recorded effects without logging anything, for a rebuild from
+   * the log.
    */
   clear(): void {
     this.rewinds++;

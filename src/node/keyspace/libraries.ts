@@ -1,6 +1,7 @@
 /**
  * Stores function libraries, each with a name and a source text. Like keys, they are logged, undone, digested and
- * included in snapshots. They belong to no slot and survive FLUSHALL.
+ * included in snapshots. They belong to no slot and survive FLUSHALL. A second instance holds the scripts of
+ * SCRIPT LOAD (stored-scripts.ts).
  *
  * Invariant: a library map is immutable, and each change replaces it. A caller that holds a map therefore has a stable
  * view, and can detect any change by comparing references.
@@ -9,7 +10,7 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { ContentDigest, type DigestWords, LIBRARY } from './digest/content-digest.ts';
+import { ContentDigest, type DigestWords, LIBRARY, SCRIPT } from './digest/content-digest.ts';
 import { EFFECT, type EffectWriter } from './effects/effects.ts';
 
 export interface Library {
@@ -30,6 +31,19 @@ export const MAX_LIBRARY_BYTES = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 256;
 
 export const NO_LIBRARIES: LibraryMap = new Map();
+
+/** The effects and the digest type that distinguish function libraries from stored scripts. */
+export const FUNCTIONS = {
+  put: EFFECT.libraryPut,
+  delete: EFFECT.libraryDelete,
+  type: LIBRARY,
+} as const;
+export const SCRIPTS = {
+  put: EFFECT.scriptPut,
+  delete: EFFECT.scriptDelete,
+  type: SCRIPT,
+} as const;
+type Kind = typeof FUNCTIONS | typeof SCRIPTS;
 
 /** Returns the memory that is accounted for a library. */
 export function bytesOf({ name, source }: Library): number {
@@ -58,13 +72,13 @@ export function decodeLibraries(bytes: Uint8Array): LibraryMap {
 }
 
 /** Returns the libraries' contribution to the keyspace digest. */
-export function digestOfLibraries(libraries: LibraryMap): DigestWords {
+export function digestOfLibraries(libraries: LibraryMap, kind: Kind): DigestWords {
   const content = new ContentDigest();
   const range = new ByteRange();
   for (const { name, source } of libraries.values()) {
     const key = fromLatin1(name);
     range.set(key, viewOf(key), 0, key.length);
-    content.begin(LIBRARY, 0, range);
+    content.begin(kind.type, 0, range);
     range.set(source, viewOf(source), 0, source.length);
     content.addString(range);
   }
@@ -81,13 +95,15 @@ interface LibraryStore {
 
 export class Libraries {
   readonly #store: LibraryStore;
+  readonly #kind: Kind;
   #all = NO_LIBRARIES;
   #bytes = 0;
   #digest: DigestWords | null = null;
   /** The previous libraries for each uncommitted batch that changed them. */
   #before: { readonly batch: number; readonly all: LibraryMap }[] = [];
 
-  constructor(store: LibraryStore) {
+  constructor(store: LibraryStore, kind: Kind) {
+    this.#kind = kind;
     this.#store = store;
   }
 
@@ -102,7 +118,12 @@ export class Libraries {
   }
 
   get digest(): DigestWords {
-    return (this.#digest ??= digestOfLibraries(this.#all));
+    return (this.#digest ??= digestOfLibraries(this.#all, this.#kind));
+  }
+
+  /** The batch of the last change; 0 if it is committed. */
+  get uncommittedBatch(): number {
+    return this.#before.at(-1)?.batch ?? 0;
   }
 
   /**
@@ -111,7 +132,7 @@ export class Libraries {
    */
   read(): LibraryMap {
     const store = this.#store;
-    const batch = this.#before.at(-1)?.batch ?? 0;
+    const batch = this.uncommittedBatch;
     if (batch > store.awaitedBatch) store.awaitedBatch = batch;
     return this.#all;
   }
@@ -123,7 +144,7 @@ export class Libraries {
     all.set(library.name, library);
     if (this.#change(all)) {
       const { recorder } = this.#store;
-      recorder.begin(EFFECT.libraryPut, name, 0, name.length);
+      recorder.begin(this.#kind.put, name, 0, name.length);
       recorder.bytes(library.source, 0, library.source.length);
     }
   }
@@ -134,14 +155,19 @@ export class Libraries {
     const all = new Map(this.#all);
     invariant(all.delete(libraryName), 'the library to delete exists');
     if (this.#change(all)) {
-      this.#store.recorder.begin(EFFECT.libraryDelete, name, 0, name.length);
+      this.#store.recorder.begin(this.#kind.delete, name, 0, name.length);
     }
   }
 
+  /** Whether `op` is an effect on this instance. */
+  owns(op: number): boolean {
+    return op === this.#kind.put || op === this.#kind.delete;
+  }
+
   /** Applies the effect `op`, whose key is bytes[start, end). Returns false if a deleted library does not exist. */
-  apply(op: LibraryOp, reader: ByteReader, bytes: Uint8Array, start: number, end: number): boolean {
+  apply(op: number, reader: ByteReader, bytes: Uint8Array, start: number, end: number): boolean {
     const name = latin1(bytes, start, end);
-    if (op === EFFECT.libraryDelete) {
+    if (op === this.#kind.delete) {
       if (!this.#all.has(name)) return false;
       this.delete(name);
       return true;
@@ -189,8 +215,7 @@ export class Libraries {
   }
 }
 
-type LibraryOp = typeof EFFECT.libraryPut | typeof EFFECT.libraryDelete;
-
-export function isLibraryOp(op: number): op is LibraryOp {
-  return op === EFFECT.libraryPut || op === EFFECT.libraryDelete;
+/** Whether `op` changes a function library or a stored script, and therefore no key. */
+export function isLibraryOp(op: number): boolean {
+  return op >= EFFECT.libraryPut && op <= EFFECT.scriptDelete;
 }

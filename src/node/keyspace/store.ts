@@ -24,7 +24,7 @@ import { Hazards } from './effects/hazards.ts';
 import { UndoLog } from './effects/undo-log.ts';
 import { defaultLimits } from './encodings.ts';
 import { type KeyEvent, KeyEvents } from './key-events.ts';
-import { Libraries, NO_LIBRARIES } from './libraries.ts';
+import { FUNCTIONS, Libraries, NO_LIBRARIES, SCRIPTS } from './libraries.ts';
 import { AccessTimes } from './memory/access-times.ts';
 import { removeDroppedFromHeap } from './memory/dropped-expiry.ts';
 import { LazyFree } from './memory/lazy-free.ts';
@@ -81,7 +81,8 @@ export class Store implements TypeStore {
   readonly prefetcher: Prefetcher;
   digest: Digest;
   readonly memory: MemoryUse;
-  readonly libraries: Libraries;
+  readonly libraries = new Libraries(this, FUNCTIONS);
+  readonly scripts = new Libraries(this, SCRIPTS);
   readonly snapshotScan: SnapshotScan;
   /** Encoded effects since the shard last took them. */
   readonly effects = new ByteWriter(4096);
@@ -125,7 +126,6 @@ export class Store implements TypeStore {
     this.values = new Values(arena, hashSeed, DECLARATIONS);
     this.reader = new RecordReader(arena, new Values(arena, hashSeed, DECLARATIONS));
     this.index = new SlotIndex(arena, this.table);
-    this.libraries = new Libraries(this);
     this.memory = new MemoryUse(this);
     this.lazyFree = new LazyFree(arena, this.table, this.values, this.reader.values, this.large);
     this.undo = new UndoLog(this.lazyFree);
@@ -511,11 +511,12 @@ export class Store implements TypeStore {
     this.recorder.begin(op, this.#ownKey.bytes, this.#ownKey.start, this.#ownKey.end);
   }
 
-  /** Discards all keys and libraries, with their undo data. */
+  /** Discards all keys, libraries and scripts, with their undo data. */
   clear(): void {
     this.snapshotScan.forget();
     this.undo.forget();
     this.libraries.load(NO_LIBRARIES);
+    this.scripts.load(NO_LIBRARIES);
     this.watches.allWritten();
     this.resetArena();
     this.digest.forget();

@@ -37,6 +37,8 @@ export interface Offer extends Named, Span {
   readonly epoch: number;
   /** The source's function libraries if the target has no slots yet and so has never received any. Otherwise empty. */
   readonly libraries: Uint8Array;
+  /** The source's stored scripts, under the same condition. Members below format level 6 omit and ignore this field. */
+  readonly scripts: Uint8Array;
 }
 
 export interface PieceFrame extends Named {
@@ -119,6 +121,7 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writeSpan(writer, frame);
       writer.uint53(frame.epoch);
       writer.block(frame.libraries);
+      writer.block(frame.scripts);
       break;
     case 'piece':
       writer.uint53(frame.piece);
@@ -164,7 +167,9 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
     case 'offer': {
       const span = readSpan(reader);
       const epoch = reader.uint53();
-      return { type, ...name, ...span, epoch, libraries: reader.block() };
+      const libraries = reader.block();
+      const scripts = reader.left > 0 ? reader.block() : new Uint8Array(0);
+      return { type, ...name, ...span, epoch, libraries, scripts };
     }
     case 'piece': {
       const piece = reader.uint53();

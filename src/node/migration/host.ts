@@ -1,6 +1,6 @@
 /** Declares the interfaces through which slot migration uses its member. */
 import type { ByteWriter } from '#base/bytes.ts';
-import type { MigrationFrame } from './frames.ts';
+import type { MigrationFrame, Offer } from './frames.ts';
 import type { Ledger, MigratingKeys } from './ledger.ts';
 
 /** Copies slots as effects while they change (`#node/keyspace/transfer/slot-copy.ts`). */
@@ -53,10 +53,12 @@ export interface MigrationHost {
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
   proposePiece(payload: Uint8Array): number;
-  /** Returns the encoded function libraries if `shard` has no slots, and an empty array otherwise. */
-  librariesFor(shard: string): Uint8Array;
+  /** Returns the encoded function libraries and stored scripts if `shard` has no slots, and empty arrays otherwise. */
+  codeFor(shard: string): Pick<Offer, 'libraries' | 'scripts'>;
   /** Installs the libraries if this shard has neither slots nor functions. */
   takeLibraries(libraries: Uint8Array): void;
+  /** Adds the scripts to the stored ones, as far as they fit, if this shard has no slots. */
+  takeScripts(scripts: Uint8Array): void;
   /** Sends a frame to the primary of `shard`. Returns false if no primary is known. */
   send(shard: string, frame: MigrationFrame): boolean;
   /** Replies to the member that sent a frame. */

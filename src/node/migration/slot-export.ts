@@ -141,7 +141,7 @@ export class SlotExport {
           first: this.slice.first,
           last: this.slice.last,
           epoch: this.#host.ledger.leaving.get(this.number)?.epoch ?? 0,
-          libraries: this.#host.librariesFor(this.slice.to),
+          ...this.#host.codeFor(this.slice.to),
         });
         break;
       case 'copying':

@@ -141,7 +141,7 @@ export class SlotImports {
     return progress;
   }
 
-  #offered({ from, number, first, last, epoch, libraries }: Offer, nowMs: number): void {
+  #offered({ from, number, first, last, epoch, libraries, scripts }: Offer, nowMs: number): void {
     const { ledger, appliedIndex, checkpointIsDue, hasCapacity, mayBegin } = this.#host;
     const name = importKey(from, number);
     const coming = ledger.coming.get(name);
@@ -167,6 +167,7 @@ export class SlotImports {
     // A due checkpoint goes first, because none may be proposed during an import.
     if (checkpointIsDue) return;
     this.#host.takeLibraries(libraries);
+    this.#host.takeScripts(scripts);
     const begun = newProgress(from, number, 0, nowMs);
     begun.index = this.#propose({ op: 'import', from, number, first, last, epoch });
     if (begun.index !== 0) this.#progress.set(name, begun);

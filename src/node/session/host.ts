@@ -106,6 +106,8 @@ export interface ShardState {
   readonly diskFull: boolean;
   /** A limit of rule W9 is reached: sessions stop consuming input until `Session.resume` is called. */
   readonly overloaded: boolean;
+  /** This member is the primary, and nothing delays writes: no CLIENT PAUSE, switchover or paused script. */
+  readonly mayWriteNow: boolean;
   /** The highest format level that a command's effects may require. */
   readonly formatLevel: number;
   /** The number of the newest batch with effects, including the open batch if it is not empty. */

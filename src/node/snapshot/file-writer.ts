@@ -3,7 +3,7 @@
  * (the head), which has the metadata. After the caller has written all records to `records`, `finish` writes the last
  * block (the trailer), which has the counts and the digest.
  */
-import { digestOfLibraries } from '#node/keyspace/libraries.ts';
+import { digestOfLibraries, FUNCTIONS, NO_LIBRARIES, SCRIPTS } from '#node/keyspace/libraries.ts';
 import { BlockWriter } from './block-writer.ts';
 import {
   BLOCK_DATA,
@@ -31,7 +31,8 @@ export class FileWriter {
     this.out = new BlockWriter(emit, BLOCK_DATA);
     this.out.head(encodeHead(head), BLOCK_HEAD);
     this.records = new RecordWriter(this.out);
-    this.records.content.addSum(digestOfLibraries(head.libraries));
+    this.records.content.addSum(digestOfLibraries(head.libraries, FUNCTIONS));
+    this.records.content.addSum(digestOfLibraries(head.scripts ?? NO_LIBRARIES, SCRIPTS));
   }
 
   /** The digest of the content written so far. */

@@ -11,9 +11,10 @@ import {
   NO_LIBRARIES,
 } from '#node/keyspace/libraries.ts';
 import { CHUNK_BYTES } from '#node/keyspace/record.ts';
+import { SCRIPTS_LEVEL } from '#node/keyspace/stored-scripts.ts';
 
 /** The newest readable version. A file is written in the oldest version that can represent its content. */
-export const FORMAT_VERSION = 6;
+export const FORMAT_VERSION = 7;
 export const MAGIC = utf8('HOLDSNAP');
 /** Magic and format version. */
 export const PREAMBLE_BYTES = 12;
@@ -41,6 +42,8 @@ const SECTION_FORMAT_LEVEL = 2;
 const SECTION_LIBRARIES = 3;
 /** The section with {@link SnapshotHead.migrations}. */
 const SECTION_MIGRATIONS = 4;
+/** The section with {@link SnapshotHead.scripts}. */
+const SECTION_SCRIPTS = 5;
 
 // The first byte of an op holds the op code, an expiry flag, the encoding and the value type.
 /** A record with its entire value. */
@@ -86,6 +89,8 @@ export interface SnapshotHead {
   readonly migrations: Uint8Array;
   /** The function libraries. Requires format level 3. */
   readonly libraries: LibraryMap;
+  /** The scripts that SCRIPT LOAD has stored. Requires format level 6. May be absent if there are none. */
+  readonly scripts?: LibraryMap;
 }
 
 /** Returns the format version of a file with this head. */
@@ -153,6 +158,11 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     writer.uint16(SECTION_MIGRATIONS);
     writer.block(head.migrations);
   }
+  if (head.scripts !== undefined && head.scripts.size > 0) {
+    invariant(head.formatLevel >= SCRIPTS_LEVEL, 'stored scripts require format level 6');
+    writer.uint16(SECTION_SCRIPTS);
+    writer.block(encodeLibraries(head.scripts));
+  }
   invariant(
     writer.length <= MAX_HEAD_BYTES,
     'settings and function libraries must fit into the snapshot head',
@@ -164,7 +174,7 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
 export function decodeHead(payload: Uint8Array, version: number): SnapshotHead | string {
   const reader = new ByteReader(payload);
   try {
-    const head = {
+    const head: { -readonly [Field in keyof SnapshotHead]: SnapshotHead[Field] } = {
       clusterId: reader.string(),
       shard: reader.string(),
       index: reader.uint53(),
@@ -187,6 +197,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       else if (type === SECTION_FORMAT_LEVEL) head.formatLevel = section[0] ?? 0;
       else if (type === SECTION_LIBRARIES) head.libraries = decodeLibraries(section);
       else if (type === SECTION_MIGRATIONS) head.migrations = section.slice();
+      else if (type === SECTION_SCRIPTS) head.scripts = decodeLibraries(section);
       else if ((type & MAY_BE_SKIPPED) === 0)
         return `header section ${type} requires a newer version of Holdfast`;
     }

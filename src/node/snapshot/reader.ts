@@ -10,7 +10,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
-import { digestOfLibraries } from '#node/keyspace/libraries.ts';
+import { digestOfLibraries, FUNCTIONS, NO_LIBRARIES, SCRIPTS } from '#node/keyspace/libraries.ts';
 import type { RecordPartVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { BlockReader } from './block-reader.ts';
 import {
@@ -88,9 +88,11 @@ export class SnapshotReader {
     const blocks = this.#blocks;
     if (blocks.kind === BLOCK_HEAD) {
       this.head = headOf(blocks);
-      const { libraries } = this.head;
-      this.#ops.content.addSum(digestOfLibraries(libraries));
+      const { libraries, scripts = NO_LIBRARIES } = this.head;
+      this.#ops.content.addSum(digestOfLibraries(libraries, FUNCTIONS));
+      this.#ops.content.addSum(digestOfLibraries(scripts, SCRIPTS));
       this.#keyspace?.libraries.load(libraries);
+      this.#keyspace?.scripts.load(scripts);
     } else if (blocks.kind === BLOCK_TRAILER) {
       this.#trailer();
     } else if (blocks.kind === BLOCK_DATA) {

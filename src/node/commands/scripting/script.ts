@@ -1,5 +1,6 @@
 /**
- * Implements SCRIPT, which manages the script cache for EVALSHA. Each member has its own cache, as in Redis Cluster.
+ * Implements SCRIPT, which manages the scripts for EVALSHA. Each member has its own cache, and the primary also stores
+ * loaded scripts in the shard (`#node/session/scripting/script-store.ts`).
  */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -14,7 +15,9 @@ function runLoad({ args, reply, node }: CommandContext): void {
 
 function runExists({ args, reply, node }: CommandContext): void {
   reply.array(args.count - 2);
-  for (let i = 2; i < args.count; i++) reply.integer(node.scripts.has(args.latin1(i)) ? 1 : 0);
+  for (let i = 2; i < args.count; i++) {
+    reply.integer(node.scripts.sourceOf(args.latin1(i)) === null ? 0 : 1);
+  }
 }
 
 function runFlush({ args, reply, node }: CommandContext): void {
@@ -43,12 +46,13 @@ const load: CommandSpec = {
   arity: 3,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Adds a Lua script to the cache of this member and returns its SHA-1 for EVALSHA.',
+  summary:
+    'Loads a Lua script and returns its SHA-1 for EVALSHA. A primary also stores it in the shard.',
   complexity: 'O(N), N = bytes',
   flags: ['noscript', 'stale'],
   categories: ['scripting'],
   keys: [],
-  scope: 'none',
+  scope: 'own-writes',
   arguments: [{ name: 'script', type: 'string' }],
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   run: runLoad,
@@ -59,7 +63,7 @@ const exists: CommandSpec = {
   arity: -3,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Checks which of the given scripts are in the cache of this member.',
+  summary: 'Checks which of the given scripts are cached on this member or stored in its shard.',
   complexity: 'O(N), N = hashes',
   flags: ['noscript'],
   categories: ['scripting'],
@@ -75,12 +79,13 @@ const flush: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Empties the script cache of this member.',
+  summary:
+    'Empties the script cache of this member. A primary also deletes the stored scripts of the shard.',
   complexity: 'O(N), N = scripts',
   flags: ['noscript'],
   categories: ['scripting'],
   keys: [],
-  scope: 'none',
+  scope: 'own-writes',
   arguments: [
     {
       name: 'flush-type',
@@ -119,13 +124,13 @@ const help = helpOf({
   categories: ['scripting'],
   lines: [
     'EXISTS <sha1> [<sha1> ...]',
-    '    For each script, return 1 if it is cached on this member, otherwise 0.',
+    '    For each script, return 1 if EVALSHA can run it on this member, otherwise 0.',
     'FLUSH [ASYNC|SYNC]',
-    '    Empty the script cache.',
+    '    Empty the script cache. A primary also deletes the stored scripts of the shard.',
     'KILL',
     '    Stop the running script and roll back its writes.',
     'LOAD <script>',
-    '    Cache a script without running it.',
+    '    Cache a script without running it. A primary also stores it in the shard.',
   ],
 });
 
@@ -134,7 +139,7 @@ export const script: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Groups the subcommands that manage Lua scripts on this member.',
+  summary: 'Groups the subcommands that manage Lua scripts.',
   complexity: 'varies by subcommand',
   flags: [],
   categories: [],

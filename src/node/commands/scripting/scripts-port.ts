@@ -16,11 +16,11 @@ export interface RunningScript {
 }
 
 export interface ScriptsPort {
-  /** Returns true if the script with this SHA-1 (40 hexadecimal digits, in any case) is cached. */
-  has(sha1: string): boolean;
+  /** Returns the text of the script with this SHA-1 (40 hexadecimal digits, in any case); null if it is unknown. */
+  sourceOf(sha1: string): Uint8Array | null;
   /**
-   * Compiles a script unless it is already cached, and retains it longer than scripts cached by EVAL. Returns its
-   * SHA-1, or null after writing an error.
+   * Compiles a script unless it is already cached, retains it longer than scripts cached by EVAL, and stores it in
+   * the shard. Returns its SHA-1, or null after writing an error.
    */
   load(source: Uint8Array, reply: ReplyWriter): string | null;
   /**
@@ -28,9 +28,9 @@ export interface ScriptsPort {
    * starting at `firstKey`; ARGV is the remaining arguments.
    */
   runText(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void;
-  /** Like {@link runText}, but argument 1 is a SHA-1. Replies with NOSCRIPT if the script is not cached. */
+  /** Like {@link runText}, but argument 1 is a SHA-1. Replies with NOSCRIPT if the script is unknown. */
   runKnown(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void;
-  /** Empties the script cache. */
+  /** Empties the script cache. A primary also deletes the shard's stored scripts. */
   flush(): void;
   kill(): KillOutcome;
 }

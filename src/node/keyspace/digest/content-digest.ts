@@ -20,6 +20,7 @@
  *     element    bytes(element); end(length, index, 0, 5); also used for the chunks of a string
  *     part       a stream part (node/data/stream/parts.ts) is hashed like a member
  *     library    a function library is hashed like a string of type 128 without expiry, with its name as the key
+ *     script     a stored script is hashed in the same way with type 129, with its SHA-1 as the key
  *
  * This definition must never change: digests from different releases must be comparable.
  */
@@ -29,6 +30,8 @@ import type { ElementVisitor } from '#node/keyspace/types/element-visitor.ts';
 
 /** The pseudo-type of a function library. */
 export const LIBRARY = 128;
+/** The pseudo-type of a stored script. */
+export const SCRIPT = 129;
 
 const C1 = 0x239b961b;
 const C2 = 0xab0e9789 | 0;
@@ -90,7 +93,11 @@ export class ContentDigest implements ElementVisitor {
   }
 
   /** Starts a key. Elements that are added afterward belong to it. */
-  begin(type: ValueType | typeof LIBRARY, expiresAtMs: number, key: ByteRange): void {
+  begin(
+    type: ValueType | typeof LIBRARY | typeof SCRIPT,
+    expiresAtMs: number,
+    key: ByteRange,
+  ): void {
     const state = this.#state;
     state[0] = SEED_1;
     state[1] = SEED_2;

@@ -1,6 +1,7 @@
 /**
  * Computes the digest of the keyspace (content-digest.ts) from a cached digest for each slot and the digest of the
- * function libraries. Keys that a slot migration is still importing (transfer/staged-keys.ts) are not included and have
+ * function libraries and stored scripts.
+ * Keys that a slot migration is still importing (transfer/staged-keys.ts) are not included and have
  * a separate digest.
  *
  * A change marks its slot as dirty, and only dirty slots are hashed again. The background refresh (digest-pass.ts) also
@@ -22,6 +23,7 @@ const IN_PROGRESS = 2;
 /** The part of the store that the digest uses. */
 interface DigestStore extends DigestPassStore {
   readonly libraries: { readonly digest: DigestWords };
+  readonly scripts: { readonly digest: DigestWords };
 }
 
 export class Digest {
@@ -72,7 +74,8 @@ export class Digest {
       }
     }
     const { digest: libraries } = this.#store.libraries;
-    return digestText(this.#total.map((sum, word) => sum ^ libraries[word]));
+    const { digest: scripts } = this.#store.scripts;
+    return digestText(this.#total.map((sum, word) => sum ^ libraries[word] ^ scripts[word]));
   }
 
   /** Like {@link text}, but only for the keys in the slots from `first` to `last`. */

@@ -97,7 +97,8 @@ export class EffectApplier {
       conflict = this.#check.ofTypeEffect(owner, op, reader, keyStart, keyEnd);
       if (conflict === null && owner.handler.apply(op, reader, keyStart, keyEnd)) return;
     } else if (isLibraryOp(op)) {
-      if (store.libraries.apply(op, reader, this.#bytes, keyStart, keyEnd)) return;
+      const sources = store.scripts.owns(op) ? store.scripts : store.libraries;
+      if (sources.apply(op, reader, this.#bytes, keyStart, keyEnd)) return;
     } else {
       conflict = this.#check.ofKeyEffect(op, reader, keyStart, keyEnd);
       if (conflict === null) {

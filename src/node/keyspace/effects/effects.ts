@@ -93,6 +93,10 @@ export const EFFECT = {
   libraryPut: 50,
   /** function library name */
   libraryDelete: 51,
+  /** SHA-1, source: stores a script. Format level 6. */
+  scriptPut: 52,
+  /** SHA-1. Format level 6. */
+  scriptDelete: 53,
 } as const;
 
 /** Operations that occur only in undo rows. Their numbers do not overlap with those of effects. */
@@ -156,6 +160,8 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   streamAcknowledge: ['bytes', 'bytes'],
   libraryPut: ['bytes'],
   libraryDelete: [],
+  scriptPut: ['bytes'],
+  scriptDelete: [],
 };
 
 /** The operands after the key, by op number. */

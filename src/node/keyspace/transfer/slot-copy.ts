@@ -14,6 +14,7 @@
  * Only one of them is copied at a time. Invariants: the receiver has no data of a missing key, except for the parts of
  * the value that is being copied; that value belongs to a missing key.
  */
+import { isLibraryOp } from '#node/keyspace/libraries.ts';
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
@@ -100,7 +101,7 @@ export class SlotCopy {
       if (op === EFFECT.flushAll) this.#dropAll();
       else if (op === EFFECT.dropSlot) this.#drop(effects.slot);
       else if (op === EFFECT.rename || op === EFFECT.copy) this.#forwardToNewKey();
-      else if (op === EFFECT.libraryPut || op === EFFECT.libraryDelete) continue;
+      else if (isLibraryOp(op)) continue;
       else if (!this.#hasPassed(bytes, keyStart, keyEnd)) continue;
       else if (!this.#isMissing(bytes, keyStart, keyEnd)) this.#forwardWhole();
       else this.#forwardToMissing();

@@ -1,10 +1,11 @@
 /**
  * Caches this member's scripts by SHA-1 and owns the interpreter in which they are compiled. The interpreter is created
  * for the first script and replaced if it breaks or holds much unused memory. Scripts are then recompiled when they are
- * next called.
+ * next called. A script that is not cached may still be among those that the shard stores (script-store.ts).
  */
 import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-port.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
+import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
@@ -12,23 +13,20 @@ import type { ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import { RecentScripts } from './recent-scripts.ts';
 import type { ScriptCall } from './script-runner.ts';
+import { type CachedScript, ScriptStore, type StoreHost } from './script-store.ts';
 import { type Shebang, parseShebang } from './shebang.ts';
 
-type CacheHost = Pick<ShardState, 'limits' | 'lua'>;
+type CacheHost = Pick<ShardState, 'limits' | 'lua'> & StoreHost;
 
 /** The limit on scripts cached only by EVAL (as in Redis 7.4), and the limit on all scripts. */
 const MAX_EVAL_SCRIPTS = 500;
 const MAX_SCRIPTS = 10_000;
 
-interface Script extends Shebang {
-  readonly sha1: string;
-  readonly source: Uint8Array;
+interface Script extends Shebang, CachedScript {
   /** The script was loaded with SCRIPT LOAD. */
   isLoaded: boolean;
   /** The script as compiled in the current interpreter; null if it is not compiled yet. */
   call: ScriptCall | null;
-  /** The value of the use counter at the last use, for LRU eviction. */
-  usedAt: number;
 }
 
 export class ScriptCache implements ScriptsPort {
@@ -40,6 +38,9 @@ export class ScriptCache implements ScriptsPort {
   /** The scripts that EVAL and EVALSHA ran recently. */
   readonly #texts = new RecentScripts<Script>();
   readonly #names = new RecentScripts<Script>();
+  readonly #store: ScriptStore;
+  /** The stored scripts as of the last {@link #dropDeleted}. */
+  #stored = NO_LIBRARIES;
   #engine: LuaEngine | null = null;
   #uses = 0;
   #evalOnlyCount = 0;
@@ -47,11 +48,15 @@ export class ScriptCache implements ScriptsPort {
   constructor(host: CacheHost, runner: Runner) {
     this.#host = host;
     this.#runner = runner;
+    this.#store = new ScriptStore(host, this.#scripts);
   }
 
-  /** The number of cached scripts. */
+  /** The number of cached or stored scripts. */
   get count(): number {
-    return this.#scripts.size;
+    this.#dropDeleted();
+    let count = this.#scripts.size;
+    for (const sha1 of this.#stored.keys()) if (!this.#scripts.has(sha1)) count++;
+    return count;
   }
 
   /** Memory of the interpreter. */
@@ -59,16 +64,31 @@ export class ScriptCache implements ScriptsPort {
     return this.#engine?.bytes.length ?? 0;
   }
 
-  has(sha1: string): boolean {
-    return this.#scripts.has(sha1.toLowerCase());
+  /** Call on each tick of the member. */
+  tick(): void {
+    this.#dropDeleted();
+    this.#store.tick();
+  }
+
+  sourceOf(sha1: string): Uint8Array | null {
+    this.#dropDeleted();
+    const name = sha1.toLowerCase();
+    return (this.#scripts.get(name) ?? this.#stored.get(name))?.source ?? null;
   }
 
   load(source: Uint8Array, reply: ReplyWriter): string | null {
-    return this.#keep(source, true, reply)?.sha1 ?? null;
+    this.#dropDeleted();
+    const script = this.#keep(source, true, reply);
+    if (script === null) return null;
+    script.usedAt = ++this.#uses;
+    this.#store.add(script, this.#runner.session);
+    this.#stored = this.#store.all;
+    return script.name;
   }
 
   runText(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void {
     const { args, reply } = context;
+    this.#dropDeleted();
     let script = this.#texts.find(args.bytes, args.start(1), args.end(1));
     script ??= this.#keep(args.view(1), false, reply);
     if (script !== null) this.#run(context, script, firstKey, keys, readOnly);
@@ -76,16 +96,37 @@ export class ScriptCache implements ScriptsPort {
 
   runKnown(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void {
     const { args, reply } = context;
+    this.#dropDeleted();
     let script = this.#names.find(args.bytes, args.start(1), args.end(1));
     if (script === null) {
-      script = this.#scripts.get(args.latin1(1).toLowerCase()) ?? null;
-      if (script === null) {
-        reply.error(ERRORS.noScript);
-        return;
-      }
+      const sha1 = args.latin1(1).toLowerCase();
+      script = this.#scripts.get(sha1) ?? this.#copyStored(sha1, reply);
+      if (script === null) return;
       this.#names.remember(args.slice(1), script);
     }
     this.#run(context, script, firstKey, keys, readOnly);
+  }
+
+  /** Compiles and caches a stored script. On failure, writes an error reply and returns null. */
+  #copyStored(sha1: string, reply: ReplyWriter): Script | null {
+    const stored = this.#stored.get(sha1);
+    if (stored === undefined) {
+      reply.error(ERRORS.noScript);
+      return null;
+    }
+    const script = this.#keep(stored.source, true, reply);
+    if (script !== null) script.isCopy = true;
+    return script;
+  }
+
+  /** Removes the copies of scripts that the shard no longer stores. */
+  #dropDeleted(): void {
+    const { all } = this.#store;
+    if (all === this.#stored) return;
+    this.#stored = all;
+    for (const script of this.#scripts.values()) {
+      if (script.isCopy && !all.has(script.name)) this.#forget(script);
+    }
   }
 
   /**
@@ -117,8 +158,13 @@ export class ScriptCache implements ScriptsPort {
       reply.error(declared);
       return null;
     }
-    const kept = { sha1, source: source.slice(), isLoaded, usedAt: ++this.#uses };
-    const script: Script = { ...declared, ...kept, call: null };
+    const kept = {
+      name: sha1,
+      source: this.#stored.get(sha1)?.source ?? source.slice(),
+      isLoaded,
+      usedAt: ++this.#uses,
+    };
+    const script: Script = { ...declared, ...kept, isCopy: false, call: null };
     if (this.#compile(script, reply) === null) return null;
     this.#scripts.set(sha1, script);
     this.#texts.remember(script.source, script);
@@ -148,6 +194,7 @@ export class ScriptCache implements ScriptsPort {
   }
 
   flush(): void {
+    this.#store.flush(this.#runner.session);
     this.#scripts.clear();
     this.#texts.clear();
     this.#names.clear();
@@ -169,7 +216,7 @@ export class ScriptCache implements ScriptsPort {
     let handle: number;
     try {
       scripts.limitLoading(this.#host.limits.scriptStallMs);
-      handle = engine.compile(script.source.subarray(script.from), script.sha1);
+      handle = engine.compile(script.source.subarray(script.from), script.name);
     } catch {
       this.#drop();
       reply.error(ERRORS.scriptTooComplex);
@@ -199,12 +246,16 @@ export class ScriptCache implements ScriptsPort {
       if (evalOnly && script.isLoaded) continue;
       if (oldest === null || script.usedAt < oldest.usedAt) oldest = script;
     }
-    if (oldest === null) return;
-    this.#scripts.delete(oldest.sha1);
-    this.textBytes -= oldest.source.length;
-    this.#texts.forget(oldest);
-    this.#names.forget(oldest);
-    if (!oldest.isLoaded) this.#evalOnlyCount--;
-    if (oldest.call !== null) this.#engine?.forget(oldest.call.handle);
+    if (oldest !== null) this.#forget(oldest);
+  }
+
+  #forget(script: Script): void {
+    this.#scripts.delete(script.name);
+    this.textBytes -= script.source.length;
+    this.#texts.forget(script);
+    this.#names.forget(script);
+    this.#store.forget(script);
+    if (!script.isLoaded) this.#evalOnlyCount--;
+    if (script.call !== null) this.#engine?.forget(script.call.handle);
   }
 }

@@ -19,6 +19,7 @@ import { type EngineIdentity, engineOf } from '#node/commands/server/version.ts'
 import { COMMANDS } from '#node/commands/table.ts';
 import { infoData } from '#node/commands/testing/info-data.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { isOfType } from '#node/session/connection/client-info.ts';
@@ -180,7 +181,7 @@ export class TestHost implements SessionHost, RunnerHost {
   overloaded = false;
   clusterMode = true;
   waitsForCommit = true;
-  formatLevel = 3;
+  formatLevel = FORMAT_LEVEL;
   readonly replies = new ReplyWriter();
   /** Call `clientMemory.refresh` after a change. */
   clientLimits = { clientBytes: Infinity, replyBytes: 1 << 30, unusedBytes: 0, sharedBytes: 0 };
@@ -248,6 +249,10 @@ export class TestHost implements SessionHost, RunnerHost {
     const { scripts } = this.runner;
     if (scripts.paused && !scripts.isLong && !entry.isAboutChannels) return { kind: 'park' };
     return this.refusals.get(slot) ?? null;
+  }
+
+  get mayWriteNow(): boolean {
+    return !this.runner.scripts.paused;
   }
 
   routeToPrimary(): Refusal | null {

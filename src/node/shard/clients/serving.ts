@@ -1,6 +1,6 @@
 /**
- * Implements the client-serving side of a member. It creates sessions, decides whether a command may run on this member
- * (slots, role, switchover, limits), and decides when replies are released, which means sent to the client.
+ * Implements the client-serving side of a member. It creates sessions, has their commands routed (routing.ts), applies
+ * the member's limits, and decides when replies are released, which means sent to the client.
  *
  * During an event-loop iteration (a turn), sessions write replies into one shared buffer, `replies`, and are listed in
  * `#turn`. At the end of the iteration, a primary checks its lease, and each listed session sends the replies that
@@ -46,7 +46,7 @@ import { LossBound } from '#node/shard/replication/loss-bound.ts';
 import { Readers } from '#node/shard/replication/readers.ts';
 import { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
-import { PARK, Routes } from '#node/shard/slots/routes.ts';
+import { Routes } from '#node/shard/slots/routes.ts';
 import { BlockedSessions } from './blocked.ts';
 import { ClientTimeouts } from './client-timeouts.ts';
 import type { ServingView } from './serving-view.ts';
@@ -56,7 +56,7 @@ import { PendingSessions } from './pending-sessions.ts';
 import { Proxying } from './proxying.ts';
 import { PubSubRelay } from './pubsub-relay.ts';
 import { RateLimit } from './rate-limit.ts';
-import { CLUSTER_DOWN, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
+import { Routing } from './routing.ts';
 
 /** A reply buffer larger than this is freed when it becomes empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;
@@ -111,7 +111,7 @@ export class ServingHost implements ServingView, Clients {
   readonly #limits: MemberLimits;
   readonly #ports: MemberPorts;
   readonly #ownership: Ownership;
-  readonly #routes: Routes;
+  readonly #routing: Routing;
   /** Clocks are read once per iteration. If true, `turnMs` and the keyspace's time are current. */
   #clocksRead = false;
   /** The first #turnCount elements are the sessions to release when this iteration ends. The array is reused. */
@@ -128,7 +128,6 @@ export class ServingHost implements ServingView, Clients {
   readonly #webRequestLog = new RateLimit(60_000);
   /** With async durability: replies to uncommitted writes may be sent, as of the last release. */
   #acknowledgesAll = true;
-  readonly #parked = new Set<Session>();
   readonly #migrations: Migrations;
   readonly #clientTimeouts = new ClientTimeouts();
   /** Sessions that stopped at their own limit and resume in the next iteration. */
@@ -155,14 +154,15 @@ export class ServingHost implements ServingView, Clients {
     this.statistics = new CommandStatistics(options.commands.size);
     this.#ownership = options.ownership;
     this.#migrations = member.slotMigration.migrations;
-    this.#routes = new Routes({
+    const routes = new Routes({
       shard: options.identity.shard,
       memberId: options.identity.memberId,
       map: options.map,
       leader: () => member.raft.leaderId,
       isInformed: () => this.#member.caughtUpOnce,
     });
-    this.migrationWaiters = new MigrationWaiters(this, this.#migrations, this.#routes);
+    this.migrationWaiters = new MigrationWaiters(this, this.#migrations, routes);
+    this.#routing = new Routing(member, this, routes);
     this.readers = new Readers(member.raft, ports.peers, this.sessions);
     this.proxying = new Proxying(member, this, ports, options.limits.leaderlessParkMs);
     this.node = new NodeView(member, this, options);
@@ -201,6 +201,15 @@ export class ServingHost implements ServingView, Clients {
     return this.#member.formatLevel;
   }
 
+  get mayWriteNow(): boolean {
+    return (
+      this.keyspace.recording &&
+      !this.runner.scripts.paused &&
+      !this.lossBound?.stuck &&
+      !this.#routing.mustPark
+    );
+  }
+
   get outOfMemory(): boolean {
     if (this.diskFull) return true;
     const limitBytes = (this.maxmemoryBytes || Infinity) - this.clientMemory.borrowedBytes;
@@ -213,6 +222,7 @@ export class ServingHost implements ServingView, Clients {
   /** Runs the periodic checks and takes metric samples. Call it once per tick. */
   measure(nowMs: number): void {
     this.runner.scripts.ticked();
+    this.scripts.tick();
     updateMemoryLimits(this);
     this.pushes.tick(nowMs);
     this.proxying.tick(nowMs);
@@ -265,26 +275,11 @@ export class ServingHost implements ServingView, Clients {
   }
 
   route(slot: number, write: boolean, session: Session, entry: CommandEntry): Refusal | null {
-    // Pub/Sub needs neither the keyspace nor the primary: every member of the shard serves its channels.
-    if (entry.isAboutChannels) {
-      if (slot < 0 || this.owns(slot)) return null;
-      return this.#routes.toOwner(slot, session.connection.listener);
-    }
-    const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
-    if (this.#migrations.active && this.#member.state === 'primary') {
-      if (this.migrationWaiters.holds(session, entry, slot, changes)) return PARK;
-    }
-    let refusal = this.#routeByRole(slot, write, session);
-    const waits = this.pause.holds(changes, this.turnMs) || this.runner.scripts.holdsOthers;
-    if (refusal === null && waits) refusal = PARK;
-    if (refusal === PARK) this.#parked.add(session);
-    return refusal;
+    return this.#routing.route(slot, write, session, entry);
   }
 
   routeToPrimary(session: Session, entry: CommandEntry): Refusal | null {
-    const refusal = this.proxying.route(session, entry);
-    if (refusal?.kind === 'park' && !this.proxying.isProxied(session)) this.#parked.add(session);
-    return refusal;
+    return this.#routing.routeToPrimary(session, entry);
   }
 
   owns(slot: number): boolean {
@@ -370,7 +365,7 @@ export class ServingHost implements ServingView, Clients {
   ended(session: Session): void {
     this.#later.delete(session);
     this.sessions.delete(session.id);
-    this.#parked.delete(session);
+    this.#routing.forget(session);
     this.migrationWaiters.forget(session);
     this.proxying.forget(session);
     this.#pending.delete(session);
@@ -380,7 +375,10 @@ export class ServingHost implements ServingView, Clients {
   turnStarted(): void {
     this.#readClocks();
     this.runner.resumeScript();
-    if (this.parkedMayGo) this.#resumeParked();
+    if (this.parkedMayGo) {
+      this.#routing.resumeParked();
+      this.#ports.wake();
+    }
     this.clientMemory.resumeWaiting();
     if (this.#later.size === 0) return;
     const later = this.#later;
@@ -390,7 +388,7 @@ export class ServingHost implements ServingView, Clients {
 
   /** Parked commands can be run or redirected in the next iteration. */
   get parkedMayGo(): boolean {
-    return this.#parked.size > 0 && !this.#mustPark();
+    return this.#routing.parkedMayGo;
   }
 
   /** Ends an event-loop iteration: sends the replies and pushes that may be sent. */
@@ -459,47 +457,6 @@ export class ServingHost implements ServingView, Clients {
   #pollBlocked(): void {
     this.blocked.poll(this.turnMs);
     if (this.servesWaiting) this.runner.waker.serve();
-  }
-
-  #routeByRole(slot: number, write: boolean, session: Session): Refusal | null {
-    const member = this.#member;
-    if (slot >= 0 && !this.#ownership.owns(slot)) {
-      return this.#routes.toOwner(slot, session.connection.listener);
-    }
-    if (member.state === 'primary') {
-      if (member.parking) return PARK;
-      return write && this.lossBound !== null
-        ? this.#admitAsyncWrite(this.lossBound, session)
-        : null;
-    }
-    if (member.state === 'pending') return PARK;
-    if (!write && (session.readOnly || slot < 0)) {
-      this.replicaRead();
-      return this.freshReplica ? null : STALE;
-    }
-    if (slot < 0) return READ_ONLY;
-    const moved = this.#routes.toPrimary(session.connection.listener);
-    if (moved !== null) return moved;
-    return this.electing ? PARK : CLUSTER_DOWN;
-  }
-
-  #admitAsyncWrite(lossBound: LossBound, session: Session): Refusal | null {
-    if (lossBound.stuck) return LOSS_BOUND;
-    if (lossBound.isNear(this.turnMs)) return PARK;
-    session.acknowledges = true;
-    return null;
-  }
-
-  /** Commands would still be parked. */
-  #mustPark(): boolean {
-    const member = this.#member;
-    if (this.pause.isOn(this.turnMs) || this.runner.scripts.holdsOthers) return true;
-    const { lossBound } = this;
-    if (member.state === 'primary') {
-      if (member.parking || lossBound === null || lossBound.stuck) return member.parking;
-      return lossBound.isNear(this.clock.monotonicMs());
-    }
-    return member.state === 'pending' || this.electing;
   }
 
   /** A primary replies only within its lease. A replica can always reply, because its data is committed. */
@@ -594,13 +551,5 @@ export class ServingHost implements ServingView, Clients {
       for (const session of this.sessions.values()) session.resume();
       this.#ports.wake();
     }
-  }
-
-  #resumeParked(): void {
-    if (this.#parked.size === 0) return;
-    const parked = [...this.#parked];
-    this.#parked.clear();
-    for (const session of parked) session.resume();
-    this.#ports.wake();
   }
 }

@@ -36,6 +36,7 @@ import {
   KIND_LEVEL_3,
   KIND_LEVEL_4,
   KIND_LEVEL_5,
+  KIND_LEVEL_6,
   KIND_MIGRATION,
   KIND_MIGRATION_PIECE,
   KIND_OWNERSHIP,
@@ -82,7 +83,13 @@ export interface EntryApplierEvents {
 }
 
 /** The entry kinds that announce a format level. */
-const ANNOUNCEMENTS = new Set([KIND_LEVEL_2, KIND_LEVEL_3, KIND_LEVEL_4, KIND_LEVEL_5]);
+const ANNOUNCEMENTS = new Set([
+  KIND_LEVEL_2,
+  KIND_LEVEL_3,
+  KIND_LEVEL_4,
+  KIND_LEVEL_5,
+  KIND_LEVEL_6,
+]);
 /** The most committed entries that are queued in memory. A larger backlog is read from disk again. */
 const MAX_BACKLOG_ENTRIES = 10_000;
 /** The entry bytes read and applied in one slice (about a millisecond), so that other work can run in between. */

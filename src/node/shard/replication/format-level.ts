@@ -12,6 +12,7 @@ import {
   KIND_LEVEL_3,
   KIND_LEVEL_4,
   KIND_LEVEL_5,
+  KIND_LEVEL_6,
   KIND_OWNERSHIP,
 } from './payload.ts';
 import type { Proposals } from './proposals.ts';
@@ -19,7 +20,7 @@ import type { Proposals } from './proposals.ts';
 type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;
 
 /** Newest first, because each level includes the lower ones. */
-const LEVEL_KINDS = [KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
+const LEVEL_KINDS = [KIND_LEVEL_6, KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
 const NO_PAYLOAD = new Uint8Array(0);
 
 export class FormatEntries {

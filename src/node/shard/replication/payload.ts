@@ -31,6 +31,8 @@ export const KIND_LEVEL_3 = 0x30;
 export const KIND_LEVEL_4 = 0x40;
 /** Announces format level 5. */
 export const KIND_LEVEL_5 = 0x50;
+/** Announces format level 6. */
+export const KIND_LEVEL_6 = 0x60;
 /** Starts a new generation with one surviving member, and lists the shard's slots (`#node/migration/entries.ts`). */
 export const KIND_GENERATION = 0x51;
 /** A state change of a slot migration (`#node/migration/entries.ts`). */

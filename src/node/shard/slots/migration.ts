@@ -2,6 +2,7 @@
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
+import { mergeScripts, SCRIPTS_LEVEL } from '#node/keyspace/stored-scripts.ts';
 import { encodeMigrationEntry } from '#node/migration/entries.ts';
 import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
 import type { MigrationHost } from '#node/migration/host.ts';
@@ -151,9 +152,11 @@ export class SlotMigration implements MigrationHost {
     return this.#propose(KIND_MIGRATION_PIECE, payload);
   }
 
-  librariesFor(shard: string): Uint8Array {
+  codeFor(shard: string): { libraries: Uint8Array; scripts: Uint8Array } {
     const isNew = this.#map.shard(shard)?.slots.length === 0;
-    return isNew ? encodeLibraries(this.keys.libraries.all) : NO_LIBRARIES;
+    if (!isNew) return { libraries: NO_LIBRARIES, scripts: NO_LIBRARIES };
+    const { libraries, scripts } = this.keys;
+    return { libraries: encodeLibraries(libraries.all), scripts: encodeLibraries(scripts.all) };
   }
 
   takeLibraries(libraries: Uint8Array): void {
@@ -163,6 +166,17 @@ export class SlotMigration implements MigrationHost {
     // Run as a unit, so that the libraries are logged with the open batch.
     host.beginUnit();
     for (const library of decodeLibraries(libraries).values()) this.keys.libraries.put(library);
+    host.endUnit(0);
+  }
+
+  takeScripts(encoded: Uint8Array): void {
+    const { ownership, host, formatLevel } = this.#member;
+    if (encoded.length === 0 || ownership.ranges.length > 0 || formatLevel < SCRIPTS_LEVEL) return;
+    const { scripts } = this.keys;
+    host.beginUnit();
+    for (const script of mergeScripts([scripts.all, decodeLibraries(encoded)]).values()) {
+      if (!scripts.all.has(script.name)) scripts.put(script);
+    }
     host.endUnit(0);
   }
 

@@ -48,7 +48,7 @@ const FETCH_PAUSE_MS = 500;
 const KEPT_FILES = 2;
 
 /** The header fields that describe the state at a checkpoint. */
-export type CheckpointHead = Omit<SnapshotHead, 'clusterId' | 'shard' | 'libraries'>;
+export type CheckpointHead = Omit<SnapshotHead, 'clusterId' | 'shard' | 'libraries' | 'scripts'>;
 
 export interface SnapshotsOptions {
   readonly clusterId: string;
@@ -190,7 +190,13 @@ export class Snapshots {
     this.#freeSpace();
     const sink = files.create(head.index, head.term);
     let sizeBytes = 0;
-    const whole = { ...head, clusterId, shard, libraries: keyspace.libraries.all };
+    const whole = {
+      ...head,
+      clusterId,
+      shard,
+      libraries: keyspace.libraries.all,
+      scripts: keyspace.scripts.all,
+    };
     const writer = new SnapshotWriter(whole, (bytes) => {
       sink.write(bytes);
       sizeBytes += bytes.length;

@@ -1,0 +1,134 @@
+/**
+ * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations
+ * and CLIENT PAUSE. Keeps the sessions whose commands are parked until they may be retried.
+ */
+import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { Refusal } from '#node/session/host.ts';
+import type { Session } from '#node/session/session.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
+import type { LossBound } from '#node/shard/replication/loss-bound.ts';
+import type { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
+import { PARK, type Routes } from '#node/shard/slots/routes.ts';
+import type { Proxying } from './proxying.ts';
+import { CLUSTER_DOWN, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
+import type { ServingView } from './serving-view.ts';
+
+type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
+
+interface RoutingHost
+  extends Pick<
+    ServingView,
+    'clock' | 'electing' | 'freshReplica' | 'owns' | 'pause' | 'replicaRead' | 'runner' | 'turnMs'
+  > {
+  readonly lossBound: LossBound | null;
+  readonly migrationWaiters: MigrationWaiters;
+  readonly proxying: Proxying;
+}
+
+export class Routing {
+  readonly #member: RoutingMember;
+  readonly #host: RoutingHost;
+  readonly #routes: Routes;
+  readonly #migrations: RoutingMember['slotMigration']['migrations'];
+  readonly #parked = new Set<Session>();
+
+  constructor(member: RoutingMember, host: RoutingHost, routes: Routes) {
+    this.#member = member;
+    this.#host = host;
+    this.#routes = routes;
+    this.#migrations = member.slotMigration.migrations;
+  }
+
+  /** See `Router.route`. */
+  route(slot: number, write: boolean, session: Session, entry: CommandEntry): Refusal | null {
+    const host = this.#host;
+    // Pub/Sub needs neither the keyspace nor the primary: every member of the shard serves its channels.
+    if (entry.isAboutChannels) {
+      if (slot < 0 || host.owns(slot)) return null;
+      return this.#routes.toOwner(slot, session.connection.listener);
+    }
+    const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
+    if (this.#migrations.active && this.#member.state === 'primary') {
+      if (host.migrationWaiters.holds(session, entry, slot, changes)) return PARK;
+    }
+    let refusal = this.#routeByRole(slot, write, session);
+    const waits = host.pause.holds(changes, host.turnMs) || host.runner.scripts.holdsOthers;
+    if (refusal === null && waits) refusal = PARK;
+    if (refusal === PARK) this.#parked.add(session);
+    return refusal;
+  }
+
+  /** See `Router.routeToPrimary`. */
+  routeToPrimary(session: Session, entry: CommandEntry): Refusal | null {
+    const { proxying } = this.#host;
+    if (this.#member.parking && this.#member.state === 'primary' && mayLoadScript(entry)) {
+      this.#parked.add(session);
+      return PARK;
+    }
+    const refusal = proxying.route(session, entry);
+    if (refusal?.kind === 'park' && !proxying.isProxied(session)) this.#parked.add(session);
+    return refusal;
+  }
+
+  /** Commands would still be parked. */
+  get mustPark(): boolean {
+    const member = this.#member;
+    const { pause, runner, lossBound, clock, turnMs } = this.#host;
+    if (pause.isOn(turnMs) || runner.scripts.holdsOthers) return true;
+    if (member.state === 'primary') {
+      if (member.parking || lossBound === null || lossBound.stuck) return member.parking;
+      return lossBound.isNear(clock.monotonicMs());
+    }
+    return member.state === 'pending' || this.#host.electing;
+  }
+
+  /** Parked commands can be run or redirected in the next iteration. */
+  get parkedMayGo(): boolean {
+    return this.#parked.size > 0 && !this.mustPark;
+  }
+
+  resumeParked(): void {
+    const parked = [...this.#parked];
+    this.#parked.clear();
+    for (const session of parked) session.resume();
+  }
+
+  forget(session: Session): void {
+    this.#parked.delete(session);
+  }
+
+  #routeByRole(slot: number, write: boolean, session: Session): Refusal | null {
+    const member = this.#member;
+    const host = this.#host;
+    if (slot >= 0 && !host.owns(slot)) {
+      return this.#routes.toOwner(slot, session.connection.listener);
+    }
+    if (member.state === 'primary') {
+      if (member.parking) return PARK;
+      return write && host.lossBound !== null
+        ? this.#admitAsyncWrite(host.lossBound, session)
+        : null;
+    }
+    if (member.state === 'pending') return PARK;
+    if (!write && (session.readOnly || slot < 0)) {
+      host.replicaRead();
+      return host.freshReplica ? null : STALE;
+    }
+    if (slot < 0) return READ_ONLY;
+    const moved = this.#routes.toPrimary(session.connection.listener);
+    if (moved !== null) return moved;
+    return host.electing ? PARK : CLUSTER_DOWN;
+  }
+
+  #admitAsyncWrite(lossBound: LossBound, session: Session): Refusal | null {
+    if (lossBound.stuck) return LOSS_BOUND;
+    if (lossBound.isNear(this.#host.turnMs)) return PARK;
+    session.acknowledges = true;
+    return null;
+  }
+}
+
+/** SCRIPT LOAD touches no key, but it waits for a switchover so that the next primary stores the script. */
+function mayLoadScript({ isExec, spec, whileBusy }: CommandEntry): boolean {
+  return isExec || (spec.group === 'scripting' && !whileBusy);
+}
