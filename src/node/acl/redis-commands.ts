@@ -403,29 +403,44 @@ export const REDIS_COMMANDS: readonly RedisCommand[] = TABLE.trim()
     const [name, arity, categories, ...argumentSpecs] = line.split(' ');
     return {
       name,
-      container: name.includes('|') ? name.slice(0, name.indexOf('|')) : null,
+      container: containerOf(name),
       arity: Number(arity),
       categories: categories.split(',') as AclCategoryName[],
       argumentSpecs,
     };
   });
 
-/** Builds a catalog of `commands` followed by all other Redis commands. */
+/**
+ * The commands that only engine version 7.3 has. An access string may name them under any version, because a User can
+ * belong to several clusters. They have no categories here, so that ACL CAT lists them only if they can run.
+ */
+const LATER_COMMANDS = `
+client|capa cluster|slot-stats delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
+hpexpireat hpexpiretime hpttl hsetex httl msetex script|show xackdel xdelex`
+  .trim()
+  .split(/\s/)
+  .map((name) => ({ name, container: containerOf(name), categories: [] }));
+
+function containerOf(name: string): string | null {
+  return name.includes('|') ? name.slice(0, name.indexOf('|')) : null;
+}
+
+/** Builds a catalog of `commands` followed by all other commands that an access string may name. */
 export function catalogOf(commands: readonly AclCommand[]): CommandCatalog {
   const known = new Set(
     commands.flatMap((one) => [one, ...one.subcommands]).map((one) => one.name),
   );
   let next = known.size;
   const lackingIn = (container: string | null): AclCommand[] =>
-    REDIS_COMMANDS.filter((one) => one.container === container && !known.has(one.name)).map(
-      ({ name, categories }) => ({
+    [...REDIS_COMMANDS, ...LATER_COMMANDS]
+      .filter((one) => one.container === container && !known.has(one.name))
+      .map(({ name, categories }) => ({
         id: next++,
         name,
         categories,
         subcommands: container === null ? lackingIn(name) : [],
         isSubcommand: container !== null,
-      }),
-    );
+      }));
   const completed = commands.map((one) => ({
     ...one,
     subcommands: [...one.subcommands, ...lackingIn(one.name)],

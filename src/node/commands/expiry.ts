@@ -1,7 +1,7 @@
 /** Parses expiry time arguments, which are in seconds or milliseconds and either relative or absolute. */
 import { ERRORS } from '#node/resp/errors.ts';
 import { INT64_MAX, INT64_MIN } from '#node/resp/number.ts';
-import type { CommandContext } from './spec.ts';
+import type { ArgumentDoc, CommandContext } from './spec.ts';
 
 export interface TimeForm {
   readonly unit: 'seconds' | 'milliseconds';
@@ -19,6 +19,20 @@ export const TIME_FORMS = {
   EXAT: { unit: 'seconds', relative: false },
   PXAT: { unit: 'milliseconds', relative: false },
 } as const satisfies Record<(typeof TIME_OPTIONS)[number], TimeForm>;
+
+/** The time options and KEEPTTL, for COMMAND DOCS. */
+export const EXPIRATION_ARGUMENT: ArgumentDoc = {
+  name: 'expiration',
+  type: 'oneof',
+  flags: ['optional'],
+  arguments: [
+    { name: 'seconds', type: 'integer', token: 'EX' },
+    { name: 'milliseconds', type: 'integer', token: 'PX' },
+    { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
+    { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
+    { name: 'keepttl', type: 'pure-token', token: 'KEEPTTL' },
+  ],
+};
 
 /** The largest double below 2^63. */
 const LATEST_MS = 2 ** 63 - 1024;

@@ -27,8 +27,28 @@ export function helpOf({ container, group, since, categories, lines }: HelpOptio
     categories,
     keys: [],
     scope: 'none',
+    helpLines: lines,
     run: ({ reply }) => writeHelp(reply, name, lines),
   };
+}
+
+/** Returns a container in which `added` replace or follow the subcommands of `container`, with further lines of HELP. */
+export function withSubcommands(
+  container: CommandSpec,
+  added: readonly CommandSpec[],
+  moreLines: readonly string[],
+): CommandSpec {
+  const kept = (container.subcommands ?? [])
+    .filter(({ name }) => !added.some((spec) => spec.name === name))
+    .map((spec) => {
+      if (spec.helpLines === undefined) return spec;
+      return helpOf({
+        ...spec,
+        container: container.name,
+        lines: [...spec.helpLines, ...moreLines],
+      });
+    });
+  return { ...container, subcommands: [...kept, ...added] };
 }
 
 /** Writes the HELP reply. `name` is the container's name in uppercase. */

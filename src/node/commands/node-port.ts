@@ -19,6 +19,7 @@ export interface ClientFilter {
   readonly userName?: string;
   readonly type?: 'normal' | 'master' | 'replica' | 'pubsub';
   readonly skipId?: number;
+  readonly minAgeMs?: number;
 }
 
 /** A member of the cluster as CLUSTER SLOTS, SHARDS and NODES show it. */

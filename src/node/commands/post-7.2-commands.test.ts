@@ -1,10 +1,15 @@
 import { expect, test } from 'vitest';
+import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { CommandIndex } from './command-index.ts';
 import { admittedCommands } from './table.ts';
 
+function hostOf(level: '7.2' | '7.3'): TestHost {
+  return new TestHost([OPEN_USER], new CommandIndex(admittedCommands(false, level)));
+}
+
 function connect(level: '7.2' | '7.3'): TestClient {
-  return new TestHost([OPEN_USER], new CommandIndex(admittedCommands(false, level))).connect();
+  return hostOf(level).connect();
 }
 
 test('engine version 7.2 rejects later commands and options', () => {
@@ -14,6 +19,12 @@ test('engine version 7.2 rejects later commands and options', () => {
   expect(client.send('DELIFEQ', 'k', 'v')).toMatch("-ERR unknown command 'DELIFEQ'");
   expect(client.send('COMMAND', 'INFO', 'delifeq')).toBe('*1\r\n$-1\r\n');
   expect(client.send('COMMAND', 'DOCS', 'set')).not.toMatch('IFEQ');
+  client.send('HSET', 'h', 'f', 'v');
+  expect(client.send('HSCAN', 'h', '0', 'NOVALUES')).toBe('-ERR syntax error\r\n');
+  expect(client.send('CLIENT', 'KILL', 'MAXAGE', '1')).toBe('-ERR syntax error\r\n');
+  expect(client.send('CLIENT', 'CAPA', 'redirect')).toMatch("-ERR unknown subcommand 'CAPA'");
+  expect(client.send('XREAD', 'STREAMS', 's', '+')).toMatch('-ERR Invalid stream ID');
+  expect(client.send('ACL', 'CAT', 'string')).not.toMatch('msetex');
 });
 
 test('SET IFEQ and DELIFEQ change a key only if it has the expected value', () => {
@@ -46,4 +57,48 @@ test('SET IFEQ and DELIFEQ change a key only if it has the expected value', () =
   ]) {
     expect(client.send(...line)).toMatch('-WRONGTYPE');
   }
+});
+
+test('an access string can name every command of engine version 7.3', () => {
+  const { commands } = new CommandIndex(admittedCommands(false, '7.3'));
+  const names = commands.flatMap((one) => [one, ...one.subcommands]).map((one) => one.fullName);
+  expect(names.filter((name) => REDIS_CATALOG.find(name) === undefined)).toEqual([]);
+  expect(connect('7.3').send('ACL', 'CAT', 'string')).toMatch('msetex');
+});
+
+test('CLIENT KILL MAXAGE closes only the connections that are at least that old', () => {
+  const host = hostOf('7.3');
+  const [caller, old] = [host.connect(), host.connect()];
+  host.nowMs += 1;
+  const young = host.connect();
+  host.nowMs += 9999;
+  expect(caller.send('CLIENT', 'KILL', 'MAXAGE', '10')).toBe(':1\r\n');
+  expect([caller, old, young].map(({ connection }) => connection.state === 'open')).toEqual([
+    true,
+    false,
+    true,
+  ]);
+  expect(caller.send('CLIENT', 'HELP')).toMatch(/GETNAME.*MAXAGE/s);
+});
+
+test('XREAD + blocks on an empty stream and then returns the last entry', () => {
+  const host = hostOf('7.3');
+  const [reader, writer] = [host.connect(), host.connect()];
+  expect(reader.send('XREAD', 'BLOCK', '0', 'STREAMS', 's', '+')).toBe('');
+  writer.send('MULTI');
+  writer.send('XADD', 's', '1', 'f', 'first');
+  writer.send('XADD', 's', '2', 'f', 'last');
+  writer.send('EXEC');
+  expect(reader.connection.take()).toBe(writer.send('XREAD', 'STREAMS', 's', '1'));
+});
+
+test('XDELEX refuses more lookups than its limit and changes nothing', () => {
+  const client = connect('7.3');
+  client.send('XADD', 's', '1', 'f', 'v');
+  for (let i = 0; i < 401; i++) client.send('XGROUP', 'CREATE', 's', `g${i}`, '$');
+  const ids = Array.from({ length: 10_000 }, () => '1');
+  expect(client.send('XDELEX', 's', 'DELREF', 'IDS', ids.length, ...ids)).toMatch(
+    'exceeds 4000000; split the command',
+  );
+  expect(client.send('XLEN', 's')).toBe(':1\r\n');
 });

@@ -3,6 +3,8 @@
  * clusters with engine version 7.3. A command that is also in the main table (table.ts), such as SET, is a variant with
  * new options.
  */
+import { laterCluster } from './cluster/cluster.ts';
+import { laterClient } from './connection/client.ts';
 import { hexpire } from './hash/hexpire.ts';
 import { hexpireat } from './hash/hexpireat.ts';
 import { hexpiretime } from './hash/hexpiretime.ts';
@@ -13,15 +15,33 @@ import { hpexpire } from './hash/hpexpire.ts';
 import { hpexpireat } from './hash/hpexpireat.ts';
 import { hpexpiretime } from './hash/hpexpiretime.ts';
 import { hpttl } from './hash/hpttl.ts';
+import { hscanWithNoValues } from './hash/hscan.ts';
 import { hsetex } from './hash/hsetex.ts';
 import { httl } from './hash/httl.ts';
+import { zscanWithNoScores } from './sorted-set/zscan.ts';
 import type { CommandSpec } from './spec.ts';
+import { xackdel } from './stream/xackdel.ts';
+import { xdelex } from './stream/xdelex.ts';
+import { xreadWithLastEntry } from './stream/xread.ts';
+import { delex } from './string/delex.ts';
 import { delifeq } from './string/delifeq.ts';
-import { setIfEqual } from './string/set-if-equal.ts';
+import { digest } from './string/digest.ts';
+import { msetex } from './string/msetex.ts';
+import { setWithComparison } from './string/set-with-comparison.ts';
 
 export const POST_7_2_COMMANDS: readonly CommandSpec[] = [
-  setIfEqual,
+  laterClient,
+  laterCluster,
+  setWithComparison,
+  msetex,
   delifeq,
+  delex,
+  digest,
+  xackdel,
+  xdelex,
+  xreadWithLastEntry,
+  zscanWithNoScores,
+  hscanWithNoValues,
   hexpire,
   hpexpire,
   hexpireat,

@@ -1,7 +1,7 @@
 /** Shared implementation of SSCAN, HSCAN and ZSCAN: one step of a cursor-based scan over the elements of a key. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { globMatches } from '#base/glob.ts';
-import { readCursor, readScanOptions } from './scan-options.ts';
+import { type ExtraOption, readCursor, readScanOptions } from './scan-options.ts';
 import type { CommandContext } from './spec.ts';
 
 /** An iterator over the collection being scanned. */
@@ -22,6 +22,7 @@ export function scanCollection(
   context: CommandContext,
   find: (context: CommandContext) => 'found' | 'none' | 'refused',
   open: (context: CommandContext) => Elements,
+  extra: ExtraOption = null,
 ): void {
   const { args, reply } = context;
   const cursor = readCursor(context, 2);
@@ -34,7 +35,7 @@ export function scanCollection(
     reply.array(0);
     return;
   }
-  const options = readScanOptions(context, 3, false);
+  const options = readScanOptions(context, 3, extra);
   if (options === undefined) return;
   const { patternAt } = options;
   const patternStart = patternAt === 0 ? 0 : args.start(patternAt);
@@ -49,7 +50,8 @@ export function scanCollection(
     if (patternAt !== 0 && !globMatches(args.bytes, patternStart, patternEnd, bytes, start, end)) {
       return;
     }
-    count += elements.reply();
+    if (options.namesOnly) reply.bulk(bytes, start, end);
+    count += options.namesOnly ? 1 : elements.reply();
   };
   let next = 0;
   if (elements.isSmall) for (let more = elements.first(); more; more = elements.next()) visit();

@@ -18,7 +18,12 @@ export interface ScanOptions {
   patternAt: number;
   /** The type name in lowercase, or '' for all types. */
   type: string;
+  /** NOVALUES or NOSCORES was given. */
+  namesOnly: boolean;
 }
+
+/** The option that a command accepts besides COUNT and MATCH. */
+export type ExtraOption = 'TYPE' | 'NOVALUES' | 'NOSCORES' | null;
 
 /**
  * Parses argument `i` as a cursor. Writes an error and returns undefined if it is invalid. Like strtoul, it accepts
@@ -40,9 +45,9 @@ export function readCursor({ args, reply }: CommandContext, i: number): number |
 export function readScanOptions(
   { args, reply }: CommandContext,
   from: number,
-  typeAllowed: boolean,
+  extra: ExtraOption,
 ): ScanOptions | undefined {
-  const options: ScanOptions = { count: DEFAULT_COUNT, patternAt: 0, type: '' };
+  const options: ScanOptions = { count: DEFAULT_COUNT, patternAt: 0, type: '', namesOnly: false };
   for (let i = from; i < args.count; i += 2) {
     const hasValue = i + 1 < args.count;
     if (hasValue && args.equalsIgnoreCase(i, 'COUNT')) {
@@ -54,8 +59,12 @@ export function readScanOptions(
       options.count = Math.min(count, MAX_COUNT);
     } else if (hasValue && args.equalsIgnoreCase(i, 'MATCH')) {
       options.patternAt = matchesAll(args, i + 1) ? 0 : i + 1;
-    } else if (hasValue && typeAllowed && args.equalsIgnoreCase(i, 'TYPE')) {
+    } else if (hasValue && extra === 'TYPE' && args.equalsIgnoreCase(i, 'TYPE')) {
       options.type = args.latin1(i + 1).toLowerCase();
+    } else if (extra !== null && extra !== 'TYPE' && args.equalsIgnoreCase(i, extra)) {
+      options.namesOnly = true;
+      // This option has no value.
+      i--;
     } else {
       reply.error(ERRORS.syntax);
       return undefined;

@@ -209,6 +209,8 @@ export interface CommandSpec {
   readonly formatLevel?: 2 | 3;
   readonly arguments?: readonly ArgumentDoc[];
   readonly tips?: readonly string[];
+  /** The text of a HELP subcommand. */
+  readonly helpLines?: readonly string[];
   /** Returns true if argument `i` is a secret, which command logs then replace with `(redacted)`. */
   readonly hides?: (args: Arguments, i: number) => boolean;
   /** The command exists only on members that run with `enable-test-commands`. */

@@ -138,7 +138,7 @@ const ENGINE = {
     of: ['6.2', '7.0', '7.1', '7.2', '7.3'],
     default: '7.2',
     description:
-      'Redis version that INFO and HELLO report. 7.3 adds SET IFEQ, DELIFEQ and hash field expiry.',
+      'Redis version that INFO and HELLO report. 7.3 adds hash field expiry and other commands of later versions.',
   }),
   clusterMode: choiceOption({
     of: ['yes', 'no'],

@@ -37,6 +37,11 @@ export const ERRORS = {
     `ERR unknown subcommand or wrong number of arguments for '${sub}'. Try ${container} HELP.`,
 
   // Strings, counters and expiry
+  invalidKeyCount: 'ERR invalid numkeys value',
+  missingPairs: 'ERR wrong number of key-value pairs',
+  digestLength: 'ERR must be exactly 16 hexadecimal characters',
+  unknownCondition: 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE',
+  conditionNeedsString: 'ERR Key should be of string type if conditions are specified',
   overflow: 'ERR increment or decrement would overflow',
   decrementOverflow: 'ERR decrement would overflow',
   notFinite: 'ERR increment would produce NaN or Infinity',
@@ -134,6 +139,11 @@ export const ERRORS = {
     `ERR exactly one of BYRADIUS and BYBOX can be specified for ${command}`,
 
   // Streams
+  idCountNotPositive: 'ERR Number of IDs must be a positive integer',
+  idCountMismatch: 'ERR The `numids` parameter must match the number of arguments',
+  idsMissing: 'ERR IDS option is required',
+  tooManyGroupLookups: (limit: number): string =>
+    `ERR number of IDs multiplied by number of consumer groups exceeds ${limit}; split the command`,
   invalidStreamId: 'ERR Invalid stream ID specified as stream command argument',
   invalidRangeStart: 'ERR invalid start ID for the interval',
   invalidRangeEnd: 'ERR invalid end ID for the interval',
@@ -155,8 +165,8 @@ export const ERRORS = {
     'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id',
   lastIdBelowDeleted: 'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id',
   lastIdBelowEntries: 'ERR The ID specified in XSETID is smaller than the target stream top item',
-  unbalancedStreams: (forGroup: boolean): string =>
-    `ERR Unbalanced '${forGroup ? 'xreadgroup' : 'xread'}' list of streams: for each stream key an ID or '${forGroup ? '>' : '$'}' must be specified.`,
+  unbalancedStreams: (command: string, ids: string): string =>
+    `ERR Unbalanced '${command}' list of streams: for each stream key ${ids} must be specified.`,
   groupMissing: 'ERR Missing GROUP option for XREADGROUP',
   onlyForGroups: (option: 'GROUP' | 'NOACK'): string =>
     `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`,
@@ -305,6 +315,12 @@ export const ERRORS = {
   loading: 'LOADING Redis is loading the dataset in memory',
   moved: (slot: number, endpoint: string): string => `MOVED ${slot} ${endpoint}`,
   invalidSlot: 'ERR Invalid slot',
+  slotOutOfRange: 'ERR Invalid or out of range slot',
+  slotRangeReversed: (first: number, last: number): string =>
+    `ERR Start slot number ${first} is greater than end slot number ${last}`,
+  unknownSlotMetric: 'ERR Unrecognized sort metric for ORDERBY.',
+  slotLimitOutOfRange: 'ERR Limit has to lie in between 1 and 16384 (maximum number of slots).',
+  repeatedSlotFilter: 'ERR Multiple filters of the same type are disallowed.',
   invalidSlotCount: 'ERR Invalid slot or number of keys',
   unknownNode: (id: string): string => `ERR Unknown node ${id}`,
   nodeIsNoMaster: 'ERR The specified node is not a master',
@@ -326,6 +342,8 @@ export const ERRORS = {
     `NOQUORUM ${usable} usable Sentinels. Not enough available Sentinels to reach the specified quorum for this master. Not enough available Sentinels to reach the majority and authorize a failover`,
 
   // Connections
+  maxAgeNotInteger: 'ERR maxage is not an integer or out of range',
+  maxAgeNotPositive: 'ERR maxage should be greater than 0',
   noAuth: 'NOAUTH Authentication required.',
   wrongPass: 'WRONGPASS invalid username-password pair or user is disabled.',
   noPasswordSet:

@@ -9,7 +9,7 @@ import type { Dice } from '../dice.ts';
 import { EXTREMES, type Values } from './values.ts';
 
 /** Matches the names of arguments that hold the number of values in the next argument. */
-const COUNTS = /^num(keys|fields)$/;
+const COUNTS = /^num(keys|fields|ids)$/;
 
 /** Returns the relative frequency of a command. Commands that are slow or that destroy accumulated state are rare. */
 function weightOf({ hasKeys, isWrite, isReadOnly, fullName, spec }: CommandEntry): number {

@@ -6,7 +6,7 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 /** Parses argument `at` as a slot number. Returns null if it is invalid. */
-function slotAt(args: Arguments, at: number): number | null {
+export function slotAt(args: Arguments, at: number): number | null {
   const slot = args.clampedInteger(at);
   return slot === undefined || slot < 0 || slot >= SLOT_COUNT ? null : slot;
 }

@@ -3,10 +3,11 @@
  * FAILOVER, ADDSLOTS, RESET and so on) do not exist, because the operator and the shards' logs control the topology.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { helpOf } from '#node/commands/help.ts';
+import { helpOf, withSubcommands } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { clusterCountKeysInSlot, clusterGetKeysInSlot, clusterKeySlot } from './cluster-slot.ts';
+import { clusterSlotStats } from './cluster-slot-stats.ts';
 import { clusterNodes, clusterReplicas, clusterShards, clusterSlots } from './cluster-topology.ts';
 import { findMember, memberCount, primaryOf, slotCount } from './shards.ts';
 
@@ -183,3 +184,13 @@ export const cluster: CommandSpec = {
     help,
   ].map(inClusterMode),
 };
+
+/** The variant with the subcommand that came after Redis 7.2. */
+export const laterCluster = withSubcommands(
+  cluster,
+  [inClusterMode(clusterSlotStats)],
+  [
+    'SLOT-STATS (SLOTSRANGE <first> <last> | ORDERBY key-count [LIMIT <count>] [ASC|DESC])',
+    "    Return the number of keys in slots of this member's shard.",
+  ],
+);

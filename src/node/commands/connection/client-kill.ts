@@ -1,12 +1,14 @@
 /** Implements CLIENT KILL, which closes client connections on this member. */
-import type { ClientFilter, NodePort } from '#node/commands/node-port.ts';
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { ClientFilter } from '#node/commands/node-port.ts';
+import type { ArgumentDoc, CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { clientType } from './client-type.ts';
 
 /** Parses `option value` pairs into a filter. Returns an error message if they are invalid. */
-function filterOf(args: Arguments, selfId: number, node: NodePort): ClientFilter | string {
+function filterOf(
+  { args, node, session }: CommandContext,
+  acceptsAge: boolean,
+): ClientFilter | string {
   let filter: ClientFilter = {};
   let skipSelf = true;
   for (let at = 2; at < args.count; at += 2) {
@@ -32,21 +34,27 @@ function filterOf(args: Arguments, selfId: number, node: NodePort): ClientFilter
     } else if (args.equalsIgnoreCase(at, 'SKIPME')) {
       skipSelf = args.equalsIgnoreCase(value, 'YES');
       if (!skipSelf && !args.equalsIgnoreCase(value, 'NO')) return ERRORS.syntax;
+    } else if (acceptsAge && args.equalsIgnoreCase(at, 'MAXAGE')) {
+      const seconds = args.clampedInteger(value);
+      if (seconds === undefined) return ERRORS.maxAgeNotInteger;
+      if (seconds < 1) return ERRORS.maxAgeNotPositive;
+      filter = { ...filter, minAgeMs: seconds * 1000 };
     } else {
       return ERRORS.syntax;
     }
   }
-  return skipSelf ? { ...filter, skipId: selfId } : filter;
+  return skipSelf ? { ...filter, skipId: session.id } : filter;
 }
 
-function run({ args, reply, session, node }: CommandContext): void {
+function kill(context: CommandContext, acceptsAge: boolean): void {
+  const { args, reply, node } = context;
   if (args.count === 3) {
     // The old syntax takes one address and may close the caller's own connection.
     if (node.killClients({ address: args.text(2) }) === 0) reply.error(ERRORS.noSuchClient);
     else reply.ok();
     return;
   }
-  const filter = filterOf(args, session.id, node);
+  const filter = filterOf(context, acceptsAge);
   if (typeof filter === 'string') reply.error(filter);
   else reply.integer(node.killClients(filter));
 }
@@ -125,5 +133,27 @@ export const clientKill: CommandSpec = {
       ],
     },
   ],
-  run,
+  run: (context) => kill(context, false),
+};
+
+const MAX_AGE: ArgumentDoc = {
+  name: 'maxage',
+  since: '7.4.0',
+  token: 'MAXAGE',
+  type: 'integer',
+  flags: ['optional'],
+};
+
+function withMaxAge(argument: ArgumentDoc): ArgumentDoc {
+  const inner = argument.arguments;
+  if (inner === undefined) return argument;
+  const isFilterList = argument.name === 'new-format';
+  return { ...argument, arguments: isFilterList ? [...inner, MAX_AGE] : inner.map(withMaxAge) };
+}
+
+/** The variant that accepts MAXAGE, which Redis 7.4 added. */
+export const clientKillWithMaxAge: CommandSpec = {
+  ...clientKill,
+  arguments: (clientKill.arguments ?? []).map(withMaxAge),
+  run: (context) => kill(context, true),
 };

@@ -2,10 +2,11 @@
  * Implements the CLIENT container command and its simple subcommands. CLIENT lists and closes only the connections of
  * the member that runs it.
  */
-import { helpOf } from '#node/commands/help.ts';
+import { helpOf, withSubcommands } from '#node/commands/help.ts';
 import type { AclCategory, CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { clientKill } from './client-kill.ts';
+import { clientCapa } from './client-capa.ts';
+import { clientKill, clientKillWithMaxAge } from './client-kill.ts';
 import { clientList } from './client-list.ts';
 import { isClientName } from './client-name.ts';
 import { clientPause, clientUnpause } from './client-pause.ts';
@@ -279,3 +280,15 @@ export const client: CommandSpec = {
     help,
   ],
 };
+
+/** The variant with the subcommands and options that came after Redis 7.2. */
+export const laterClient = withSubcommands(
+  client,
+  [clientCapa, clientKillWithMaxAge],
+  [
+    'CAPA <capability> [<capability> ...]',
+    '    Declare capabilities of the client. They have no effect.',
+    'KILL MAXAGE <seconds> [<option> <value> [...]]',
+    '    Close the matching connections that have been open for at least <seconds>.',
+  ],
+);

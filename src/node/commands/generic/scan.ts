@@ -7,7 +7,7 @@ function run(context: CommandContext): void {
   const { args, keyspace, physicalDb, reply } = context;
   const cursor = readCursor(context, 1);
   if (cursor === undefined) return;
-  const options = readScanOptions(context, 2, true);
+  const options = readScanOptions(context, 2, 'TYPE');
   if (options === undefined) return;
   const { patternAt, type: wanted } = options;
   const patternStart = patternAt === 0 ? 0 : args.start(patternAt);

@@ -44,3 +44,13 @@ export const hscan: CommandSpec = {
   tips: ['nondeterministic_output'],
   run,
 };
+
+/** The variant that accepts NOVALUES, which Redis 7.4 added. */
+export const hscanWithNoValues: CommandSpec = {
+  ...hscan,
+  arguments: [
+    ...(hscan.arguments ?? []),
+    { name: 'novalues', type: 'pure-token', token: 'NOVALUES', flags: ['optional'] },
+  ],
+  run: (context) => scanCollection(context, findHash, open, 'NOVALUES'),
+};

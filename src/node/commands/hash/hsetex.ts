@@ -1,5 +1,5 @@
 /** Implements HSETEX, which sets hash fields with an optional expiry and conditions. */
-import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
+import { EXPIRATION_ARGUMENT, TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -160,18 +160,7 @@ export const hsetex: CommandSpec = {
         { name: 'fxx', type: 'pure-token', token: 'FXX' },
       ],
     },
-    {
-      name: 'expiration',
-      type: 'oneof',
-      flags: ['optional'],
-      arguments: [
-        { name: 'seconds', type: 'integer', token: 'EX' },
-        { name: 'milliseconds', type: 'integer', token: 'PX' },
-        { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
-        { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
-        { name: 'keepttl', type: 'pure-token', token: 'KEEPTTL' },
-      ],
-    },
+    EXPIRATION_ARGUMENT,
     {
       name: 'fields',
       type: 'block',

@@ -24,8 +24,12 @@ function open({ keyspace, reply }: CommandContext): Elements {
   };
 }
 
+function find(context: CommandContext): 'found' | 'none' | 'refused' {
+  return findSortedSet(context, 1);
+}
+
 function run(context: CommandContext): void {
-  scanCollection(context, (found) => findSortedSet(found, 1), open);
+  scanCollection(context, find, open);
 }
 
 export const zscan: CommandSpec = {
@@ -47,4 +51,14 @@ export const zscan: CommandSpec = {
   ],
   tips: ['nondeterministic_output'],
   run,
+};
+
+/** The variant that accepts NOSCORES, which Valkey 8.0 added. */
+export const zscanWithNoScores: CommandSpec = {
+  ...zscan,
+  arguments: [
+    ...(zscan.arguments ?? []),
+    { name: 'noscores', type: 'pure-token', token: 'NOSCORES', flags: ['optional'] },
+  ],
+  run: (context) => scanCollection(context, find, open, 'NOSCORES'),
 };

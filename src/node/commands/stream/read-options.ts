@@ -13,7 +13,16 @@ export function firstStreamKey(args: Arguments): number {
   return -1;
 }
 
+export type ReadForm = 'xread' | 'xread with +' | 'xreadgroup';
+
+const UNBALANCED: Readonly<Record<ReadForm, string>> = {
+  xread: ERRORS.unbalancedStreams('xread', "an ID or '$'"),
+  'xread with +': ERRORS.unbalancedStreams('xread', "an ID, '+', or '$'"),
+  xreadgroup: ERRORS.unbalancedStreams('xreadgroup', "an ID or '>'"),
+};
+
 export class ReadOptions {
+  form: ReadForm = 'xread';
   /** The argument index of the group name, which the consumer name follows. 0 if there is no group. */
   groupAt = 0;
   /** NOACK: delivered entries are acknowledged immediately. */
@@ -27,8 +36,10 @@ export class ReadOptions {
   streamCount = 0;
 
   /** Parses all arguments. Writes an error and returns false if they are invalid. */
-  read(context: CommandContext, forGroup: boolean): boolean {
+  read(context: CommandContext, form: ReadForm): boolean {
     const { args, reply } = context;
+    const forGroup = form === 'xreadgroup';
+    this.form = form;
     this.groupAt = 0;
     this.acknowledged = false;
     this.maxEntries = Number.MAX_SAFE_INTEGER;
@@ -64,7 +75,7 @@ export class ReadOptions {
       return at + 2;
     }
     if (more > 0 && args.equalsIgnoreCase(at, 'STREAMS')) {
-      if (more % 2 !== 0) return refuse(context, ERRORS.unbalancedStreams(forGroup));
+      if (more % 2 !== 0) return refuse(context, UNBALANCED[this.form]);
       this.keysAt = at + 1;
       this.streamCount = more / 2;
       return args.count;

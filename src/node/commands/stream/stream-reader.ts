@@ -1,7 +1,7 @@
 /**
  * Shared implementation of XREAD and XREADGROUP, used for both the first attempt and retries after blocking. It
  * validates all keys, groups and IDs, and then returns the entries of each stream that has any. `$` means the stream's
- * last ID when the command arrived.
+ * last ID when the command arrived, and `+` selects its last entry at each attempt.
  */
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import {
@@ -15,11 +15,12 @@ import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
-import { ReadOptions } from './read-options.ts';
+import { type ReadForm, ReadOptions } from './read-options.ts';
 import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
 
 const DOLLAR = 0x24;
 const GREATER = 0x3e;
+const PLUS = 0x2b;
 /** An ID array longer than this is not kept for the next command. */
 const KEPT_IDS = 16;
 /** Memory of an entry in the pending lists of its group and its consumer. */
@@ -31,12 +32,12 @@ const pendingId = new StreamId();
 /** The reader for the next command. It is reused until a command blocks and keeps it. */
 let spare: StreamReader | undefined;
 
-/** Runs XREAD, or XREADGROUP if `forGroup` is true. */
-export function readStreams(context: CommandContext, forGroup: boolean): void {
+/** Runs XREAD or XREADGROUP. */
+export function readStreams(context: CommandContext, form: ReadForm): void {
   const reader = spare ?? new StreamReader();
   spare = reader;
   const { options } = reader;
-  if (!options.read(context, forGroup)) return;
+  if (!options.read(context, form)) return;
   if (!mayHoldKeys(context, options.streamCount)) return;
   reader.begin();
   if (reader.tryAnswer(context)) return;
@@ -104,6 +105,13 @@ export class StreamReader implements BlockedCommand {
       if (this.#begun) return true;
       if (found === 'found') after.copyFrom(keyspace.streams.lastId);
       else after.setLowest();
+      return true;
+    }
+    if (this.options.form === 'xread with +' && isCharacter(args, idAt, PLUS)) {
+      if (found === 'found' && keyspace.streams.seekBack(HIGHEST)) {
+        after.copyFrom(keyspace.streams.id);
+        after.decrement();
+      } else after.setLowest();
       return true;
     }
     if (!isCharacter(args, idAt, GREATER)) return readId(context, idAt, after);

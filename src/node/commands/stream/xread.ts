@@ -4,7 +4,7 @@ import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
 
 function run(context: CommandContext): void {
-  readStreams(context, false);
+  readStreams(context, 'xread');
 }
 
 export const xread: CommandSpec = {
@@ -39,4 +39,11 @@ export const xread: CommandSpec = {
     },
   ],
   run,
+};
+
+/** The variant that accepts the ID `+`, which Redis 7.4 added. */
+export const xreadWithLastEntry: CommandSpec = {
+  ...xread,
+  summary: `${xread.summary} The ID \`+\` selects the last entry.`,
+  run: (context) => readStreams(context, 'xread with +'),
 };

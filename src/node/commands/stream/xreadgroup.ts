@@ -4,7 +4,7 @@ import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
 
 function run(context: CommandContext): void {
-  readStreams(context, true);
+  readStreams(context, 'xreadgroup');
 }
 
 export const xreadgroup: CommandSpec = {

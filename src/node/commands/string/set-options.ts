@@ -1,11 +1,13 @@
-/** Parses the options of SET and GETEX (Redis: parseExtendedStringArgumentsOrReply). */
+/** Parses the options of SET, MSETEX and GETEX (Redis: parseExtendedStringArgumentsOrReply). */
 import { type TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
+import { type ValueCondition, valueConditionAt } from './value-condition.ts';
 
 export interface SetOptions {
-  condition: 'NX' | 'XX' | 'IFEQ' | null;
-  /** With IFEQ, the index of the argument that the old value must equal. */
-  equalAt: number;
+  condition: 'NX' | 'XX' | null;
+  /** The condition that compares the old value with argument `comparedAt`. It excludes NX and XX. */
+  comparison: ValueCondition | null;
+  comparedAt: number;
   get: boolean;
   keepExpiry: boolean;
   persist: boolean;
@@ -17,7 +19,8 @@ export interface SetOptions {
 /** The most recently parsed options. */
 const options: SetOptions = {
   condition: null,
-  equalAt: 0,
+  comparison: null,
+  comparedAt: 0,
   get: false,
   keepExpiry: false,
   persist: false,
@@ -32,10 +35,11 @@ const options: SetOptions = {
 export function readSetOptions(
   args: Arguments,
   from: number,
-  command: 'set' | 'set with IFEQ' | 'getex',
+  command: 'set' | 'set with comparison' | 'msetex' | 'getex',
 ): SetOptions | null {
   options.condition = null;
-  options.equalAt = 0;
+  options.comparison = null;
+  options.comparedAt = 0;
   options.get = false;
   options.keepExpiry = false;
   options.persist = false;
@@ -45,11 +49,12 @@ export function readSetOptions(
     const read =
       readTimeOption(args, i) ||
       (command === 'getex' ? readPersist(args, i) : readSetOption(args, i)) ||
-      (command === 'set with IFEQ' && readEqual(args, i));
+      (command === 'set with comparison' && readComparison(args, i));
     if (!read) return null;
-    if (options.timeAt === i + 1 || options.equalAt === i + 1) i++;
+    if (options.timeAt === i + 1 || options.comparedAt === i + 1) i++;
   }
-  return options;
+  if (options.comparison !== null && options.condition !== null) return null;
+  return command === 'msetex' && options.get ? null : options;
 }
 
 function readSetOption(args: Arguments, i: number): boolean {
@@ -65,12 +70,11 @@ function readSetOption(args: Arguments, i: number): boolean {
   return true;
 }
 
-function readEqual(args: Arguments, i: number): boolean {
-  if (!args.equalsIgnoreCase(i, 'IFEQ') || i + 1 === args.count) return false;
-  if (options.condition !== null) return false;
-  options.condition = 'IFEQ';
-  options.equalAt = i + 1;
-  return true;
+function readComparison(args: Arguments, i: number): boolean {
+  if (options.comparison !== null || i + 1 === args.count) return false;
+  options.comparison = valueConditionAt(args, i);
+  options.comparedAt = i + 1;
+  return options.comparison !== null;
 }
 
 function readPersist(args: Arguments, i: number): boolean {

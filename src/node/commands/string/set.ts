@@ -4,15 +4,16 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec, KeyFlag } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { equalsValue, findString, replyValue, setToArgument } from './find-string.ts';
+import { findString, replyValue, setToArgument } from './find-string.ts';
 import { readSetOptions } from './set-options.ts';
+import { meetsCondition, type ValueCondition, wantsDifference } from './value-condition.ts';
 
 function run(context: CommandContext): void {
   runSet(context, 'set');
 }
 
-/** Runs SET. The form `set with IFEQ` also accepts IFEQ, which replaces the value only if it equals a given value. */
-export function runSet(context: CommandContext, form: 'set' | 'set with IFEQ'): void {
+/** Runs SET. The form `set with comparison` also accepts the conditions that compare the old value. */
+export function runSet(context: CommandContext, form: 'set' | 'set with comparison'): void {
   const { args, keyspace, reply } = context;
   if (args.count === 3) {
     setToArgument(context, 1, 2, 0);
@@ -31,6 +32,9 @@ export function runSet(context: CommandContext, form: 'set' | 'set with IFEQ'): 
     if (time === undefined) return;
     expiresAtMs = time;
   }
+  const { comparison, condition } = options;
+  const compares = comparison === null || compare(context, comparison, options.comparedAt);
+  if (compares === undefined) return;
   let isThere: boolean;
   if (options.get) {
     keyspace.countsLookUps = true;
@@ -42,12 +46,7 @@ export function runSet(context: CommandContext, form: 'set' | 'set with IFEQ'): 
   } else {
     isThere = keyspace.find(args.bytes, args.start(1), args.end(1)) !== 'none';
   }
-  const { condition } = options;
-  if (condition === 'IFEQ' && isThere) {
-    if (!options.get && findString(context, 1) === 'refused') return;
-    isThere = equalsValue(context, options.equalAt);
-  }
-  if (condition === 'NX' ? isThere : condition !== null && !isThere) {
+  if (!compares || condition === (isThere ? 'NX' : 'XX')) {
     if (!options.get) reply.null();
     return;
   }
@@ -56,6 +55,17 @@ export function runSet(context: CommandContext, form: 'set' | 'set with IFEQ'): 
   raise(context, 'set');
   if (options.timeForm !== null) raise(context, 'expire');
   if (!options.get) reply.ok();
+}
+
+/** Returns whether the old value meets the condition, or undefined after writing an error. */
+function compare(
+  context: CommandContext,
+  condition: ValueCondition,
+  at: number,
+): boolean | undefined {
+  const found = findString(context, 1);
+  if (found === 'refused') return undefined;
+  return found === 'none' ? wantsDifference(condition) : meetsCondition(context, condition, at);
 }
 
 /** Without GET the key is only written. */

@@ -1,4 +1,4 @@
-/** Formats a connection's line of CLIENT LIST (Redis 7.2: catClientInfoString). */
+/** Selects connections for CLIENT LIST and CLIENT KILL, and formats a line of CLIENT LIST as Redis 7.2 does. */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ShardState } from '#node/session/host.ts';
@@ -28,12 +28,18 @@ function flagsOf(session: Described, keyspace: Keyspace): string {
   return flags === '' ? 'N' : flags;
 }
 
-/** Whether the connection matches a TYPE filter of CLIENT LIST or CLIENT KILL. */
-export function isOfType(
-  { subscribed }: Described,
-  type: NonNullable<ClientFilter['type']>,
-): boolean {
-  return type === (subscribed.empty ? 'normal' : 'pubsub');
+/** Returns true if the connection meets every condition of the filter at the monotonic time `nowMs`. */
+export function matchesFilter(session: Described, filter: ClientFilter, nowMs: number): boolean {
+  const { address, localAddress, userName, type } = filter;
+  return (
+    (filter.ids?.has(session.id) ?? true) &&
+    filter.skipId !== session.id &&
+    (address === undefined || address === session.remoteAddress) &&
+    (localAddress === undefined || localAddress === session.localAddress) &&
+    (userName === undefined || userName === session.userName) &&
+    (type === undefined || type === (session.subscribed.empty ? 'normal' : 'pubsub')) &&
+    (filter.minAgeMs === undefined || nowMs - session.createdMs >= filter.minAgeMs)
+  );
 }
 
 /** Returns the memory of a connection, in bytes. */

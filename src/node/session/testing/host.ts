@@ -22,7 +22,7 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import { isOfType } from '#node/session/connection/client-info.ts';
+import { matchesFilter } from '#node/session/connection/client-info.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
@@ -365,16 +365,8 @@ export class TestHost implements SessionHost, RunnerHost {
 
   /** Returns the sessions that match a filter of CLIENT LIST or CLIENT KILL. */
   matching(filter: ClientFilter): Session[] {
-    return [...this.sessions.values()].filter((session) => {
-      if (filter.ids !== undefined && !filter.ids.has(session.id)) return false;
-      if (filter.address !== undefined && filter.address !== session.remoteAddress) return false;
-      if (filter.localAddress !== undefined && filter.localAddress !== session.localAddress) {
-        return false;
-      }
-      if (filter.userName !== undefined && filter.userName !== session.user.name) return false;
-      if (filter.type !== undefined && !isOfType(session, filter.type)) return false;
-      return filter.skipId !== session.id;
-    });
+    const nowMs = this.clock.monotonicMs();
+    return [...this.sessions.values()].filter((session) => matchesFilter(session, filter, nowMs));
   }
 }
 

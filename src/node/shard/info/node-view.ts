@@ -19,7 +19,7 @@ import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { isOfType } from '#node/session/connection/client-info.ts';
+import { matchesFilter } from '#node/session/connection/client-info.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
@@ -183,7 +183,9 @@ export class NodeView implements NodePort {
   }
 
   #matching(filter: ClientFilter): Session[] {
-    return [...this.#host.sessions.values()].filter((session) => matches(session, filter));
+    const { clock, sessions } = this.#host;
+    const nowMs = clock.monotonicMs();
+    return [...sessions.values()].filter((session) => matchesFilter(session, filter, nowMs));
   }
 
   /** The memberId of a shard's primary; '' when it has none or none is known. */
@@ -248,15 +250,4 @@ function clusterMember(
     online: member.state === 'online',
     replicationOffset: 0,
   };
-}
-
-function matches(session: Session, filter: ClientFilter): boolean {
-  if (filter.ids !== undefined && !filter.ids.has(session.id)) return false;
-  if (filter.address !== undefined && session.remoteAddress !== filter.address) return false;
-  if (filter.localAddress !== undefined && session.localAddress !== filter.localAddress) {
-    return false;
-  }
-  if (filter.userName !== undefined && session.userName !== filter.userName) return false;
-  if (filter.type !== undefined && !isOfType(session, filter.type)) return false;
-  return filter.skipId !== session.id;
 }
