@@ -35,12 +35,16 @@ async function freePort(): Promise<number> {
 }
 
 /** Starts a server in cluster mode and waits until it serves all slots. Throws if that takes more than 30 s. */
-export async function startRedis(name: ServerName = 'redis-server'): Promise<RedisServer> {
+export async function startRedis(
+  name: ServerName = 'redis-server',
+  options: Options = {},
+): Promise<RedisServer> {
   const cluster = (busPort: number): Options => ({
     'cluster-port': busPort,
     'cluster-enabled': 'yes',
     'enable-debug-command': 'yes',
     appendonly: 'no',
+    ...options,
   });
   return await startServer(name, cluster, async (connection) => {
     await connection.call('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');

@@ -54,9 +54,9 @@ export function rdbNameOf(manifest: string): string {
   return `${manifest.slice(0, -ENDING.length)}${RDB_ENDING}`;
 }
 
-/** True if a restore source is an RDB file or a folder of RDB files. A folder name ends with a slash. */
-export function isRdbSource(name: string): boolean {
-  return name.endsWith(RDB_ENDING) || name.endsWith('/');
+/** True if a restore source is named like a manifest. Any other source may be an RDB file or a folder of them. */
+export function hasManifestEnding(name: string): boolean {
+  return name.endsWith(ENDING);
 }
 
 export function isRdbName(name: string): boolean {

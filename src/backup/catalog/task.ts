@@ -76,10 +76,7 @@ export interface BackupTask extends Access {
 
 export interface RestoreTask extends Access {
   readonly task: 'restore';
-  /**
-   * Object name of the manifest, the name of an RDB file (ending in `.rdb`), or a folder of RDB files (ending in a
-   * slash).
-   */
+  /** Object name of the manifest, of an RDB file, or of a folder of RDB files (ending in a slash). */
   readonly manifest: string;
   /** The new cluster. Its shards are unformed, and its members are the first voters. */
   readonly cluster: ClusterAccess;
@@ -91,6 +88,12 @@ export interface RestoreTask extends Access {
    * The time of the restore, in milliseconds since the epoch. It is the same for all attempts, and so for all members.
    */
   readonly nowMs: number;
+}
+
+/** Checks the source of a restore before the members of the new cluster are started. */
+export interface CheckTask extends Omit<RestoreTask, 'task' | 'cluster'> {
+  readonly task: 'check';
+  readonly shards: readonly Pick<ShardAccess, 'name' | 'slots'>[];
 }
 
 /**
@@ -135,6 +138,7 @@ export interface ListTask extends Access {
 export type Task =
   | BackupTask
   | CopyTask
+  | CheckTask
   | RestoreTask
   | VerifyTask
   | RemoveTask
@@ -166,6 +170,7 @@ export type Report =
       readonly leftOut: readonly string[];
     }
   | { readonly type: 'verified'; readonly records: number; readonly sizeBytes: number }
+  | { readonly type: 'checked' }
   | { readonly type: 'removed' }
   | {
       readonly type: 'exported';

@@ -1,21 +1,22 @@
 /**
  * Selects the RDB files of a restore. A restore must not silently omit a file with data, so this code refuses a source
- * that contains an append-only file (AOF), or an RDB file that would be skipped, such as a compressed or misnamed one.
+ * that contains an append-only file (AOF), or an RDB file that would be skipped, such as an archived or misnamed one.
  * Redis module data inside an RDB file is not refused: the restore skips it and reports that.
  */
-import { isRdbName } from '#backup/catalog/names.ts';
+import { hasManifestEnding } from '#backup/catalog/names.ts';
+import { AOF_START, RDB_HEADER } from '#backup/convert/rdb/signatures.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { BackupJobError } from './errors.ts';
+import { isPacked, readUnpacked } from './unpack.ts';
 
 /** The files of a Redis AOF folder, the folder's default name, and the single file of Redis 6 and earlier. */
-const AOF_NAME = /(\.aof|\.aof\.manifest|\.\d+\.base\.rdb|(^|\/)appendonlydir)$/i;
+const AOF_NAME = /(\.aof|\.aof\.manifest|\.\d+\.base\.rdb|(^|\/)appendonlydir)(\.gz|\.zst)?$/i;
+/** The files of a folder that are restored. */
+const RDB_NAME = /\.rdb(\.gz|\.zst)?$/;
 /** An archive, which may hold an RDB file, or an RDB file whose name is not valid. */
 const OTHER_RDB_NAME = /\.(rdb|aof)\b[^./]*$|\.(t?gz|bz2|xz|zst|lz4|zip|tar)$/i;
-/** An AOF without an RDB preamble starts with a command or a timestamp. */
-const AOF_START = /^(\*\d+\r\n\$|#TS:\d)/;
-const RDB_START = /^(REDIS\d{4}|VALKEY\d{3})/;
-const START_BYTES = 16;
+const START_BYTES = 512;
 
 /** The error for a file that is an AOF or a part of one. */
 export function aofRefusal(store: Store, name: string): BackupJobError {
@@ -32,10 +33,16 @@ export function refuseAofName(store: Store, name: string): void {
   if (AOF_NAME.test(name)) throw aofRefusal(store, name);
 }
 
+/** Whether a source is an RDB file or a folder of them, as opposed to the manifest of a backup. */
+export async function isRdbSource(store: Store, source: string): Promise<boolean> {
+  if (hasManifestEnding(source)) return false;
+  return source.endsWith('/') || !(await startOf(store.read(source))).startsWith('{');
+}
+
 /** The file that `source` names, or all RDB files below that folder. */
 export async function rdbFiles(store: Store, source: string): Promise<string[]> {
-  if (isRdbName(source)) {
-    if (AOF_START.test(await startOf(store, source))) throw aofRefusal(store, source);
+  if (!source.endsWith('/')) {
+    if (AOF_START.test(await startOf(readUnpacked(store, source)))) throw aofRefusal(store, source);
     return [source];
   }
   const skipped: string[] = [];
@@ -47,26 +54,27 @@ export async function rdbFiles(store: Store, source: string): Promise<string[]> 
     throw new BackupJobError('UnsupportedSource', `${what}, or move it out of ${source}`);
   };
   const rename =
-    'decompress it if needed and give it a name of letters, digits, "_", "-" and "." that ends in .rdb';
+    'unpack it if needed and give it a name of letters, digits, "_", "-" and "." that ends in .rdb';
   for (const name of skipped) {
     if (name.endsWith('/')) refuse(name, 'make it a readable folder that is not a symbolic link');
     if (OTHER_RDB_NAME.test(name)) refuse(name, rename);
   }
   for (const name of names) {
-    const start = await startOf(store, name);
+    const start = await startOf(store.read(name));
     if (AOF_START.test(start)) throw aofRefusal(store, name);
-    if (isRdbName(name)) continue;
-    if (RDB_START.test(start) || OTHER_RDB_NAME.test(name)) refuse(name, rename);
+    if (RDB_NAME.test(name)) continue;
+    if (RDB_HEADER.test(start) || isPacked(start) || OTHER_RDB_NAME.test(name))
+      refuse(name, rename);
   }
-  const files = names.filter(isRdbName);
+  const files = names.filter((name) => RDB_NAME.test(name));
   if (files.length > 0) return files;
   throw new StoreError('Missing', `no RDB file (.rdb) is below ${source} in ${store.location}`);
 }
 
 /** The first bytes of an object; '' if they cannot be read with these permissions and keys. */
-async function startOf(store: Store, name: string): Promise<string> {
+async function startOf(content: AsyncIterable<Uint8Array>): Promise<string> {
   try {
-    for await (const piece of store.read(name)) {
+    for await (const piece of content) {
       return latin1(piece, 0, Math.min(piece.length, START_BYTES));
     }
   } catch (error) {

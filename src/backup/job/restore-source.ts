@@ -1,7 +1,6 @@
 /**
  * Opens the source of a restore, either a backup's parts or RDB files, and inspects it before any data is sent to the
- * new shards. The caller can then refuse early a source that does not fit the new cluster. The required memory can be
- * estimated in advance for a backup, but not for RDB files.
+ * new shards. The caller can then refuse early a source that does not fit the new cluster.
  */
 import { memoryFor } from '#backup/catalog/fit.ts';
 import {
@@ -11,7 +10,6 @@ import {
   type SlotRange,
   totalsOf,
 } from '#backup/catalog/manifest.ts';
-import { isRdbSource } from '#backup/catalog/names.ts';
 import type { RestoreTask } from '#backup/catalog/task.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
 import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
@@ -25,11 +23,13 @@ import {
 } from '#backup/convert/rdb/rdb.ts';
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
-import { aofRefusal, rdbFiles, refuseAofName } from './rdb-sources.ts';
-import { paced, readManifest, readPart } from './stored-backups.ts';
+import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-sources.ts';
+import { readManifest, readPart } from './stored-backups.ts';
+import { readUnpacked } from './unpack.ts';
 
 /** Called with the size of each chunk after it is processed. */
 type After = (bytes: number) => Promise<void>;
@@ -41,7 +41,7 @@ export interface Content {
   readonly furtherKeys: number;
   /** Descriptions of the data that is skipped because Holdfast does not support it. */
   readonly leftOut: readonly string[];
-  /** Estimates the memory in bytes for the keys of these slots; 0 if it cannot be known in advance. */
+  /** Estimates the memory in bytes for the keys of these slots. For RDB files, it assumes evenly spread keys. */
   memoryFor(slots: readonly SlotRange[]): number;
   streamInto(into: Resharder, after: After): Promise<void>;
 }
@@ -52,7 +52,7 @@ export type SourceOptions = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
 /** Rejects with the store's errors, `Damaged`, `UnsupportedSource` and `TimeUnknown`. */
 export async function openContent(store: Store, wanted: SourceOptions): Promise<Content> {
   refuseAofName(store, wanted.manifest);
-  if (isRdbSource(wanted.manifest)) return await openRdb(store, wanted);
+  if (await isRdbSource(store, wanted.manifest)) return await openRdb(store, wanted);
   return await openParts(store, await readManifest(store, wanted.manifest), wanted);
 }
 
@@ -94,16 +94,22 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   // The file being read. Parser errors contain only an offset.
   let current = '';
   const filesOf = (after: After): (() => AsyncIterable<Uint8Array>)[] =>
-    names.map((name) => () => {
-      current = name;
-      return paced(store, name, after);
-    });
+    names.map(
+      (name) =>
+        async function* () {
+          current = name;
+          for await (const piece of readUnpacked(store, name)) {
+            yield piece;
+            await after(piece.length);
+          }
+        },
+    );
   const rethrowWithFileName = (error: unknown): never => {
     if (error instanceof AofError) throw aofRefusal(store, current);
     if (!(error instanceof RdbCorruptError)) throw error;
-    const remedy = 'get a new RDB file with "redis-cli --rdb dump.rdb"';
+    const remedy = error.remedy ?? 'get a new RDB file with "redis-cli --rdb dump.rdb"';
     throw new BackupJobError(
-      'Damaged',
+      error.remedy === null ? 'Damaged' : 'UnsupportedSource',
       `${current} in ${store.location}: ${error.message}; ${remedy}`,
     );
   };
@@ -111,19 +117,23 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   const files = filesOf(() => Promise.resolve());
   const plan = await planImport(files, terms).catch(rethrowWithFileName);
   await refuseOverlap(store, names, files, plan.files).catch(rethrowWithFileName);
+  refuseHighDatabases(store, names, plan.files);
   const timeless = plan.files.findIndex(({ createdAtMs }) => createdAtMs === 0);
   if (shifts && timeless >= 0) {
     const what = `${names[timeless]} in ${store.location} has no creation time, so expiry times cannot be shifted: use expiry keep`;
     throw new BackupJobError('TimeUnknown', what);
   }
   const databases = plan.files.flatMap((file) => file.databases);
-  const modules = plan.files.flatMap((file) => file.modules);
   return {
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     heads: [{ shardTimeMs: plan.nowMs, formatLevel: RDB_LEVEL, libraries: plan.libraries }],
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
-    leftOut: modules.map(({ type, keys }) => `${keys} keys of the module type ${type}`),
-    memoryFor: () => 0,
+    leftOut: plan.files.flatMap((file, at) =>
+      describeLeftOut(file).map((what) => (names.length > 1 ? `${names[at]}: ${what}` : what)),
+    ),
+    memoryFor: (slots) =>
+      (plan.sizeBytes * slots.reduce((sum, [first, last]) => sum + last - first + 1, 0)) /
+      SLOT_COUNT,
     streamInto: async (into, after) => {
       const reader = into.reader();
       try {
@@ -134,6 +144,32 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
       reader.end();
     },
   };
+}
+
+function describeLeftOut({ modules, omissions }: RdbContent): string[] {
+  const ofModules = modules.map(({ type, keys }) =>
+    keys === 0
+      ? `the auxiliary data of the module type ${type}`
+      : `${keys} keys of the module type ${type}`,
+  );
+  return [...ofModules, ...omissions];
+}
+
+/** A server can be configured with more databases than Holdfast has. */
+function refuseHighDatabases(
+  store: Store,
+  names: readonly string[],
+  contents: readonly RdbContent[],
+): void {
+  for (const [file, { databases }] of contents.entries()) {
+    const high = databases.find(({ number }) => number >= DATABASE_COUNT);
+    if (high === undefined) continue;
+    throw new BackupJobError(
+      'UnsupportedSource',
+      `${names[file]} in ${store.location} has ${high.keys} keys in database ${high.number}, but Holdfast has only ` +
+        `databases 0 to ${DATABASE_COUNT - 1}: move them with SWAPDB or MOVE on a copy of the source server, then create a new RDB file`,
+    );
+  }
 }
 
 /** Refuses files that give two values for one key or library: they are not the shards of one cluster. */

@@ -2,7 +2,7 @@
  * Restores a backup or RDB files into a new cluster whose shards have no bootstrap record yet. It builds an initial
  * snapshot for each shard and uploads it to the members that will be the shard's first voters.
  */
-import type { RestoreTask } from '#backup/catalog/task.ts';
+import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { loadableBytes } from '#node/config/budget.ts';
@@ -12,10 +12,16 @@ import { Progress, type Reporter } from './progress.ts';
 import { type Content, openContent } from './restore-source.ts';
 import { SnapshotDelivery } from './snapshot-delivery.ts';
 
+/** Rejects with the error that a restore from this source would have before it sends data to the members. */
+export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
+  refuseUnfit(task, task.shards, await openContent(store, task));
+  emit({ type: 'checked' });
+}
+
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {
   const { cluster, maxmemoryBytes } = task;
   const content = await openContent(store, task);
-  refuseUnfit(task, content);
+  refuseUnfit(task, cluster.shards, content);
   const deliveries = cluster.shards.map((shard) => {
     return new SnapshotDelivery(shard, clientsOf(cluster, shard));
   });
@@ -53,7 +59,8 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
 
 /** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
 function refuseUnfit(
-  { cluster, clusterMode, maxmemoryBytes }: RestoreTask,
+  { clusterMode, maxmemoryBytes }: CheckTask | RestoreTask,
+  shards: CheckTask['shards'],
   content: Content,
 ): void {
   const { furtherKeys } = content;
@@ -61,7 +68,7 @@ function refuseUnfit(
     const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
     throw new BackupJobError('DoesNotFit', what);
   }
-  for (const { name, slots } of cluster.shards) {
+  for (const { name, slots } of shards) {
     checkFit(name, content.memoryFor(slots), maxmemoryBytes);
   }
 }

@@ -8,7 +8,7 @@ import { backUp } from './backup.ts';
 import { copyBackup } from './copy.ts';
 import { exportRdb } from './export.ts';
 import { Progress, type Reporter } from './progress.ts';
-import { restore } from './restore.ts';
+import { checkRestore, restore } from './restore.ts';
 import { listBackups, readManifest, readPart, removeBackup } from './stored-backups.ts';
 
 /** Returns false if the task failed. Never rejects: a failure is emitted as a report. */
@@ -44,6 +44,8 @@ async function execute(task: Task, store: Store, emit: Reporter): Promise<void> 
         source.close();
       }
     }
+    case 'check':
+      return await checkRestore(task, store, emit);
     case 'restore':
       return await restore(task, store, emit);
     case 'verify':

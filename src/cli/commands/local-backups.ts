@@ -17,6 +17,8 @@ import { loadManifests } from '#local/manifest/manifest.ts';
 import { sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import { size } from '#management/model/units.ts';
+import { shardNames } from '#operator/topology/members.ts';
+import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { DATA_FLAG, readBasePort, RUN_OPTIONS, runClusters } from './local.ts';
 
 const LOCATION_OPTIONS = {
@@ -149,7 +151,7 @@ export const localRestore: CommandForm = {
   synopsis: 'restore LOCATION BACKUP MANIFEST… [--data DIR] [--once]',
   description: [
     'Run a new cluster on this machine, as `local` does, with the data of a backup. `MANIFEST` is the Kubernetes manifest of the new cluster, which may have any number of shards.',
-    '`BACKUP` is a path that `backups` prints, an RDB file (`.rdb`), or a folder of RDB files (ending in `/`). Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',
+    '`BACKUP` is a path that `backups` prints, an RDB file of Redis or Valkey, or a folder of RDB files (ending in `/`). An RDB file may be compressed with gzip or zstd. The source is checked before any member starts. Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',
     LOCATION_HELP,
   ],
   examples: ['restore /tmp/backups dump.rdb examples/quickstart.yaml'],
@@ -172,24 +174,20 @@ export const localRestore: CommandForm = {
           'choose another name or another --data folder, or start the existing cluster with "holdfast local"',
       );
     }
-    const { clusterMode } = definition.spec;
-    const access = accessOf(location, options);
+    const { clusterMode, numShards } = definition.spec;
+    const basePort = readBasePort(options);
     const capacity = { clusterMode, maxmemoryBytes: keyMemoryBytes(definition) };
+    const source = { ...accessOf(location, options), ...capacity, manifest, expiry };
+    const ranges = equalSlotRanges(numShards);
+    const shards = shardNames(numShards).map((name, at) => ({ name, slots: [ranges[at]] }));
+    await runTask({ ...source, task: 'check', shards, nowMs: Date.now() }, 'checked');
     await runClusters(definitions, {
       directory,
-      basePort: readBasePort(options),
+      basePort,
       once: options['once'] === true,
       testCommands: false,
       bringContent: async (cluster) => {
-        const time = { expiry, nowMs: Date.now() };
-        const task = {
-          ...access,
-          ...capacity,
-          ...time,
-          task: 'restore',
-          manifest,
-          cluster,
-        } as const;
+        const task = { ...source, task: 'restore', cluster, nowMs: Date.now() } as const;
         const { leftOut } = await runTask(task, 'restored');
         for (const what of leftOut) console.log(`omitted: ${what}`);
       },

@@ -10,6 +10,7 @@ import { invariant } from '#base/invariant.ts';
 import {
   type CollectionType,
   ENCODING_SMALL,
+  ENCODING_TIMED,
   STRING_AUTO,
   TYPE_HASH,
   type TypeName,
@@ -45,14 +46,14 @@ export class NewValue {
     this.#string = value;
   }
 
-  /** Starts a collection. Its elements are added afterward. */
-  begin(name: Exclude<TypeName, 'string'>): void {
+  /** Starts a collection. Its elements are added afterward. If `fieldsExpire`, hash values start with their time. */
+  begin(name: Exclude<TypeName, 'string'>, fieldsExpire = false): void {
     invariant(this.#builder === null, 'the previous value was stored or discarded');
     const type = VALUE_TYPES[name];
     const root = this.#store.values.create(type);
     this.#type = type;
     this.#builder = DECLARATIONS[type].createBuilder(this.#store);
-    this.#builder.open(root, ENCODING_SMALL);
+    this.#builder.open(root, fieldsExpire ? ENCODING_TIMED : ENCODING_SMALL);
   }
 
   addField(field: ByteRange, value: ByteRange): boolean {

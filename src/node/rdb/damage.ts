@@ -21,6 +21,11 @@ export class TooLargeError extends Error {
   readonly code = 'TOO_LARGE';
 }
 
+/** The value is valid, but Holdfast cannot store it. The message describes it, such as "a module value". */
+export class UnsupportedValueError extends Error {
+  readonly code = 'UNSUPPORTED';
+}
+
 /** Throws a {@link DamagedError} if `condition` is false. `fault` describes what is wrong. */
 export function ensure(condition: boolean, fault: string): asserts condition {
   if (!condition) throw new DamagedError(fault);

@@ -71,6 +71,10 @@ export class RdbInput {
     return this.view.getBigUint64(this.skip(8));
   }
 
+  skipIntegers(count: number): void {
+    for (let left = count; left > 0; left--) this.length();
+  }
+
   /** Reads the next string into `piece`. */
   string(piece: Piece): void {
     const length = this.#lengthOrEncoding();

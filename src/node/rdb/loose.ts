@@ -12,6 +12,8 @@ const UNPACKED_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE.zset,
   RDB_TYPE.zset2,
   RDB_TYPE.hashTimed,
+  RDB_TYPE.hashTimedCandidate,
+  RDB_TYPE.hashValkey,
 ]);
 
 export function isUnpacked(type: number): boolean {
@@ -20,12 +22,18 @@ export function isUnpacked(type: number): boolean {
 
 /** Skips the next element. Returns the length of its longest string; a string encoded as an integer counts as 0. */
 export function skipElement(input: RdbInput, type: number): number {
-  if (type === RDB_TYPE.hashTimed) input.integer64();
+  if (type === RDB_TYPE.hashTimed || type === RDB_TYPE.hashTimedCandidate) input.integer64();
   const length = input.skipString();
   switch (type) {
     case RDB_TYPE.hash:
     case RDB_TYPE.hashTimed:
+    case RDB_TYPE.hashTimedCandidate:
       return Math.max(length, input.skipString());
+    case RDB_TYPE.hashValkey: {
+      const longest = Math.max(length, input.skipString());
+      input.skip(8);
+      return longest;
+    }
     case RDB_TYPE.zset: {
       const score = input.uint8();
       if (score <= LONGEST_SCORE) input.skip(score);

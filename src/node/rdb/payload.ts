@@ -5,17 +5,21 @@
 import type { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { Crc64 } from './crc64.ts';
+import { UnsupportedValueError } from './damage.ts';
+import { describeUnsupported, isValkey, typeOf } from './dialect.ts';
 import { RdbInput } from './input.ts';
 import { readValue, type ValueVisitor } from './value-reader.ts';
 
-/** The RDB version in the payloads that Holdfast writes, which is that of Redis 4.0. */
+/** The RDB version of Redis 4.0. A server rejects a payload whose version is higher than its own. */
 const WRITTEN_VERSION = 8;
 const VERSION_BYTES = 2;
 export const FOOTER_BYTES = 10;
+/** Since Redis 8.6, this opcode precedes a value to which modules have attached metadata. */
+const KEY_METADATA = 243;
 
 /** Appends the version and the checksum to the payload in `out`. */
-export function endPayload(out: ByteWriter): void {
-  out.uint16(WRITTEN_VERSION);
+export function endPayload(out: ByteWriter, version = WRITTEN_VERSION): void {
+  out.uint16(version);
   const crc = new Crc64();
   crc.add(out.bytes, 0, out.length);
   out.uint32(crc.low >>> 0);
@@ -39,7 +43,7 @@ export function isPayload(bytes: Uint8Array, start: number, end: number): boolea
 }
 
 /**
- * Reads the value of a payload. Throws DamagedError or TooLargeError.
+ * Reads the value of a payload. Throws DamagedError, TooLargeError or UnsupportedValueError.
  * @param longestStringBytes the maximum length of a decompressed string.
  */
 export function readPayload(
@@ -50,5 +54,13 @@ export function readPayload(
   longestStringBytes?: number,
 ): void {
   const input = new RdbInput(bytes, start, end - FOOTER_BYTES, longestStringBytes);
-  readValue(input, input.uint8(), to);
+  const version = input.view.getUint16(end - FOOTER_BYTES, true);
+  const code = input.uint8();
+  const type = typeOf(code, version);
+  const unsupported =
+    code === KEY_METADATA && !isValkey(version)
+      ? 'a value with module metadata'
+      : describeUnsupported(type, version);
+  if (unsupported !== null) throw new UnsupportedValueError(unsupported);
+  readValue(input, type, to);
 }

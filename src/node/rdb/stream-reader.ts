@@ -1,6 +1,11 @@
 /**
  * Reads a stream in RDB format and emits it as stream parts (node/data/stream/parts.ts). The format stores the entries
  * in listpack nodes, each with a shared list of field names, then the stream's metadata, then its consumer groups.
+ *
+ * Holdfast has no equivalent for two kinds of state of Redis 8. The IDs that idempotent producers have used are skipped,
+ * because only `XADD IDMP` reads them. A pending entry that `XNACK` released has no consumer, so it is assigned to the
+ * consumer with the empty name, which is also the owner that XPENDING reports in Redis. Its delivery time is 0, so any
+ * consumer can claim it at once.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
@@ -17,6 +22,8 @@ const SAME_FIELDS = 2;
 const ID_BYTES = 16;
 /** The entries-read value that means unknown. Redis writes it as an unsigned integer. */
 const UNKNOWN = -1;
+/** Delivery counts have 32 bits. `XNACK FATAL` sets the highest 64-bit count. */
+const MAX_DELIVERIES = 2 ** 32 - 1;
 
 interface Delivery {
   readonly atMs: number;
@@ -27,6 +34,10 @@ interface Delivery {
 export type StreamPartVisitor = (part: ByteRange) => boolean;
 
 export class StreamReader {
+  /** The number of idempotent producers whose state was skipped. */
+  producers = 0;
+  /** The number of pending entries that had no consumer. */
+  releasedEntries = 0;
   readonly #input: RdbInput;
   readonly #type: number;
   readonly #visitor: StreamPartVisitor;
@@ -66,6 +77,7 @@ export class StreamReader {
     }
     this.#emit(this.#maker.ids(this.#lastId, maxDeletedId, entriesAdded));
     for (let groups = input.length(); groups > 0; groups--) this.#readGroup();
+    this.producers = skipProducers(input, this.#type);
   }
 
   #readNode(): void {
@@ -148,20 +160,35 @@ export class StreamReader {
     for (let left = input.length(); left > 0; left--) {
       const key = this.#rawId();
       const atMs = Number(input.view.getBigInt64(input.skip(8), true));
-      pending.set(key, { atMs, count: input.length() });
+      pending.set(key, { atMs, count: Math.min(input.length(), MAX_DELIVERIES) });
     }
-    for (let left = input.length(); left > 0; left--) this.#readConsumer(group, pending);
+    const consumer = new Piece();
+    let hasUnnamed = false;
+    for (let left = input.length(); left > 0; left--) {
+      input.string(consumer);
+      hasUnnamed ||= consumer.length === 0;
+      input.skip(consumerTimeBytes(this.#type));
+      this.#emit(this.#maker.consumer(group, consumer));
+      this.#readOwned(group, consumer, input.length(), pending);
+    }
+    const released = this.#type >= RDB_TYPE.stream5 ? input.length() : 0;
+    if (released > 0) {
+      consumer.allocate(0);
+      if (!hasUnnamed) this.#emit(this.#maker.consumer(group, consumer));
+      this.#readOwned(group, consumer, released, pending);
+      this.releasedEntries += released;
+    }
     ensure(pending.size === 0, 'a pending stream entry has no consumer');
   }
 
-  #readConsumer(group: ByteRange, pending: Map<string, Delivery>): void {
-    const input = this.#input;
-    const name = new Piece();
-    input.string(name);
-    // Skip the consumer's seen time and, since Redis 7.2, its active time.
-    input.skip(this.#type === RDB_TYPE.stream3 ? 16 : 8);
-    this.#emit(this.#maker.consumer(group, name));
-    for (let left = input.length(); left > 0; left--) {
+  /** Reads the IDs of the entries that the consumer `name` owns, and removes them from `pending`. */
+  #readOwned(
+    group: ByteRange,
+    name: ByteRange,
+    size: number,
+    pending: Map<string, Delivery>,
+  ): void {
+    for (let left = size; left > 0; left--) {
       const key = this.#rawId();
       const delivery = pending.get(key);
       ensure(
@@ -210,6 +237,29 @@ export class StreamReader {
     if (this.#bytesLeft < 0) throw new TooLargeError('a stream exceeds the size limit');
     ensure(this.#visitor(part), 'a stream has a duplicate or invalid entry, group or consumer');
   }
+}
+
+/** Returns the size of a consumer's seen time and, since Redis 7.2, its active time. */
+export function consumerTimeBytes(type: number): number {
+  return type >= RDB_TYPE.stream3 ? 16 : 8;
+}
+
+/** Skips the state of the idempotent producers, which ends a stream since Redis 8.6. Returns their number. */
+export function skipProducers(input: RdbInput, type: number): number {
+  if (type < RDB_TYPE.stream4) return 0;
+  // The retention time and the maximum number of IDs.
+  input.skipIntegers(2);
+  const producers = input.length();
+  for (let left = producers; left > 0; left--) {
+    input.skipString();
+    for (let ids = input.length(); ids > 0; ids--) {
+      input.skipString();
+      input.skipIntegers(2);
+    }
+  }
+  // The counters of added and duplicate IDs.
+  input.skipIntegers(2);
+  return producers;
 }
 
 function integerOf({ bytes, start, end }: ByteRange): bigint {

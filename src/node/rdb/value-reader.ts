@@ -1,5 +1,5 @@
 /**
- * Reads a value that Redis 2.8 to 7.2 wrote in an RDB file or with DUMP, and passes it to a visitor element by element.
+ * Reads a value that Redis or Valkey wrote in an RDB file or with DUMP, and passes it to a visitor element by element.
  * Corrupt input causes a DamagedError, and an oversized value a TooLargeError. After either, the caller must discard
  * the elements that it has received.
  */
@@ -11,12 +11,13 @@ import { Intset } from './encodings/intset.ts';
 import { Listpack } from './encodings/listpack.ts';
 import { Ziplist } from './encodings/ziplist.ts';
 import { Zipmap } from './encodings/zipmap.ts';
+import { ExpiringRow } from './expiring-row.ts';
 import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
-import { type CollectionName, RDB_TYPE } from './value-types.ts';
+import { type CollectionName, EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from './value-types.ts';
 
 /** Receives the elements of a collection. The methods that return a boolean return false for a duplicate. */
 export interface CollectionVisitor {
@@ -34,7 +35,8 @@ export interface CollectionVisitor {
  */
 export interface ValueVisitor extends CollectionVisitor {
   addString(value: ByteRange): void;
-  begin(type: CollectionName): void;
+  /** If `fieldsExpire` is true, each value of the hash is prefixed with its expiry time (expiring-row.ts). */
+  begin(type: CollectionName, fieldsExpire: boolean): void;
 }
 
 /** The size limit for a value, and the overhead counted per element. A small input can expand to a very large value. */
@@ -48,7 +50,7 @@ const SCORES_WITHOUT_TEXT: readonly number[] = [Number.NaN, Infinity, -Infinity]
 interface Form {
   readonly collection: Exclude<CollectionName, 'stream'>;
   /** Opens the sequence of strings. A packed encoding reads its enclosing string into `whole`. */
-  readonly open: (input: RdbInput, whole: Piece) => Row;
+  readonly open: (input: RdbInput, whole: Piece, expiryShiftMs: number) => Row;
   /** Reads a score, for encodings that do not store it as a string of the sequence. */
   readonly score?: (input: RdbInput) => number;
 }
@@ -66,6 +68,12 @@ function packed(form: new (whole: ByteRange) => Row): Form['open'] {
   };
 }
 
+function expiringHash(type: number): [number, Form] {
+  const open: Form['open'] = (input, whole, shiftMs) =>
+    new ExpiringRow(input, type, whole, shiftMs);
+  return [type, { collection: 'hash', open }];
+}
+
 const LIST: Form = { collection: 'list', open: strings(1) };
 const EMPTY_ROW: Row = { size: 0, next: () => false };
 
@@ -81,13 +89,12 @@ const FORMS: ReadonlyMap<number, Form> = new Map<number, Form>([
   [RDB_TYPE.hashZipmap, { collection: 'hash', open: packed(Zipmap) }],
   [RDB_TYPE.hashZiplist, { collection: 'hash', open: packed(Ziplist) }],
   [RDB_TYPE.hashListpack, { collection: 'hash', open: packed(Listpack) }],
+  ...Array.from(EXPIRING_HASH_TYPES, expiringHash),
   [RDB_TYPE.zset, { collection: 'zset', open: strings(1), score: textScore }],
   [RDB_TYPE.zset2, { collection: 'zset', open: strings(1), score: (input) => input.float64() }],
   [RDB_TYPE.zsetZiplist, { collection: 'zset', open: packed(Ziplist) }],
   [RDB_TYPE.zsetListpack, { collection: 'zset', open: packed(Listpack) }],
 ]);
-
-const STREAMS: ReadonlySet<number> = new Set([RDB_TYPE.stream, RDB_TYPE.stream2, RDB_TYPE.stream3]);
 
 /** Reads a value of the given {@link RDB_TYPE}. `input` must be positioned at the start of the value. */
 export function readValue(
@@ -102,13 +109,13 @@ export function readValue(
     visitor.addString(value);
     return;
   }
-  if (STREAMS.has(type)) {
-    visitor.begin('stream');
+  if (STREAM_TYPES.has(type)) {
+    visitor.begin('stream', false);
     new StreamReader(input, type, (part) => visitor.addPart(part), maxBytes).read();
     return;
   }
   const reader = new CollectionReader(input, visitor);
-  visitor.begin(reader.open(type));
+  visitor.begin(reader.open(type), EXPIRING_HASH_TYPES.has(type));
   let bytes = 0;
   while (reader.next()) {
     bytes += reader.bytes + ELEMENT_BYTES;
@@ -122,6 +129,8 @@ export class CollectionReader {
   visitor: CollectionVisitor;
   /** The size of the last element read. */
   bytes = 0;
+  /** The offset that is added to the expiry time of each hash field. */
+  expiryShiftMs = 0;
   readonly #input: RdbInput;
   readonly #whole = new Piece();
   readonly #first = new Piece();
@@ -139,7 +148,7 @@ export class CollectionReader {
     const form = FORMS.get(type);
     ensure(form !== undefined, 'unknown value type');
     this.#form = form;
-    this.#row = form.open(this.#input, this.#whole);
+    this.#row = form.open(this.#input, this.#whole, this.expiryShiftMs);
     return form.collection;
   }
 

@@ -8,6 +8,7 @@ import { Ziplist } from './encodings/ziplist.ts';
 import type { RdbInput } from './input.ts';
 import { PLAIN_NODE } from './lists.ts';
 import { Piece } from './piece.ts';
+import { consumerTimeBytes, skipProducers } from './stream-reader.ts';
 import { RDB_TYPE } from './value-types.ts';
 
 /** The count in the header of a node that has at least this many elements. */
@@ -58,28 +59,31 @@ export class ValueSizes {
     }
     // One part for the metadata and one for each entry.
     let parts = 1 + input.length();
-    this.#skipIntegers(isOld ? 2 : 7);
+    input.skipIntegers(isOld ? 2 : 7);
     for (let groups = input.length(); groups > 0; groups--) {
       parts++;
       input.skipString();
-      this.#skipIntegers(isOld ? 2 : 3);
+      input.skipIntegers(isOld ? 2 : 3);
       for (let pending = input.length(); pending > 0; pending--) {
         parts++;
         input.skip(ID_BYTES + 8);
         input.length();
       }
+      let hasUnnamed = false;
       for (let consumers = input.length(); consumers > 0; consumers--) {
         parts++;
-        input.skipString();
-        input.skip(type === RDB_TYPE.stream3 ? 16 : 8);
+        input.string(this.#piece);
+        hasUnnamed ||= this.#piece.length === 0;
+        input.skip(consumerTimeBytes(type));
         input.skip(input.length() * ID_BYTES);
       }
+      const released = type >= RDB_TYPE.stream5 ? input.length() : 0;
+      input.skip(released * ID_BYTES);
+      // The reader adds the consumer that owns the released entries.
+      if (released > 0 && !hasUnnamed) parts++;
     }
+    skipProducers(input, type);
     return parts;
-  }
-
-  #skipIntegers(count: number): void {
-    for (let left = count; left > 0; left--) this.#input.integer64();
   }
 
   #inNode(isListpack: boolean): number {

@@ -1,12 +1,14 @@
 /**
- * Writes a value in RDB format, in encodings that Redis reads since 4.0 (streams since 7.0). The keyspace supplies
+ * Writes a DUMP payload, in encodings that Redis reads since 4.0 (streams since 7.0). The keyspace supplies
  * either a complete string, or a collection's size and then each element.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { writeLength } from './lengths.ts';
+import { endPayload } from './payload.ts';
 import { StreamWriter } from './stream-writer.ts';
+import { STREAM_TYPES } from './value-types.ts';
 
 export class ValueWriter {
   /** True if the output would exceed the size limit. The caller must then discard it. */
@@ -15,8 +17,9 @@ export class ValueWriter {
   readonly #maxBytes: number;
   readonly #stream: StreamWriter | null;
 
-  constructor(out: ByteWriter, maxBytes: number, isStream: boolean) {
-    this.#stream = isStream ? new StreamWriter() : null;
+  constructor(out: ByteWriter, maxBytes: number, type: number) {
+    out.uint8(type);
+    this.#stream = STREAM_TYPES.has(type) ? new StreamWriter() : null;
     this.#out = out;
     this.#maxBytes = maxBytes;
   }
@@ -54,9 +57,11 @@ export class ValueWriter {
     if (!this.overflowed) stream.add(part);
   }
 
-  /** Finishes the value after its last element. */
+  /** Finishes the payload after its last element. */
   end(): void {
-    if (!this.overflowed) this.#stream?.finish(this.#out);
+    if (this.overflowed) return;
+    this.#stream?.finish(this.#out);
+    endPayload(this.#out);
   }
 
   #string({ view, start, end }: ByteRange): void {

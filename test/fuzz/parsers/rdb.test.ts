@@ -7,6 +7,7 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { drawSamples, sealed } from '#node/rdb/testing/forms.ts';
+import { RECENT_SAMPLES } from '#node/rdb/testing/recent-samples.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { fileOf } from '#node/snapshot/testing/file.ts';
 import { Dice } from '../dice.ts';
@@ -18,7 +19,8 @@ const CHECKSUM_BYTES = 8;
 const USES =
   `HGETALL k,HSET k f1 v,HDEL k f2,LRANGE k 0 -1,LPOP k,SMEMBERS k,SPOP k,ZRANGE k 0 -1,ZPOPMAX k,\
 XINFO STREAM k FULL,XADD k * f v,XREADGROUP GROUP group other STREAMS k >,XAUTOCLAIM k group third 0 0,\
-XGROUP DELCONSUMER k group consumer,XTRIM k MAXLEN 2,XADD k * f v,XINFO GROUPS k,DUMP k`.split(',');
+XGROUP DELCONSUMER k group consumer,XTRIM k MAXLEN 2,XADD k * f v,XINFO GROUPS k,XPENDING k g - + 9,\
+XAUTOCLAIM k g other 0 0,HSET k a v,DUMP k`.split(',');
 
 function dump(engine: Engine, key: string): Uint8Array {
   const reply = engine.call('DUMP', key);
@@ -29,6 +31,7 @@ const source = filledEngine();
 const PAYLOADS = [
   ...drawSamples(new Dice(SEED)).map(({ payload }) => payload),
   ...['large-hash', 'large-list', 'large-zset', 'large-stream'].map((key) => dump(source, key)),
+  ...Object.values(RECENT_SAMPLES).flatMap(({ payload }) => [payload, payload]),
   ...Array.from({ length: 10 }, () => dump(source, 'small-stream')),
 ];
 
@@ -59,7 +62,12 @@ test(`RESTORE refuses a payload, or its value replicates and loads (SEED=${SEED}
 test(`a damaged RDB file is refused as corrupt, or loads (SEED=${SEED})`, OPTIONS, () => {
   const { keyspace } = new Driver('replica');
   fuzz(1000, (dice) => {
-    const file = new RdbFile(dice.pick([6, 9, 11, 12])).op(254, 0).op(251, 20, 1).expiry(2_000_000);
+    const file = new RdbFile(dice.pick([4, 9, 12, 14, 15, 80]))
+      .op(254, 0)
+      .op(251, 20, 1)
+      .expiry(2_000_000);
+    // Key metadata in Redis: one class with one integer.
+    if (dice.chance(0.1)) file.bytes(243, 1, 0, 0, 0, 0, 2, 5, 0);
     for (let i = 0; i < 3; i++)
       file.value(`key ${i}`, { type: 0, version: 11, payload: dice.pick(PAYLOADS) });
     keyspace.clear();

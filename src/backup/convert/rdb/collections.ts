@@ -5,35 +5,29 @@
  * Invariant: a call that throws `EndOfInputError` has passed nothing on, so it can be repeated when more bytes have
  * arrived.
  */
-import { ByteRange } from '#base/byte-range.ts';
-import { ByteWriter, latin1 } from '#base/bytes.ts';
-import { viewOf } from '#base/copy.ts';
+import type { ByteRange } from '#base/byte-range.ts';
 import {
   ENCODING_TIMED,
   LONGEST_BYTES,
-  TYPE_HASH,
   TYPE_STREAM,
   VALUE_TYPES,
   type ValueType,
 } from '#node/keyspace/record.ts';
 import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#node/rdb/damage.ts';
-import { Listpack } from '#node/rdb/encodings/listpack.ts';
 import type { RdbInput } from '#node/rdb/input.ts';
 import { isUnpacked, skipElement } from '#node/rdb/loose.ts';
-import { Piece } from '#node/rdb/piece.ts';
 import { StreamReader } from '#node/rdb/stream-reader.ts';
 import { CollectionReader } from '#node/rdb/value-reader.ts';
 import { ValueSizes } from '#node/rdb/value-size.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from '#node/rdb/value-types.ts';
 import { quicklistEncoding, unpackedEncoding, packedEncoding } from './encoding.ts';
+import type { Omissions } from './omissions.ts';
 
 /** A mutable {@link RecordHead}. */
 export type MutableRecordHead = { -readonly [Field in keyof RecordHead]: RecordHead[Field] };
 
 export class RdbCollections {
-  /** The offset that is added to the expiry time of each hash field. */
-  expiryShiftMs = 0;
   readonly #input: RdbInput;
   readonly #reader: CollectionReader;
   readonly #sizes: ValueSizes;
@@ -41,14 +35,10 @@ export class RdbCollections {
   /** The number of unread elements in the open collection, and its RDB type. */
   #left = 0;
   #type = 0;
-  /** The earliest expiry time in a hash with expiring fields. Field expiry times are stored relative to it. */
-  #firstTime = 0n;
-  readonly #field = new Piece();
-  readonly #value = new Piece();
-  readonly #timed = new ByteWriter();
-  readonly #range = new ByteRange();
+  readonly #omissions: Omissions;
 
-  constructor(input: RdbInput, visitor: RecordVisitor) {
+  constructor(input: RdbInput, visitor: RecordVisitor, omissions: Omissions) {
+    this.#omissions = omissions;
     this.#input = input;
     this.#reader = new CollectionReader(input, visitor);
     this.#sizes = new ValueSizes(input);
@@ -61,6 +51,11 @@ export class RdbCollections {
     this.#reader.visitor = visitor;
   }
 
+  /** Sets the offset that is added to the expiry time of each hash field. */
+  set expiryShiftMs(shiftMs: number) {
+    this.#reader.expiryShiftMs = shiftMs;
+  }
+
   /** True while a collection has elements left for {@link next} to read. */
   get isOpen(): boolean {
     return this.#left > 0;
@@ -71,20 +66,14 @@ export class RdbCollections {
    * empty.
    */
   begin(type: number, head: MutableRecordHead, key: ByteRange): boolean {
-    switch (type) {
-      case RDB_TYPE.stream:
-      case RDB_TYPE.stream2:
-      case RDB_TYPE.stream3:
-        this.#stream(type, head, key);
-        return true;
-      case RDB_TYPE.listQuicklist:
-      case RDB_TYPE.listQuicklist2:
-        return this.#quicklist(type, head, key);
-      case RDB_TYPE.hashListpackEx:
-        return this.#timedListpack(head, key);
-      default:
-        return isUnpacked(type) ? this.#unpacked(type, head, key) : this.#packed(type, head, key);
+    if (STREAM_TYPES.has(type)) {
+      this.#stream(type, head, key);
+      return true;
     }
+    if (type === RDB_TYPE.listQuicklist || type === RDB_TYPE.listQuicklist2) {
+      return this.#quicklist(type, head, key);
+    }
+    return isUnpacked(type) ? this.#unpacked(type, head, key) : this.#packed(type, head, key);
   }
 
   /** Passes the next element of the open collection to the visitor. */
@@ -93,8 +82,7 @@ export class RdbCollections {
     const { at } = input;
     skipElement(input, this.#type);
     input.at = at;
-    if (this.#type === RDB_TYPE.hashTimed) this.#timedElement();
-    else this.#reader.next();
+    this.#reader.next();
     this.#left--;
     if (this.#left === 0) this.#visitor.end();
   }
@@ -111,7 +99,7 @@ export class RdbCollections {
       reader.open(type);
     }
     if (size === 0) return false;
-    const encoding = packedEncoding(type, size, reader.packedBytes);
+    const encoding = packedEncoding(type, size, reader.packedBytes) | timedBit(type);
     this.#readAll(head, key, VALUE_TYPES[name], encoding, size);
     return true;
   }
@@ -145,19 +133,11 @@ export class RdbCollections {
   }
 
   #unpacked(type: number, head: MutableRecordHead, key: ByteRange): boolean {
-    const input = this.#input;
-    const isTimed = type === RDB_TYPE.hashTimed;
-    if (isTimed) this.#firstTime = input.view.getBigUint64(input.skip(8), true);
-    const { at } = input;
-    const size = input.length();
+    const name = this.#reader.open(type);
+    const { size } = this.#reader;
     if (size === 0) return false;
-    const encoding = unpackedEncoding(input, type, size);
-    if (isTimed) {
-      this.#begin(head, key, TYPE_HASH, encoding | ENCODING_TIMED, size);
-    } else {
-      input.at = at;
-      this.#begin(head, key, VALUE_TYPES[this.#reader.open(type)], encoding, size);
-    }
+    const encoding = unpackedEncoding(this.#input, type, size) | timedBit(type);
+    this.#begin(head, key, VALUE_TYPES[name], encoding, size);
     this.#type = type;
     this.#left = size;
     return true;
@@ -175,7 +155,10 @@ export class RdbCollections {
       count++;
       return visitor.addPart(part);
     };
-    new StreamReader(input, type, take, Infinity).read();
+    const reader = new StreamReader(input, type, take, Infinity);
+    reader.read();
+    if (reader.producers > 0) this.#omissions.add('producers', key);
+    if (reader.releasedEntries > 0) this.#omissions.add('releasedEntries', key);
     ensure(count === size, 'a stream has inconsistent counts');
     visitor.end();
   }
@@ -192,52 +175,8 @@ export class RdbCollections {
     head.encoding = encoding;
     if (this.#visitor.begin(head, key, size) === 0) throw new DamagedError('duplicate key');
   }
+}
 
-  // Hashes with expiring fields (Redis 7.4).
-
-  /** Reads a listpack of (field, value, expiry time) triples. */
-  #timedListpack(head: MutableRecordHead, key: ByteRange): boolean {
-    const input = this.#input;
-    // Skip the earliest expiry time.
-    input.skip(8);
-    const whole = new Piece();
-    const time = new Piece();
-    input.string(whole);
-    let size = 0;
-    for (const row = new Listpack(whole); row.next(time); ) size++;
-    size /= 3;
-    if (size === 0) return false;
-    const encoding = packedEncoding(RDB_TYPE.hashListpackEx, size, whole.length);
-    this.#begin(head, key, TYPE_HASH, encoding | ENCODING_TIMED, size);
-    const row = new Listpack(whole);
-    while (row.next(this.#field)) {
-      ensure(
-        row.next(this.#value) && row.next(time),
-        'a hash field lacks its value or expiry time',
-      );
-      this.#addTimed(Number(latin1(time.bytes, time.start, time.end)));
-    }
-    this.#visitor.end();
-    return true;
-  }
-
-  #timedElement(): void {
-    const input = this.#input;
-    // 0 means no expiry. Any other value is the offset from the earliest expiry time, plus 1.
-    const later = input.integer64();
-    input.string(this.#field);
-    input.string(this.#value);
-    this.#addTimed(later === 0n ? 0 : Number(this.#firstTime + later - 1n));
-  }
-
-  #addTimed(time: number): void {
-    ensure(Number.isSafeInteger(time) && time >= 0, 'a hash field has an invalid expiry time');
-    const { view, start, end } = this.#value;
-    const timed = this.#timed;
-    timed.clear();
-    timed.float64(time === 0 ? 0 : time + this.expiryShiftMs);
-    timed.view(view, start, end);
-    this.#range.set(timed.bytes, viewOf(timed.bytes), 0, timed.length);
-    ensure(this.#visitor.addField(this.#field, this.#range), 'duplicate hash field');
-  }
+function timedBit(type: number): number {
+  return EXPIRING_HASH_TYPES.has(type) ? ENCODING_TIMED : 0;
 }

@@ -4,6 +4,7 @@ import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts
 import { fromLatin1, utf8 } from '#base/bytes.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
+import { RECENT_SAMPLES } from '#node/rdb/testing/recent-samples.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const LIBRARY = "#!lua name=mylib\nredis.register_function('f', function() end)";
@@ -181,6 +182,34 @@ test('shifting expiry times preserves the TTLs from when the file was created', 
   const timeless = loadRdb(fill(new RdbFile(12)), { shifts: true });
   expect(timeless.content.createdAtMs).toBe(0);
   expect(timeless.driver.find('k')?.expiresAtMs).toBe(1_000_500);
+});
+
+test('a file of any version is accepted if its types are known', () => {
+  for (const version of [5, 13, 15, 79, 80, 81]) {
+    expect(loadRdb(new RdbFile(version).set('k', 'v').end()).driver.get('k')).toBe('v');
+  }
+});
+
+test('the recent encodings load from chunks of any size, and the skipped state is reported', () => {
+  const { valkeyHash, ...ofRedis } = RECENT_SAMPLES;
+  const file = new RdbFile(14);
+  for (const [key, sample] of Object.entries(ofRedis)) file.value(key, sample);
+  // Key metadata: one class with a string and an integer.
+  file.expiry(5_000_000).bytes(243, 1, 1, 2, 3, 4, 5).string('tag').bytes(2, 9, 0);
+  const bytes = file.set('tagged', 'v').set('plain', 'v').end();
+  const { driver, content } = loadRdb(bytes, { pieceBytes: () => 1 });
+  expect(driver.keyspace.digest()).toBe(loadRdb(bytes).driver.keyspace.digest());
+  expect(driver.find('tagged')?.expiresAtMs).toBe(5_000_000);
+  expect(content.omissions).toEqual([
+    'the deduplication state of XADD IDMP (key "idempotentStream4" and 1 more)',
+    'the XNACK marks of pending entries, which now belong to the consumer "" (key "releasedStream")',
+    'the metadata that modules attached (key "tagged")',
+  ]);
+  const valkey = loadRdb(new RdbFile(80).value('h', valkeyHash).end(), { pieceBytes: () => 1 });
+  expect(valkey.driver.find('h')?.value).toMatchObject({ times: new Map([['a', 4e12]]) });
+  for (const key of Object.keys(ofRedis).filter((name) => name.endsWith('Hash'))) {
+    expect(driver.find(key)).toEqual(valkey.driver.find('h'));
+  }
 });
 
 test('the checksum covers all preceding bytes', () => {

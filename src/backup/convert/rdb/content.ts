@@ -34,6 +34,8 @@ export interface RdbContent {
   readonly libraries: LibraryMap;
   /** The module data, which is skipped. */
   readonly modules: readonly ModuleData[];
+  /** Descriptions of the other data that is skipped or changed. */
+  readonly omissions: readonly string[];
   /** The number of keys that were skipped because the target does not have their database. */
   readonly keysOfOtherDatabases: number;
 }

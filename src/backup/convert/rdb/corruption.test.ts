@@ -66,7 +66,7 @@ test('a file that is truncated at any offset or has trailing data is rejected', 
       const length = round < 12 ? round : random.below(file.length);
       expect([length, damageOf(file.slice(0, length))]).toEqual([length, 'the file is truncated']);
     }
-    const longer = new Uint8Array(file.length + 1);
+    const longer = new Uint8Array(file.length + 257).fill(1);
     longer.set(file);
     expect(damageOf(longer)).toBe('unexpected data after the end marker');
   }
@@ -101,9 +101,17 @@ test('duplicate keys and members are rejected', () => {
   expect(damageOf(member, null)).toContain('duplicate set member');
 });
 
-test('the error identifies a file that is not RDB or has an unsupported version', () => {
-  expect(damageOf(fromLatin1('VALKEY080\xff'))).toContain('Valkey 9');
-  expect(damageOf(new RdbFile(13).end())).toContain('version 13');
-  expect(damageOf(new RdbFile(5).end())).toContain('version 5');
+test('the error identifies a file that is not RDB, and content that is not supported', () => {
   expect(damageOf(new Uint8Array(100))).toBe('not an RDB file');
+  expect(damageOf(fromLatin1('REDIS001x\xff'))).toBe('not an RDB file');
+  const holding = (version: number, type: number): string =>
+    damageOf(new RdbFile(version).op(254, 2).bytes(type).string('k\x1b"\x9b').string('v').end());
+  expect(holding(14, 28)).toContain('key "k\\x1b\\x22\\x9b" in database 2 holds a Redis array');
+  expect(holding(8, 6)).toContain('holds a module value');
+  expect(holding(15, 29)).toContain('type 29 of Redis RDB version 15');
+  expect(holding(81, 25)).toContain('type 25 of Valkey RDB version 81');
+  expect(holding(80, 25)).toBe('invalid data: unknown value type');
+  expect(holding(15, 242)).toBe('opcode 242 of Redis RDB version 15 is not supported');
+  expect(holding(14, 242)).toBe('invalid data: unknown opcode 242');
+  expect(holding(80, 243)).toContain('importing slots');
 });

@@ -12,7 +12,7 @@ import { ENCODING_LARGE, ENCODING_LISTPACK_SET, ENCODING_SMALL } from '#node/key
 import type { RdbInput } from '#node/rdb/input.ts';
 import { skipElement } from '#node/rdb/loose.ts';
 import { Piece } from '#node/rdb/piece.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { EXPIRING_HASH_TYPES, RDB_TYPE } from '#node/rdb/value-types.ts';
 
 const LIMITS = defaultLimits();
 /** A list with more elements than this is never a listpack. */
@@ -80,7 +80,7 @@ function encodingOfSet(input: RdbInput, size: number): number {
 }
 
 function encodingOfPairs(input: RdbInput, type: number, size: number): number {
-  const isHash = type === RDB_TYPE.hash || type === RDB_TYPE.hashTimed;
+  const isHash = type === RDB_TYPE.hash || EXPIRING_HASH_TYPES.has(type);
   const most = isHash ? LIMITS.hashMaxListpackEntries : LIMITS.zsetMaxListpackEntries;
   const longest = isHash ? LIMITS.hashMaxListpackValue : LIMITS.zsetMaxListpackValue;
   if (size > most) return ENCODING_LARGE;

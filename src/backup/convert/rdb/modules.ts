@@ -24,6 +24,14 @@ export function readModuleType(input: RdbInput): string {
   return name;
 }
 
+/** Skips the metadata that modules have attached to a key. Each class has a 4-byte ID, followed by items. */
+export function skipKeyMetadata(input: RdbInput): void {
+  for (let classes = input.length(); classes > 0; classes--) {
+    input.skip(4);
+    while (skipModuleItem(input));
+  }
+}
+
 /** Skips the next item. Returns false at the end marker. */
 export function skipModuleItem(input: RdbInput): boolean {
   const kind = input.length();

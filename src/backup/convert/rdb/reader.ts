@@ -1,5 +1,6 @@
 /**
- * Parses an RDB file of version 6 to 12 into records, from chunks of any size. The input is untrusted: time and memory
+ * Parses an RDB file of Redis or Valkey into records, from chunks of any size. The types and opcodes in the file
+ * determine whether it is supported, not its version. The input is untrusted: time and memory
  * are bounded by the bytes received (and by what compressed strings can expand to), never by a length that the file
  * merely declares. The reader buffers the current value, or only one element of a hash, set or sorted set whose
  * elements are stored individually.
@@ -17,25 +18,32 @@ import type { Library, LibraryMap } from '#node/keyspace/libraries.ts';
 import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { DamagedError, EndOfInputError, ensure, TooLargeError } from '#node/rdb/damage.ts';
+import {
+  describeUnsupported,
+  describeVersion,
+  isNewer,
+  isValkey,
+  typeOf,
+} from '#node/rdb/dialect.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';
 import { type MutableRecordHead, RdbCollections } from './collections.ts';
 import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
+import { RDB_HEADER } from './signatures.ts';
 import { RdbWindow } from './input-window.ts';
-import { readModuleType, skipModuleItem } from './modules.ts';
-import { OPCODE } from './opcodes.ts';
+import { readModuleType, skipKeyMetadata, skipModuleItem } from './modules.ts';
+import { Omissions, quoteKey } from './omissions.ts';
+import { LOWEST_OPCODE, OPCODE } from './opcodes.ts';
+import { Trailer } from './trailer.ts';
 
-/** `REDIS` followed by a four-digit version. */
-const HEADER = /^REDIS(\d{4})$/;
 const HEADER_BYTES = 9;
-const OLDEST_VERSION = 6;
-const NEWEST_VERSION = 12;
+/** Older files end without a checksum. */
+const FIRST_CHECKSUM_VERSION = 5;
 
-/** The value types of modules. The format that release candidates of Redis 4.0 wrote cannot be skipped. */
-const MODULE_BEFORE_GA = 6;
-const MODULE = 7;
+const REMOVE_KEY =
+  'on the source server or a copy of it, delete such keys or store their data in another way, then create a new RDB file';
 
 /** The maximum number of bytes that are used from the value of an auxiliary field. */
 const MAX_AUX_VALUE_BYTES = 40;
@@ -60,7 +68,9 @@ export class RdbReader {
   readonly #window = new RdbWindow();
   readonly #input = this.#window.input;
   readonly #target: RdbTarget;
-  readonly #collections = new RdbCollections(this.#input, NULL_VISITOR);
+  readonly #omissions = new Omissions();
+  readonly #collections = new RdbCollections(this.#input, NULL_VISITOR, this.#omissions);
+  readonly #trailer = new Trailer();
   #visitor: RecordVisitor | null = null;
   #stage: 'header' | 'records' | 'module' | 'checksum' | 'done' = 'header';
   /** The input position of the current item. Parsing restarts here if the item is incomplete. */
@@ -82,6 +92,8 @@ export class RdbReader {
 
   // The current record.
   #database = 0;
+  #expiryShiftMs = 0;
+  #hasMetadata = false;
   readonly #head: MutableRecordHead = {
     type: TYPE_STRING,
     encoding: STRING_AUTO,
@@ -116,6 +128,7 @@ export class RdbReader {
     this.#read();
     if (this.#stage !== 'done') this.#fail(this.#input.end, 'the file is truncated');
     this.#openVisitor();
+    const ignored = this.#trailer.describe();
     return {
       version: this.#version,
       writer: this.#writer,
@@ -126,6 +139,7 @@ export class RdbReader {
       databases: [...this.#databases.values()],
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
+      omissions: [...this.#omissions.describe(), ...(ignored === null ? [] : [ignored])],
       keysOfOtherDatabases: this.#skippedKeys,
     };
   }
@@ -146,8 +160,10 @@ export class RdbReader {
           end + error.missingBytes,
           (end - this.#mark) * GROWTH + this.#mark,
         );
-      } else if (error instanceof DamagedError || error instanceof TooLargeError) {
+      } else if (error instanceof DamagedError) {
         this.#fail(this.#mark, `invalid data: ${error.message}`);
+      } else if (error instanceof TooLargeError) {
+        this.#fail(this.#mark, 'a compressed string is longer than 512 MiB', REMOVE_KEY);
       } else {
         this.#error = error;
         throw error;
@@ -155,8 +171,8 @@ export class RdbReader {
     }
   }
 
-  #fail(at: number, what: string): never {
-    this.#error = new RdbCorruptError(this.#window.offsetOf(at), what);
+  #fail(at: number, what: string, remedy: string | null = null): never {
+    this.#error = new RdbCorruptError(this.#window.offsetOf(at), what, remedy);
     throw this.#error;
   }
 
@@ -166,7 +182,7 @@ export class RdbReader {
       this.#collections.next();
     } else if (this.#stage === 'records') {
       const code = input.uint8();
-      if (code < OPCODE.slotInfo) this.#record(code);
+      if (code < LOWEST_OPCODE) this.#record(typeOf(code, this.#version));
       else this.#opcode(code);
     } else if (this.#stage === 'module') {
       if (!skipModuleItem(input)) this.#stage = 'records';
@@ -175,22 +191,28 @@ export class RdbReader {
     } else if (this.#stage === 'checksum') {
       this.#checkSum();
     } else {
-      this.#fail(input.at, 'unexpected data after the end marker');
+      this.#readTrailer();
     }
+  }
+
+  #readTrailer(): void {
+    const input = this.#input;
+    const trailer = this.#trailer;
+    const at = input.skip(input.end - input.at);
+    if (trailer.add(input.bytes.subarray(at, input.end))) return;
+    const sizeBytes = this.#window.offsetOf(input.end) - trailer.length;
+    const remedy =
+      `if that data is not needed, keep only the RDB data with "head -c ${sizeBytes}"; ` +
+      'otherwise get a new RDB file with "redis-cli --rdb dump.rdb"';
+    this.#fail(input.end - trailer.length, 'unexpected data after the end marker', remedy);
   }
 
   #readHeader(): void {
     const input = this.#input;
     const at = input.skip(HEADER_BYTES);
-    const header = latin1(input.bytes, at, at + HEADER_BYTES);
-    const found = HEADER.exec(header);
-    if (header.startsWith('VALKEY')) this.#fail(at, 'the Valkey 9 format is not supported');
-    if (found === null) this.#fail(at, 'not an RDB file');
+    const found = RDB_HEADER.exec(latin1(input.bytes, at, at + HEADER_BYTES));
+    if (found?.[0].length !== HEADER_BYTES) this.#fail(at, 'not an RDB file');
     this.#version = Number(found[1]);
-    if (this.#version < OLDEST_VERSION || this.#version > NEWEST_VERSION) {
-      const known = `${OLDEST_VERSION} to ${NEWEST_VERSION}`;
-      this.#fail(at, `RDB version ${this.#version} is not supported (supported: ${known})`);
-    }
     this.#stage = 'records';
   }
 
@@ -232,11 +254,15 @@ export class RdbReader {
         this.#database = input.length();
         return;
       case OPCODE.resizeDatabase:
-        input.length();
-        input.length();
+        input.skipIntegers(2);
         return;
       case OPCODE.slotInfo:
-        for (let i = 0; i < 3; i++) input.length();
+        input.skipIntegers(3);
+        return;
+      case OPCODE.keyMetadata:
+        if (isValkey(this.#version)) this.#refuseSlotImport();
+        skipKeyMetadata(input);
+        this.#hasMetadata = true;
         return;
       case OPCODE.aux:
         this.#aux();
@@ -248,22 +274,40 @@ export class RdbReader {
         this.#fail(
           this.#mark,
           'functions written by a release candidate of Redis 7.0 are not supported',
+          'run FUNCTION FLUSH on a copy of the source server, then create a new RDB file',
         );
         break;
       case OPCODE.moduleAux:
         this.#module(readModuleType(input)).others++;
         this.#stage = 'module';
         return;
-      default:
-        // The end opcode. The checksum covers all bytes up to here.
+      case OPCODE.end:
+        // The checksum covers all bytes up to here.
         this.#window.updateChecksum();
-        this.#stage = 'checksum';
+        this.#stage = this.#version < FIRST_CHECKSUM_VERSION ? 'done' : 'checksum';
+        return;
+      default:
+        ensure(isNewer(this.#version), `unknown opcode ${code}`);
+        this.#fail(
+          this.#mark,
+          `opcode ${code} of ${describeVersion(this.#version)} is not supported`,
+          'copy the keys from the running server with a client instead',
+        );
     }
+  }
+
+  /** The file has only some of the keys of the migrating slots, and the other server's file has them too. */
+  #refuseSlotImport(): never {
+    this.#fail(
+      this.#mark,
+      'the server was importing slots when it wrote the file',
+      'wait until the slot migration has ended, then create new RDB files',
+    );
   }
 
   /** Sets the record's expiry time. Redis uses -1 for no expiry; Holdfast uses 0. */
   #expiry(atMs: number): void {
-    this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#collections.expiryShiftMs || 1;
+    this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#expiryShiftMs || 1;
   }
 
   #aux(): void {
@@ -287,7 +331,8 @@ export class RdbReader {
     if (field !== 'ctime') return;
     const { shifts = false, nowMs } = this.#target;
     this.#createdAtMs = Number(auxValue) * 1000;
-    if (shifts) this.#collections.expiryShiftMs = Math.max(0, nowMs - this.#createdAtMs);
+    if (shifts) this.#expiryShiftMs = Math.max(0, nowMs - this.#createdAtMs);
+    this.#collections.expiryShiftMs = this.#expiryShiftMs;
   }
 
   #library(): void {
@@ -296,7 +341,11 @@ export class RdbReader {
     ensure(this.#visitor === null, 'a function library follows a key');
     const copy = source.bytes.slice(source.start, source.end);
     const named = readLibraryName(copy);
-    if ('error' in named) this.#fail(this.#mark, `invalid function library: ${named.error}`);
+    if ('error' in named) {
+      const remedy =
+        'remove it with FUNCTION DELETE on a copy of the source server, then create a new RDB file';
+      this.#fail(this.#mark, `invalid function library: ${JSON.stringify(named.error)}`, remedy);
+    }
     ensure(!this.#libraries.has(named.name), 'duplicate function library');
     this.#libraries.set(named.name, { name: named.name, source: copy });
   }
@@ -311,14 +360,15 @@ export class RdbReader {
     const input = this.#input;
     const own = this.#own;
     input.string(own);
-    if (type === MODULE) {
+    if (type === RDB_TYPE.module) {
       this.#module(readModuleType(input)).keys++;
       this.#stage = 'module';
       this.#endRecord();
       return;
     }
-    if (type === MODULE_BEFORE_GA)
-      this.#fail(this.#mark, 'module values from before Redis 4.0 are not supported');
+    const unsupported = type === RDB_TYPE.string ? null : describeUnsupported(type, this.#version);
+    if (unsupported !== null)
+      this.#refuseKey(`holds ${unsupported}, which Holdfast does not support`);
     const isImported = this.#database < Math.min(this.#target.databases, DATABASE_COUNT);
     const visitor = isImported ? this.#openVisitor() : NULL_VISITOR;
     const key = this.#name(isImported ? this.#database : 0);
@@ -332,8 +382,14 @@ export class RdbReader {
         return;
       }
     }
+    if (this.#hasMetadata) this.#omissions.add('metadata', key);
     this.#count(isImported);
     this.#endRecord();
+  }
+
+  #refuseKey(fault: string): never {
+    const key = `the key ${quoteKey(this.#own)} in database ${this.#database}`;
+    this.#fail(this.#mark, `${key} ${fault}`, REMOVE_KEY);
   }
 
   #string(visitor: RecordVisitor, key: ByteRange): void {
@@ -357,6 +413,7 @@ export class RdbReader {
   }
 
   #endRecord(): void {
+    this.#hasMetadata = false;
     this.#head.expiresAtMs = 0;
     this.#head.accessedAt24 = this.#accessedNow;
   }
@@ -370,7 +427,7 @@ export class RdbReader {
     const { bytes, view, start, end } = this.#own;
     const key = this.#key;
     if (hasPrefix(bytes, start, end))
-      this.#fail(this.#mark, 'a key starts with a prefix that Holdfast reserves');
+      this.#refuseKey('starts with a prefix that Holdfast reserves');
     if (database === 0) {
       key.set(bytes, view, start, end);
       return key;

@@ -10,10 +10,10 @@ import { DATABASE_COUNT, clientNameStart } from '#node/keyspace/databases.ts';
 import { ENCODING_TIMED, TYPE_NAMES } from '#node/keyspace/record.ts';
 import type { RecordPartVisitor, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import { ExpiringFields } from '#node/rdb/expiring-fields.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
 import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { BufferedStream } from './buffered-stream.ts';
-import { ExpiringFields } from './expiring-fields.ts';
 import type { RdbVersion } from './export-plan.ts';
 import { OPCODE } from './opcodes.ts';
 import { RdbUnsupportedTypeError } from './unsupported-type-error.ts';
@@ -255,7 +255,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
       const typeAt = expires ? start + EXPIRY_BYTES : start;
       if (timed.anyExpires && this.#version >= 12) {
         out.bytes[typeAt] = RDB_TYPE.hashTimed;
-        timed.write(out);
+        timed.writeForRedis(out);
       } else if (timed.writeWithoutTimes(out, this.nowMs())) {
         if (timed.anyExpires) this.hashesWithoutTimes++;
       } else {

@@ -9,6 +9,7 @@ import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
+import { isValkey } from '#node/rdb/dialect.ts';
 import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';
 import type { Sample } from '#node/rdb/testing/forms.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
@@ -21,7 +22,8 @@ export class RdbFile {
   readonly out = new ByteWriter();
 
   constructor(version = 11) {
-    this.out.raw(fromLatin1(`REDIS${String(version).padStart(4, '0')}`));
+    const name = isValkey(version) ? 'VALKEY' : 'REDIS';
+    this.out.raw(fromLatin1(name + String(version).padStart(9 - name.length, '0')));
   }
 
   bytes(...bytes: number[]): this {

@@ -1,10 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { engineOf } from '#node/commands/server/version.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { addLabels, registerLabelsType } from '#node/keyspace/testing/example-type.ts';
 import { addEntry, idAt, makePending } from '#node/keyspace/testing/stream-model.ts';
 import { drawSamples, payloadOf, sealed, string } from '#node/rdb/testing/forms.ts';
+import { RECENT_SAMPLES } from '#node/rdb/testing/recent-samples.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 
 /** The DUMP payload that Redis 3 returns after `SET k v`. */
@@ -133,9 +135,9 @@ test('a corrupt payload leaves the key unchanged and leaks no memory', () => {
   const twice = payloadOf(RDB_TYPE.set, 6, [(out) => out.uint8(2), string('a'), string('a')]);
   const cut = payloadOf(RDB_TYPE.hash, 6, [(out) => out.uint8(2), string('a'), string('b')]);
   const empty = payloadOf(RDB_TYPE.list, 6, [(out) => out.uint8(0)]);
-  const module = payloadOf(7, 6, [string('a')]);
+  const unknown = payloadOf(99, 14, [string('a')]);
   const held = engine.keyspace.heldBytes;
-  for (const payload of [twice, cut, empty, module]) {
+  for (const payload of [twice, cut, empty, unknown]) {
     expect(engine.call('RESTORE', 'k', '0', payload, 'REPLACE')).toBe(BAD);
     expect(engine.call('GET', 'k')).toBe('$3\r\nold\r\n');
   }
@@ -158,6 +160,73 @@ test('RESTORE of valid and corrupt payloads in every encoding is replicated and 
     expect(engine.keyspace.undo(1)).toBe(true);
     expect([seed, engine.keyspace.digest()]).toEqual([seed, before]);
   }
+});
+
+test.each([
+  [7, 9, 'a module value'],
+  [28, 14, 'a Redis array'],
+  [243, 14, 'a value with module metadata'],
+  [29, 15, 'a value of type 29 of Redis RDB version 15'],
+  [24, 81, 'a value of type 24 of Valkey RDB version 81'],
+])('RESTORE names the unsupported type %i of version %i', (type, version, what) => {
+  const reply = new Engine().call('RESTORE', 'k', '0', payloadOf(type, version, [string('a')]));
+  expect(reply).toContain(`-ERR Bad data format: the payload holds ${what}, which`);
+});
+
+test('RESTORE accepts a known type of any version', () => {
+  for (const version of [1, 15, 79, 81, 65_535]) {
+    const payload = payloadOf(RDB_TYPE.string, version, [string('v')]);
+    expect(new Engine().call('RESTORE', 'k', '0', payload)).toBe('+OK\r\n');
+  }
+});
+
+test('the recent stream and hash encodings are restored, replicated and undone', () => {
+  for (const [name, { payload }] of Object.entries(RECENT_SAMPLES)) {
+    const engine = new Engine();
+    const { keyspace } = engine;
+    const empty = keyspace.digest();
+    keyspace.openBatch = 2;
+    expect([name, engine.call('RESTORE', 'k', '0', payload)]).toEqual([name, '+OK\r\n']);
+    expect(engine.replica().digest()).toBe(keyspace.digest());
+    expect(keyspace.undo(1)).toBe(true);
+    expect(keyspace.digest()).toBe(empty);
+  }
+});
+
+test.each([
+  ['redis', 24, 12],
+  ['valkey', 22, 80],
+] as const)('with the engine %s, DUMP writes expiring fields as type %i', (name, type, version) => {
+  const engine = new Engine();
+  engine.engine = engineOf(name, '7.2');
+  const { keyspace } = engine;
+  // The field a of each sample expires at this time, and the field b does not expire.
+  const expiresAtMs = 4_000_000_000_000;
+  const hashes = Object.entries(RECENT_SAMPLES).filter(([sample]) => sample.endsWith('Hash'));
+  for (const [, { payload }] of hashes) {
+    keyspace.nowMs = expiresAtMs;
+    engine.call('RESTORE', 'k', '0', payload, 'REPLACE');
+    const timed = dumped(engine, 'k');
+    expect([timed[0], timed.at(-10)]).toEqual([type, version]);
+    engine.call('RESTORE', 'copy', '0', timed, 'REPLACE');
+    expect(engine.call('HMGET', 'copy', 'a', 'b')).toBe('*2\r\n$1\r\n1\r\n$1\r\n2\r\n');
+    keyspace.nowMs++;
+    expect(engine.call('HKEYS', 'copy')).toBe('*1\r\n$1\r\nb\r\n');
+    expect(dumped(engine, 'copy')[0]).toBe(RDB_TYPE.hash);
+  }
+});
+
+test('a hash whose fields have all expired has no payload, and its old payload restores no key', () => {
+  const engine = new Engine();
+  engine.call('RESTORE', 'k', '0', RECENT_SAMPLES.valkeyHash.payload);
+  engine.call('HDEL', 'k', 'b');
+  const payload = dumped(engine, 'k');
+  engine.keyspace.nowMs = 4_000_000_000_001;
+  expect(engine.call('DUMP', 'k')).toBe('$-1\r\n');
+  engine.call('SET', 'k', 'old');
+  expect(engine.call('RESTORE', 'k', '0', payload, 'REPLACE')).toBe('+OK\r\n');
+  expect(engine.call('EXISTS', 'k')).toBe(':0\r\n');
+  expect(engine.replica().digest()).toBe(engine.keyspace.digest());
 });
 
 test('DUMP refuses a type that has no RDB form, which other generic commands accept', () => {

@@ -1,14 +1,15 @@
-/** Implements DUMP, which serializes a value in the Redis format so that RESTORE can load it on Holdfast or Redis. */
+/** Implements DUMP, which serializes a value in RDB format so that RESTORE can load it on Holdfast, Redis or Valkey. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { endPayload } from '#node/rdb/payload.ts';
+import { ExpiringHashWriter } from '#node/rdb/expiring-hash-writer.ts';
 import { WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { ValueWriter } from '#node/rdb/value-writer.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 const payload = new ByteWriter();
 
-function run({ args, keyspace, reply, session }: CommandContext): void {
+function run(context: CommandContext): void {
+  const { args, keyspace, reply, session } = context;
   const type = keyspace.find(args.bytes, args.start(1), args.end(1));
   if (type === 'none') {
     reply.null();
@@ -21,22 +22,17 @@ function run({ args, keyspace, reply, session }: CommandContext): void {
     );
     return;
   }
-  if (form === 'hash' && keyspace.hashes.fieldsExpire) {
-    reply.error(ERRORS.timedHashNotDumped);
-    return;
-  }
-  payload.uint8(WRITTEN_RDB_TYPES[form]);
   // RESTORE could not accept a payload that exceeds the maximum argument length.
-  const { bulkBytes, replyBytes } = session.limits;
-  const writer = new ValueWriter(payload, Math.min(bulkBytes, replyBytes), form === 'stream');
+  const maxBytes = Math.min(session.limits.bulkBytes, session.limits.replyBytes);
+  const writer =
+    form === 'hash' && keyspace.hashes.fieldsExpire
+      ? new ExpiringHashWriter(payload, maxBytes, context.node.engine.name, keyspace.nowMs)
+      : new ValueWriter(payload, maxBytes, WRITTEN_RDB_TYPES[form]);
   keyspace.visitFound(writer);
   writer.end();
-  if (writer.overflowed) {
-    reply.error(ERRORS.resultTooLarge);
-  } else {
-    endPayload(payload);
-    reply.bulk(payload.bytes, 0, payload.length);
-  }
+  if (writer.overflowed) reply.error(ERRORS.resultTooLarge);
+  else if (payload.length === 0) reply.null();
+  else reply.bulk(payload.bytes, 0, payload.length);
   payload.clear();
 }
 
@@ -45,7 +41,7 @@ export const dump: CommandSpec = {
   arity: 2,
   group: 'generic',
   since: '2.6.0',
-  summary: 'Serializes a value into a payload that RESTORE accepts on Holdfast or Redis.',
+  summary: 'Serializes a value into a payload that RESTORE accepts on Holdfast, Redis or Valkey.',
   complexity: 'O(N), N = elements and their bytes',
   flags: ['readonly'],
   categories: ['keyspace', 'read'],

@@ -17,6 +17,7 @@ export class LimitedValue implements ValueVisitor {
   readonly #value: NewValue;
   readonly #heldBytesBefore: number;
   #effectBytes = 0;
+  #fieldsExpire = false;
 
   constructor(context: CommandContext) {
     this.#context = context;
@@ -24,8 +25,14 @@ export class LimitedValue implements ValueVisitor {
     this.#heldBytesBefore = context.keyspace.heldBytes;
   }
 
-  begin(type: CollectionName): void {
-    this.#value.begin(type);
+  /** True if the value is a hash whose fields have all expired. */
+  get hasExpired(): boolean {
+    return this.#fieldsExpire && this.#value.size === 0;
+  }
+
+  begin(type: CollectionName, fieldsExpire: boolean): void {
+    this.#fieldsExpire = fieldsExpire;
+    this.#value.begin(type, fieldsExpire);
   }
 
   addString(value: ByteRange): void {
@@ -35,6 +42,8 @@ export class LimitedValue implements ValueVisitor {
 
   addField(field: ByteRange, value: ByteRange): boolean {
     this.#check(field.length + value.length);
+    const expiresAtMs = this.#fieldsExpire ? value.view.getFloat64(value.start, true) : 0;
+    if (expiresAtMs !== 0 && expiresAtMs < this.#context.keyspace.nowMs) return true;
     return this.#value.addField(field, value);
   }
 

@@ -1,7 +1,7 @@
-/** Implements RESTORE, which creates a key from a DUMP payload of Holdfast or Redis. */
+/** Implements RESTORE, which creates a key from a DUMP payload of Holdfast, Redis or Valkey. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
+import { DamagedError, TooLargeError, UnsupportedValueError } from '#node/rdb/damage.ts';
 import { isPayload, readPayload } from '#node/rdb/payload.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { LimitedValue } from './limited-value.ts';
@@ -34,7 +34,8 @@ function run(context: CommandContext): void {
     reply.error(ttlMs === undefined ? ERRORS.notInteger : ERRORS.invalidTtl);
     return;
   }
-  const error = readNewValue(context);
+  const value = new LimitedValue(context);
+  const error = readNewValue(context, value);
   if (error !== null) {
     keyspace.newValue.discard();
     reply.error(error);
@@ -42,7 +43,7 @@ function run(context: CommandContext): void {
   }
   if (keyExists) keyspace.delete(bytes, start, end);
   const expiresAtMs = ttlMs === 0 || options.absolute ? ttlMs : ttlMs + keyspace.nowMs;
-  if (expiresAtMs !== 0 && expiresAtMs <= keyspace.nowMs) {
+  if (value.hasExpired || (expiresAtMs !== 0 && expiresAtMs <= keyspace.nowMs)) {
     keyspace.newValue.discard();
     if (keyExists) raise(context, 'del');
   } else {
@@ -54,17 +55,19 @@ function run(context: CommandContext): void {
 }
 
 /** Builds the new value from the payload. Returns an error message, or null on success. */
-function readNewValue(context: CommandContext): string | null {
-  const { args, session } = context;
+function readNewValue({ args, session }: CommandContext, value: LimitedValue): string | null {
   const { bytes } = args;
   const start = args.start(3);
   const end = args.end(3);
-  const value = new LimitedValue(context);
   if (!isPayload(bytes, start, end)) return ERRORS.wrongPayload;
   try {
     readPayload(bytes, start, end, value, session.limits.bulkBytes);
   } catch (error) {
     if (error instanceof DamagedError) return ERRORS.badData;
+    if (error instanceof UnsupportedValueError) {
+      const remedy = 'read the data on the source server and store it as a supported type';
+      return `${ERRORS.badData}: the payload holds ${error.message}, which Holdfast does not support; ${remedy}`;
+    }
     if (error instanceof TooLargeError) return value.refusal ?? ERRORS.resultTooLarge;
     throw error;
   }
@@ -107,9 +110,9 @@ export const restore: CommandSpec = {
   arity: -4,
   group: 'generic',
   since: '2.6.0',
-  summary: 'Creates a key from a payload that DUMP returned on Holdfast or Redis.',
+  summary: 'Creates a key from a payload that DUMP returned on Holdfast, Redis or Valkey.',
   complexity: 'O(N*log(N)) for sorted sets, otherwise O(N), N = elements and their bytes',
-  // The payload may contain a stream.
+  // The payload may contain a stream or a hash with expiring fields.
   formatLevel: 2,
   flags: ['write', 'denyoom'],
   categories: ['keyspace', 'write', 'dangerous'],

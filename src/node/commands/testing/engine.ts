@@ -12,14 +12,15 @@ import type { NodePort } from '#node/commands/node-port.ts';
 import { ServerSettings } from '#node/commands/server/settings.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import { type CommandLevel, engineOf } from '#node/commands/server/version.ts';
+import { admittedCommands, COMMANDS } from '#node/commands/table.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { RequestDecoder } from '#node/resp/decoder.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 
-const index = new CommandIndex(COMMANDS);
+const INDEX = new CommandIndex(COMMANDS);
 
 /** Returns a stub port that fails if a command accesses any property outside `known`. */
 function strictStub(name: string, known: Readonly<Record<string, unknown>> = {}): object {
@@ -44,11 +45,14 @@ export class Engine {
     writeBytes: 1 << 30,
     overshootBytes: 1 << 30,
   };
+  engine = engineOf('redis', '7.2');
+  readonly #index: CommandIndex;
   readonly #decoder = new RequestDecoder();
   readonly #keys = new KeyPositions();
   readonly #settings: ServerSettings;
 
-  constructor(hashSeed: readonly [number, number] = [1, 2]) {
+  constructor(hashSeed: readonly [number, number] = [1, 2], level?: CommandLevel) {
+    this.#index = level === undefined ? INDEX : new CommandIndex(admittedCommands(true, level));
     this.keyspace = new Keyspace({ hashSeed });
     this.#settings = new ServerSettings(this.keyspace.limits);
     this.keyspace.nowMs = 1_700_000_000_000;
@@ -89,7 +93,7 @@ export class Engine {
   }
 
   #run(args: Arguments): void {
-    const command = index.find(args);
+    const command = this.#index.find(args);
     invariant(command !== undefined, 'the command is in the table');
     const entry = command.subcommand(args) ?? command;
     const { spec } = entry;
@@ -136,6 +140,7 @@ export class Engine {
       }) as SessionPort,
       node: strictStub(`${spec.name}: node`, {
         clusterMode: true,
+        engine: this.engine,
         functions: { running: null },
         settings: this.#settings,
       }) as NodePort,

@@ -88,7 +88,10 @@ export class Listpack implements Row {
    */
   #skipLength(at: number, length: number): number {
     let count = 1;
-    while (count < 5 && length > MAX_ENTRY_LENGTHS[count]) count++;
+    for (let high = length >>> 7; high > 0; high >>>= 7) count++;
+    // Redis up to 7.2 writes a leading zero byte for the highest length that fits two, three or four bytes. Redis 8.8
+    // and Valkey 9.1 do not.
+    if (count > 1 && this.#bytes[at] === 0) count++;
     ensure(at + count <= this.#last, 'truncated length field in a listpack entry');
     let rest = length;
     for (let i = count - 1; i >= 0; i--) {
@@ -99,12 +102,6 @@ export class Listpack implements Row {
     return at + count;
   }
 }
-
-/**
- * The maximum entry length for each size of the length field. Some sizes could hold one more, but these limits match
- * Redis.
- */
-const MAX_ENTRY_LENGTHS = [0, 127, 16382, 2097150, 268435454];
 
 /**
  * The size of the string length or integer that follows an entry's first byte, indexed by that byte's low four bits.

@@ -29,14 +29,15 @@ export class HashBuilder extends ValueBuilder {
   override addField(field: ByteRange, value: ByteRange): boolean {
     const { values, limits } = this.store;
     const { hash } = values;
-    if ((this.encoding & ENCODING_TIMED) !== 0) {
-      if (value.length < FIELD_PREFIX_BYTES) return false;
+    const prefixBytes = (this.encoding & ENCODING_TIMED) === 0 ? 0 : FIELD_PREFIX_BYTES;
+    if (prefixBytes > 0) {
+      if (value.length < prefixBytes) return false;
       this.#firstExpiryMs = earlier(this.#firstExpiryMs, value.view.getFloat64(value.start, true));
     }
     if (hash.seek(this.root, field.bytes, field.start, field.end)) return false;
     hash.put(field.bytes, field.start, field.end, value.bytes, value.start, value.end);
     this.count(hash.root);
-    const longest = Math.max(field.length, value.length);
+    const longest = Math.max(field.length, value.length - prefixBytes);
     if (longest > limits.hashMaxListpackValue || this.added > limits.hashMaxListpackEntries) {
       this.encoding |= ENCODING_LARGE;
     }

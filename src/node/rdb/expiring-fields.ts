@@ -1,25 +1,38 @@
 /**
- * Buffers a hash with expiring fields for export to an RDB file. RDB stores the earliest expiry time before the first
- * field, so nothing can be written until all fields are known.
+ * Buffers a hash with expiring fields for DUMP or for export to an RDB file. Redis stores the earliest expiry time before
+ * the first field, so nothing can be written until all fields are known.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
-import { FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
-import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';
+import { TIME_BYTES } from './expiring-row.ts';
+import { writeInteger64, writeLength } from './lengths.ts';
+
+/** Redis rejects a hash in which a field expires later than this, in the year 10889. */
+const LATEST_REDIS_TIME_MS = 2 ** 48 - 1;
 
 export class ExpiringFields {
   readonly #fields = new ByteWriter();
   #count = 0;
   #first = Infinity;
 
-  /** Adds a field. Its value is prefixed with the expiry time (`#node/keyspace/record.ts`). */
-  add(field: ByteRange, { view, start, end }: ByteRange): void {
+  /** The number of bytes that are buffered. */
+  get length(): number {
+    return this.#fields.length;
+  }
+
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
+  /** Adds a field whose value is prefixed with its expiry time, unless it expired before `nowMs`. */
+  add(field: ByteRange, { view, start, end }: ByteRange, nowMs = 0): void {
     const time = view.getFloat64(start, true);
+    if (time !== 0 && time < nowMs) return;
     if (time !== 0) this.#first = Math.min(this.#first, time);
     const fields = this.#fields;
     fields.float64(time);
     fields.shortBlock(field.view, field.start, field.end);
-    fields.shortBlock(view, start + FIELD_PREFIX_BYTES, end);
+    fields.shortBlock(view, start + TIME_BYTES, end);
     this.#count++;
   }
 
@@ -28,16 +41,27 @@ export class ExpiringFields {
     return this.#first !== Infinity;
   }
 
-  /** Writes the hash with its field expiry times. */
-  write(out: ByteWriter): void {
-    const first = this.anyExpires ? this.#first : 0;
+  /** Writes the hash in the encoding of Redis 7.4 (`RDB_TYPE.hashTimed`). */
+  writeForRedis(out: ByteWriter): void {
+    const first = this.anyExpires ? Math.min(this.#first, LATEST_REDIS_TIME_MS) : 0;
     out.bigInt64(BigInt(Math.floor(first)));
     writeLength(out, this.#count);
     this.#each((time, bytes, field, fieldEnd, value, valueEnd) => {
       if (time === 0) writeLength(out, 0);
-      else writeInteger64(out, BigInt(Math.floor(time - first) + 1));
+      else
+        writeInteger64(out, BigInt(Math.floor(Math.min(time, LATEST_REDIS_TIME_MS) - first) + 1));
       writeBytes(out, bytes, field, fieldEnd);
       writeBytes(out, bytes, value, valueEnd);
+    });
+  }
+
+  /** Writes the hash in the encoding of Valkey 9 (`RDB_TYPE.hashValkey`). */
+  writeForValkey(out: ByteWriter): void {
+    writeLength(out, this.#count);
+    this.#each((time, bytes, field, fieldEnd, value, valueEnd) => {
+      writeBytes(out, bytes, field, fieldEnd);
+      writeBytes(out, bytes, value, valueEnd);
+      out.bigInt64(time === 0 ? -1n : BigInt(Math.floor(time)));
     });
   }
 
