@@ -586,7 +586,7 @@ spec:
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     manifest:
-                      description: The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. It can also be an RDB file (.rdb), or a folder of RDB files with a trailing slash.
+                      description: The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. It can also be an RDB file, which may be compressed with gzip or zstd, or a folder of RDB files with a trailing slash.
                       type: string
                       maxLength: 1024
                       pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*/?)?$

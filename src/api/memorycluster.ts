@@ -253,7 +253,7 @@ const backupFields = {
       manifest: defaulted(
         text(
           'The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. ' +
-            'It can also be an RDB file (.rdb), or a folder of RDB files with a trailing slash.',
+            'It can also be an RDB file, which may be compressed with gzip or zstd, or a folder of RDB files with a trailing slash.',
           {
             maxLength: 1024,
             pattern: '^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*/?)?$',

@@ -60,7 +60,7 @@ export interface BackupJobRequest {
 
 /** Hashes a task without its time, to detect whether an existing job has the same task. */
 export function taskHash(task: Task): string {
-  return contentHash(task.task === 'restore' ? { ...task, nowMs: 0 } : task);
+  return contentHash('nowMs' in task ? { ...task, nowMs: 0 } : task);
 }
 
 /** Returns the owner reference by which the job's objects are deleted with their owner. */

@@ -112,7 +112,7 @@ export type Action =
   /** Start the backup job that uploads the initial snapshots to the first members. */
   | {
       readonly type: 'start-backup-job';
-      readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups'>;
+      readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups' | 'heldBytes'>;
     }
   | { readonly type: 'delete-backup-job' }
   | { readonly type: 'delete-snapshot'; readonly name: string; readonly uid: string }

@@ -31,7 +31,7 @@ const SHARDS = ['0001', '0002'];
 const MANIFEST = 'old/id/monday.json';
 const NO_BACKUP_JOB: ObservedBackupJob = { job: { state: 'absent' }, taskHash: '' };
 
-const ORIGIN: RestoreState['origin'] = {
+const ORIGIN: NonNullable<RestoreState['origin']> = {
   backups: { volumeClaim: { name: 'backups', path: '' }, encryption: { secretName: '' } },
   manifest: MANIFEST,
 };
@@ -111,6 +111,57 @@ function records(observed: Observed): readonly unknown[] {
     action.type === 'create' ? [JSON.parse(Object(action.manifest['data'])['record.json'])] : [],
   );
 }
+
+/** Returns a cluster that is restored from an RDB file and has its CA, but no members yet. */
+function unchecked(state: BackupJobState | null): Observed {
+  const observed = waiting();
+  const live = new Map(
+    [...observed.live].filter(([key]) => !/^(StatefulSet|Pod|Persistent)/.test(key)),
+  );
+  const origin = { ...ORIGIN, manifest: 'dump.rdb.gz' };
+  const base = { ...observed, live, members: created({ spec: SPEC }).members };
+  const withJob = (backupJob: ObservedBackupJob): Observed => ({
+    ...base,
+    restore: { origin, problem: '', backupJob, hasBackupJob: state !== null },
+  });
+  const absent = withJob(NO_BACKUP_JOB);
+  return state === null
+    ? absent
+    : withJob({ job: state, taskHash: taskHash(requestedJob(absent).task) });
+}
+
+function createsMembers({ actions }: Plan): boolean {
+  return actions.some((one) => one.type === 'apply' && one.manifest.kind === 'StatefulSet');
+}
+
+test('no member is created until the RDB files have passed their check', () => {
+  expect(requestedJob(unchecked(null)).task).toMatchObject({
+    task: 'check',
+    manifest: 'dump.rdb.gz',
+    shards: [{ slots: [[0, 8191]] }, { slots: [[8192, 16383]] }],
+  });
+  const busy = plan(unchecked({ state: 'busy', percentage: null, problem: '' }), LATER);
+  expect(condition(busy, 'Ready')).toContain('Restoring: the RDB files are being checked');
+  expect(busy.actions.map(({ type }) => type)).not.toContain('delete-backup-job');
+  const refusal = unchecked({ state: 'failed', message: 'a tar archive', endedAt: NOW });
+  const failed = plan(refusal, NOW);
+  expect(failed.status.phase).toBe('restore-failed');
+  expect(condition(failed, 'Stalled')).toBe('True RestoreFailed: a tar archive');
+  expect(plan(refusal, LATER).actions).toContainEqual({ type: 'delete-backup-job' });
+  expect([plan(unchecked(null), NOW), busy, failed].some(createsMembers)).toBe(false);
+  const passed = unchecked({ state: 'done', result: { type: 'checked' } });
+  expect(createsMembers(plan(passed, NOW))).toBe(true);
+  // When the members run, the restore replaces the check.
+  const started = { ...waiting(), restore: passed.restore };
+  expect(plan(started, NOW).actions).toContainEqual({ type: 'delete-backup-job' });
+  const next = requestedJob({ ...waiting(), restore: unchecked(null).restore });
+  expect(next).toMatchObject({ task: { task: 'restore' }, heldBytes: expect.any(Number) });
+});
+
+test('an image that cannot check RDB files restores them without the check', () => {
+  const old = unchecked({ state: 'busy', percentage: null, problem: 'unknown task check' });
+  expect(createsMembers(plan(old, NOW))).toBe(true);
+});
 
 test('the restore task lists the first members of all shards, and no shard is formed before it ends', () => {
   const { task } = requestedJob(waiting());

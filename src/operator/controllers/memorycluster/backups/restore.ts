@@ -1,12 +1,13 @@
 /**
  * Plans the restore of a new cluster from a backup. A backup job uploads an initial snapshot to every member of each
  * new shard. No shard is formed until the job reports that all uploads are complete, so partly restored data is never
- * served. Pure.
+ * served. For RDB files, an earlier job checks the source, and no member is created until that check has passed. Pure.
  */
 import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { RestoreTask } from '#backup/catalog/task.ts';
+import { hasManifestEnding } from '#backup/catalog/names.ts';
+import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 import { clusterAccess, taskHash } from '#operator/resources/backup-job.ts';
@@ -26,10 +27,14 @@ export interface Restoration {
   readonly snapshotDigests: ReadonlyMap<string, string | null>;
   /** Why the restore is blocked; '' if it is not. */
   readonly problem: string;
+  /** True until the source has passed its check. No member is created meanwhile. */
+  readonly isChecking?: boolean;
 }
 
 /** Delay before a failed restore is retried. */
 const RETRY_MS = 300_000;
+/** The error of a backup job whose image is too old to check a source. Its restore task makes the same checks. */
+const CHECK_UNKNOWN = 'unknown task check';
 /** Maximum number of entries in `status.restore.leftOut`. */
 const MAX_LEFT_OUT = 20;
 
@@ -72,6 +77,8 @@ export function planRestoration(
   const unknown = snapshotDigests(() => null);
   if (restore.origin === null)
     return { jobRequest: null, snapshotDigests: unknown, problem: restore.problem };
+  const check = planCheck(observed, context, shards, inputs);
+  if (check !== null) return { ...check, snapshotDigests: unknown, isChecking: true };
   const waits = shards.some(({ members }) => members.some(({ status }) => status === null));
   if (inputs.clusterId === '' || waits)
     return { jobRequest: null, snapshotDigests: unknown, problem: '' };
@@ -94,6 +101,40 @@ export function planRestoration(
     return { jobRequest, snapshotDigests: allUploaded ? held : unknown, problem: '' };
   }
   return { jobRequest, snapshotDigests: unknown, problem: isItsOwn ? problemOf(restore) : '' };
+}
+
+/** Returns null if the source needs no check, has passed it, or members already exist. */
+function planCheck(
+  { restore, live }: Observed,
+  { spec }: ClusterContext,
+  shards: readonly NewShard[],
+  { clusterId, maxmemoryBytes, now }: RestoreInputs,
+): Pick<Restoration, 'jobRequest' | 'problem'> | null {
+  const origin = restore?.origin ?? null;
+  if (restore === null || origin === null || hasManifestEnding(origin.manifest)) return null;
+  const members = shards.flatMap((shard) => shard.members);
+  if (members.some(({ name }) => live.has(`StatefulSet/${name}`))) return null;
+  // The job's certificate requires the cluster's CA.
+  if (clusterId === '') return { jobRequest: null, problem: '' };
+  const task: CheckTask = {
+    task: 'check',
+    ...accessTo(origin.backups),
+    manifest: origin.manifest,
+    shards: shards.map(({ name, slots }) => ({ name, slots: [slots] })),
+    clusterMode: spec.clusterMode,
+    maxmemoryBytes,
+    expiry: spec.restoreFrom?.expiry ?? 'keep',
+    nowMs: Date.parse(now),
+  };
+  const jobRequest = {
+    task,
+    backups: withIdentity(origin.backups, spec.serviceAccountName),
+    heldBytes: maxmemoryBytes,
+  };
+  if (restore.backupJob.taskHash !== taskHash(task)) return { jobRequest, problem: '' };
+  const problem = problemOf(restore);
+  const hasPassed = restore.backupJob.job.state === 'done' || problem === CHECK_UNKNOWN;
+  return hasPassed ? null : { jobRequest, problem };
 }
 
 function problemOf({ backupJob: { job } }: RestoreState): string {
@@ -146,7 +187,9 @@ function jobRequestOf(
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
-  return { task, backups: withIdentity(backups, spec.serviceAccountName) };
+  // The RDB reader buffers a whole string, list or stream, which can be as large as the memory of a shard.
+  const held = hasManifestEnding(manifest) ? {} : { heldBytes: maxmemoryBytes };
+  return { task, backups: withIdentity(backups, spec.serviceAccountName), ...held };
 }
 
 /** @param now RFC 3339 */
