@@ -50,6 +50,13 @@ const BEFORE_PACKAGES = ['operator/pki/reflection'];
 /** Files that are copied unchanged. */
 const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt'];
 
+/**
+ * The only package that the build includes. As a dependency, it would install client-node 0.20 and its vulnerable
+ * dependencies, because npm applies `overrides` only to the root project. Its own imports stay external, so `async`
+ * and `gaxios` are dependencies of Holdfast.
+ */
+const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
+
 /** The package.json of dist/, which resolves `#node/main.ts` to the same program as in the sources. */
 const PACKAGE = {
   type: 'module',
@@ -103,6 +110,10 @@ const assets: Plugin = {
       const source = readFileSync(join(import.meta.dirname, 'src', fileName));
       this.emitFile({ type: 'asset', fileName, source });
     }
+    const license = readFileSync(
+      join(import.meta.dirname, 'node_modules', INCLUDED_PACKAGE, 'LICENSE'),
+    );
+    this.emitFile({ type: 'asset', fileName: 'operator/k8s-operator.LICENSE', source: license });
     const source = `${JSON.stringify(PACKAGE, null, 2)}\n`;
     this.emitFile({ type: 'asset', fileName: 'package.json', source });
   },
@@ -115,7 +126,7 @@ export function buildsInto(dir: string): BuildOptions[] {
     cwd: import.meta.dirname,
     platform: 'node',
     checks: { bundlerTimings: false },
-    external: /^[^.#/]/,
+    external: (id) => /^[^.#/]/.test(id) && id !== INCLUDED_PACKAGE,
   });
   return [
     {

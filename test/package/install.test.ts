@@ -3,13 +3,14 @@
  * Takes minutes and 1 GB of disk, because npm installs the build dependencies when it installs from a Git repository.
  */
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { choosePorts } from '#local/ports.ts';
+import manifest from '../../package.json' with { type: 'json' };
 import { lineOf, withReal } from '../docs/excerpts.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -60,9 +61,9 @@ beforeAll(async () => {
   await run(repository, 'git', 'init', '--quiet');
   await run(repository, 'git', 'add', '--all');
   await run(repository, 'git', ...author, 'commit', '--quiet', '--message', 'as it is');
-  symlinkSync(join(ROOT, 'node_modules'), join(repository, 'node_modules'));
   // Compile the interpreter only once. This leaves a copy in the cache folder.
   await run(ROOT, join(ROOT, 'node_modules/.bin/node'), 'src/node/lua/build.ts');
+  // As in a fresh clone, nothing is installed yet.
   const output = await run(repository, 'npm', 'pack', '--json', '--pack-destination', folder);
   [packed] = JSON.parse(output.slice(output.indexOf('[\n'))) as [Packed];
 }, 5 * MINUTES);
@@ -98,6 +99,28 @@ test('the package runs a cluster from a project folder, installed from a tarball
   expect(existsSync(join(project, '.data/quickstart'))).toBe(true);
   // The package must not write to its own folder, which another user may own.
   expect(readdirSync(installed, { recursive: true })).toEqual(before);
+
+  const packages = await run(project, 'npm', 'ls', '--all', '--long', '--parseable');
+  expect(
+    packages.match(/:(?:request|jsonpath-plus|@kubernetes\/client-node)@\d+/g)?.sort(),
+  ).toEqual([':@kubernetes/client-node@2', ':jsonpath-plus@10']);
+
+  // Every program loads, and the tour passes, on the oldest Node that the package declares.
+  const oldest = join(folder, 'oldest');
+  const version = manifest.engines.node.replace('>=', '');
+  await run(folder, 'npm', 'install', '--prefix', oldest, `node-linux-${process.arch}@${version}`);
+  const withOldest = (line: string): Promise<string> =>
+    paste(`PATH='${oldest}/node_modules/.bin':$PATH; ${line}`);
+  expect(await withOldest('node --version')).toBe(`v${version}\n`);
+  expect(await withOldest(`node '${installed}/dist/operator/main.js' --version`)).toContain(
+    manifest.version,
+  );
+  expect(await withOldest(`node '${installed}/dist/backup/main.js' 2>&1 || true`)).toMatch(
+    /^missing argument/,
+  );
+  expect(await withOldest(`'${installed}/bin/holdfast' quickstart --once`)).toContain(
+    'still there',
+  );
 
   const install = lineOf('docs/how-to/local-mode.md', 'npm install git+');
   await paste(withReal(install, { '/path/to/holdfast': repository }));

@@ -1,16 +1,15 @@
 /**
  * Runs the lifecycle of the operator process. Every replica runs the reflectors, so that a new leader has warm caches;
- * only the leader runs the work queues. The base class (start, stop, resource events, finalizers, status) comes from
- * the package `@dot-i/k8s-operator`. Its watch loop is not used, because it exits the process on a connection reset and
- * never retries.
+ * only the leader runs the work queues.
+ *
+ * The base class, from `@dot-i/k8s-operator`, loads the kubeconfig or the pod's credentials and provides `start` and
+ * `stop`. Do not call its other methods. Its watch loop exits the process on a connection reset. Its status and
+ * finalizer requests ignore failures, and build their URLs in a way that client-node 2 does not support.
  */
 import skeleton from '@dot-i/k8s-operator';
-import type { OperatorLogger, ResourceMeta } from '@dot-i/k8s-operator';
-import { KubeClient, PATCH } from '#kube/client.ts';
+import type { OperatorLogger } from '@dot-i/k8s-operator';
+import { KubeClient } from '#kube/client.ts';
 import type { RequestObserver } from '#kube/client.ts';
-import { pathOf } from '#kube/kinds.ts';
-import type { KindName } from '#kube/kinds.ts';
-import type { KubeObject } from '#kube/object.ts';
 import type { Reflector } from '#kube/reflector.ts';
 import { Election } from './election.ts';
 import type { WorkQueue } from './workqueue.ts';
@@ -118,40 +117,6 @@ export abstract class OperatorProcess extends skeleton.default {
     await Promise.all(this.#parts.reflectors.map((reflector) => reflector.stop()));
     this.stop();
     this.client.close();
-  }
-
-  /** Overridden because the base class uses `k8sApi.basePath`, which client-node 2 does not have. */
-  protected override async setResourceStatus(
-    meta: ResourceMeta,
-    status: unknown,
-  ): Promise<ResourceMeta | null> {
-    return this.patchResourceStatus(meta, status);
-  }
-
-  protected override async patchResourceStatus(
-    meta: ResourceMeta,
-    status: unknown,
-  ): Promise<ResourceMeta | null> {
-    const object = await this.client.request<KubeObject>({
-      method: 'PATCH',
-      path: pathOf(meta.kind as KindName, meta.namespace, meta.name, 'status'),
-      contentType: PATCH.merge,
-      body: { metadata: { resourceVersion: meta.resourceVersion }, status },
-    });
-    return { ...meta, resourceVersion: object.metadata.resourceVersion ?? '' };
-  }
-
-  /** Overridden to use the operator's client and to throw on failure, so that the finalizer update is retried. */
-  protected override async setResourceFinalizers(
-    meta: ResourceMeta,
-    finalizers: string[],
-  ): Promise<void> {
-    await this.client.request({
-      method: 'PATCH',
-      path: pathOf(meta.kind as KindName, meta.namespace, meta.name),
-      contentType: PATCH.merge,
-      body: { metadata: { resourceVersion: meta.resourceVersion, finalizers } },
-    });
   }
 }
 
