@@ -129,8 +129,8 @@ export interface NodePort {
   /** Returns true if this member has all effects up to batch `write` (0 for none) on disk. */
   holds(write: number): boolean;
   /**
-   * Counts the other data members that have all effects up to batch `write` on disk, according to their acknowledgments
-   * to this primary in the current term. For 0, counts the members that have responded at all.
+   * Counts the connected replicas that have all effects up to batch `write` on disk, according to their acknowledgments
+   * to this primary in the current term. For 0, counts all connected replicas.
    */
   replicasHolding(write: number): number;
   /**

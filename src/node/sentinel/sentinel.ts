@@ -8,6 +8,7 @@
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import { type LinksDown, NO_LINKS_DOWN } from '#node/cluster/links-down.ts';
 import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
 import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';
 import type { ClientMemory } from '#node/session/connection/client-memory.ts';
@@ -21,6 +22,7 @@ export interface SentinelOptions {
   readonly name: string;
   readonly server: ServerInfo;
   readonly clock: Clock;
+  readonly linksDown?: () => LinksDown;
   readonly primaryWaitMs: number;
   /** The memory limit for the subscriptions of all clients together. */
   readonly maxSubscriptionBytes: number;
@@ -61,6 +63,7 @@ export class Sentinel implements Clients {
   readonly #notifications: Notification[] = [];
   #descriptor: ShardDescriptor;
   #primary: string;
+  #linksDown = NO_LINKS_DOWN;
 
   constructor(options: SentinelOptions) {
     this.options = options;
@@ -79,7 +82,13 @@ export class Sentinel implements Clients {
     const { options } = this;
     const descriptor = options.descriptor();
     const primary = options.primary();
-    if (descriptor !== this.#descriptor || primary !== this.#primary) {
+    const linksDown = options.linksDown?.() ?? NO_LINKS_DOWN;
+    if (
+      descriptor !== this.#descriptor ||
+      primary !== this.#primary ||
+      linksDown !== this.#linksDown
+    ) {
+      this.#linksDown = linksDown;
       this.#descriptor = descriptor;
       this.#primary = primary;
       this.view = this.#currentView();
@@ -105,7 +114,7 @@ export class Sentinel implements Clients {
 
   #currentView(): ShardView {
     const { name, server } = this.options;
-    return viewOf(name, this.#descriptor, server.self, this.#primary);
+    return viewOf(name, this.#descriptor, server.self, this.#primary, this.#linksDown);
   }
 
   /** Queues notifications of the changes for the current subscribers. */

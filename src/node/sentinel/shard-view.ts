@@ -10,6 +10,7 @@ import {
   SENTINEL_LISTENER,
   type ShardDescriptor,
 } from '#node/cluster/descriptor.ts';
+import type { LinksDown } from '#node/cluster/links-down.ts';
 
 /** One server, or one Sentinel. */
 export interface Instance {
@@ -37,16 +38,19 @@ export interface ShardView {
 /**
  * @param self the memberId of this member.
  * @param primary the primary's memberId, or '' if there is none. `descriptor` may still be from the previous primary.
+ * @param linksDown used only without a primary, because no member updates the descriptor then.
  */
 export function viewOf(
   name: string,
   descriptor: ShardDescriptor,
   self: string,
   primary: string,
+  linksDown: LinksDown,
 ): ShardView {
   const members = descriptor.members.filter(({ role }) => role !== 'learner');
   const isOnline = ({ memberId, state }: MemberDescriptor): boolean => {
     if (memberId === self || memberId === primary) return true;
+    if (primary === '' && linksDown.has(memberId)) return false;
     return state === 'online' && memberId !== descriptor.primary;
   };
   const instances = (listener: string): Instance[] =>

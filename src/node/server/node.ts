@@ -381,6 +381,7 @@ export class Node implements AdminNode {
       member,
       memberId: this.memberId,
       map: this.#peers.map,
+      linksDown: () => this.#peers.linksDown,
       tls: this.#clientTls,
       clock,
       log: this.#logger,
@@ -497,6 +498,7 @@ export class Node implements AdminNode {
       ...(options.enableTestCommands === 'yes' ? { stall } : {}),
       ownership,
       map: this.#peers.map,
+      linksDown: () => this.#peers.linksDown,
       process: () =>
         processInfo(this.#runId, options, this.#clients?.stats ?? { accepted: 0, rejected: 0 }),
     };

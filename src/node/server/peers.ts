@@ -5,6 +5,7 @@
 import { randomInt } from 'node:crypto';
 import type { Logger } from 'pino';
 import { unreachable } from '#base/invariant.ts';
+import { type LinksDown, NO_LINKS_DOWN, OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
 import { Prng } from '#base/prng.ts';
 import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
 import { CLIENT_LISTENER, endpointOf } from '#node/cluster/descriptor.ts';
@@ -61,6 +62,9 @@ export class PeerNetwork {
   readonly proxiedConnections: ProxiedConnections;
   readonly heartbeat: HeartbeatThread;
   readonly map = new SlotMap();
+  linksDown: LinksDown = NO_LINKS_DOWN;
+  /** The monotonic time of the last tick. */
+  #nowMs = 0;
   readonly #options: PeerNetworkOptions;
   readonly #gossip: Gossip;
   /** The directory revision and the membership that were last sent to the heartbeat thread. */
@@ -90,6 +94,7 @@ export class PeerNetwork {
         linkUp: (identity) => this.#linkUp(identity),
         linkDown: (memberId, reason) => {
           log.info({ memberId, reason }, 'peer link down');
+          this.linksDown = new Map(this.linksDown).set(memberId, this.#nowMs);
           this.proxiedConnections.lost(memberId);
           given.lost(memberId);
         },
@@ -134,7 +139,8 @@ export class PeerNetwork {
       shard: record.shard,
       ownership,
       clientTls,
-      offlineMs: options.electionTimeoutMs * 4,
+      offlineMs: options.electionTimeoutMs * OFFLINE_TIMEOUTS,
+      linksDown: () => this.linksDown,
     });
     this.#directory = directory;
     // Add the members whose hello arrived before the shard was formed.
@@ -187,6 +193,7 @@ export class PeerNetwork {
 
   /** Publishes changes to this shard if this member leads it, runs gossip, and updates the heartbeat thread. */
   tick(raft: Raft, nowMs: number): void {
+    this.#nowMs = nowMs;
     this.publish(raft, nowMs);
     this.#gossip.tick(nowMs);
     this.#updateHeartbeatThread(raft);
@@ -220,6 +227,7 @@ export class PeerNetwork {
   #linkUp(identity: PeerIdentity): void {
     const { log, self } = this.#options;
     log.info({ memberId: identity.memberId, peer: identity.name }, 'peer link up');
+    this.linksDown = new Map([...this.linksDown].filter(([id]) => id !== identity.memberId));
     if (identity.shard === self.shard) this.#directory?.learn(identity);
     this.#gossip.linkUp(identity.memberId);
   }

@@ -8,6 +8,7 @@ import { engineOf } from '#node/commands/server/version.ts';
 import type { Options } from '#node/config/options.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
+import type { LinksDown } from '#node/cluster/links-down.ts';
 import { Sentinel } from '#node/sentinel/sentinel.ts';
 import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import type { Member } from '#node/shard/member.ts';
@@ -29,6 +30,7 @@ export interface SentinelPortOptions {
   readonly member: Member;
   readonly memberId: string;
   readonly map: SlotMap;
+  readonly linksDown: () => LinksDown;
   readonly tls: TlsFiles | null;
   readonly clock: Clock;
   readonly log: Logger;
@@ -44,7 +46,8 @@ export class SentinelPort {
   readonly #listener: ClientListener;
   readonly #log: Logger;
 
-  constructor({ options, member, memberId, map, tls, clock, log }: SentinelPortOptions) {
+  constructor(given: SentinelPortOptions) {
+    const { options, member, memberId, map, linksDown, tls, clock, log } = given;
     const { shard, electionTimeoutMs } = options;
     const port = sentinelPortOf(options);
     const primary = (): string => {
@@ -57,6 +60,7 @@ export class SentinelPort {
     const bytesEach = connectionBytes({ tls: tls !== null });
     this.#log = log;
     this.#sentinel = new Sentinel({
+      linksDown,
       name: options.cluster,
       server: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
       clock,

@@ -10,6 +10,7 @@
  */
 import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
 import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { LinksDown } from '#node/cluster/links-down.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { Ownership } from './slots/ownership.ts';
 
@@ -44,6 +45,8 @@ export interface DirectoryOptions {
   readonly clientTls: boolean;
   /** The primary marks a member offline after this many milliseconds without contact. */
   readonly offlineMs: number;
+  /** The primary marks these members offline at once. */
+  readonly linksDown?: () => LinksDown;
 }
 
 /** The interval between checks of which members are online. Changes of term, members or slots are seen immediately. */
@@ -139,7 +142,9 @@ export class Directory {
       if (id === raft.id) return { role: kind === 'log' ? 'log' : 'primary', state: 'online' };
       const silentMs = nowMs - (contact.get(id) ?? 0);
       const role = learners.includes(id) ? 'learner' : kind === 'log' ? 'log' : 'replica';
-      return { role, state: silentMs > this.#options.offlineMs ? 'offline' : 'online' };
+      const { offlineMs, linksDown } = this.#options;
+      const isGone = silentMs > offlineMs || linksDown?.().has(id) === true;
+      return { role, state: isGone ? 'offline' : 'online' };
     };
     const next = this.#descriptor(raft.term, raft.id, [...voters, ...learners], statusOf);
     const content = JSON.stringify(next);

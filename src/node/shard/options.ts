@@ -1,5 +1,6 @@
 /** Defines what a member receives at startup: its options, its limits and its I/O interfaces (`ports.ts`). */
 import type { Clock } from '#base/clock.ts';
+import type { LinksDown } from '#node/cluster/links-down.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import type { InfoData } from '#node/commands/server/info-data.ts';
@@ -88,6 +89,8 @@ export interface MemberOptions {
   readonly ownership: Ownership;
   /** The slots of all shards, from gossip. */
   readonly map: SlotMap;
+  /** If absent, only silence shows that a member is gone. */
+  readonly linksDown?: () => LinksDown;
   readonly process: () => ProcessInfo;
   /** Returns cryptographically secure random bytes. */
   readonly randomBytes: (count: number) => Uint8Array;

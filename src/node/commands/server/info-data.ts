@@ -2,10 +2,10 @@
 import type { DatabaseStats } from '#node/keyspace/keyspace.ts';
 import type { EngineIdentity } from './version.ts';
 
+/** A replica that is connected and receives the log. */
 export interface InfoReplica {
   readonly host: string;
   readonly port: number;
-  readonly online: boolean;
   /** The last log index that the replica has. */
   readonly offset: number;
   /** Seconds since the last message from the replica. */

@@ -213,8 +213,7 @@ function replication({ replication: r }: InfoData): Fields {
   }
   fields.push(['connected_slaves', r.replicas.length]);
   for (const [at, replica] of r.replicas.entries()) {
-    const state = replica.online ? 'online' : 'wait_bgsave';
-    const text = `ip=${replica.host},port=${replica.port},state=${state},offset=${replica.offset},lag=${Math.floor(replica.lagSeconds)}`;
+    const text = `ip=${replica.host},port=${replica.port},state=online,offset=${replica.offset},lag=${Math.floor(replica.lagSeconds)}`;
     fields.push([`slave${at}`, text]);
   }
   fields.push(['master_failover_state', 'no-failover']);

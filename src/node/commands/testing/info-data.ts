@@ -66,7 +66,7 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
       offset: 12,
       firstOffset: 3,
       primary: null,
-      replicas: [{ host: 'r', port: 6379, online: true, offset: 11, lagSeconds: 0.4 }],
+      replicas: [{ host: 'r', port: 6379, offset: 11, lagSeconds: 0.4 }],
     },
     cpu: { userSeconds: 1.5, systemSeconds: 0.25, mainUserSeconds: 1, mainSystemSeconds: 0.125 },
     statistics,

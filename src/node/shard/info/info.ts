@@ -5,6 +5,7 @@ import { memoryOfSession } from '#node/session/connection/client-info.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
+import { isConnectedReplica } from './presence.ts';
 
 export type InfoMember = Pick<
   MemberState,
@@ -177,8 +178,9 @@ function percentilesOf(settings: ServerSettings): readonly number[] {
 export function replicationOf(
   member: InfoMember,
   host: InfoHost,
-  { identity, map }: MemberOptions,
+  options: MemberOptions,
 ): InfoData['replication'] {
+  const { identity, map, linksDown } = options;
   const { raft } = member;
   const now = host.clock.monotonicMs();
   const descriptor = map.shard(identity.shard);
@@ -187,10 +189,9 @@ export function replicationOf(
   const replicas: InfoReplica[] = [];
   for (const follower of raft.progress()) {
     const endpoint = endpointOf(follower.id);
-    if (endpoint === undefined) continue; // A log member, or not known yet.
+    if (endpoint === undefined || !isConnectedReplica(follower, options, now)) continue;
     const lagSeconds = Math.max(0, (now - follower.lastContactMs) / 1000);
-    const online = follower.caughtUp;
-    replicas.push({ ...endpoint, online, offset: follower.match, lagSeconds });
+    replicas.push({ ...endpoint, offset: follower.match, lagSeconds });
   }
   const primary = raft.role === 'leader' ? undefined : endpointOf(raft.leaderId);
   return {
@@ -204,7 +205,7 @@ export function replicationOf(
         : {
             host: primary.host,
             port: primary.port,
-            up: host.freshReplica,
+            up: host.freshReplica && linksDown?.().has(raft.leaderId) !== true,
             silentSeconds: Math.max(0, Math.floor((now - member.leaderContactMs) / 1000)),
           },
     replicas,

@@ -31,6 +31,7 @@ import type { MemberOptions } from '#node/shard/options.ts';
 import { advertisedPrimaryOf } from '#node/shard/slots/advertised-primary.ts';
 import { TestCommands, type TestedHost, type TestedMember } from '#node/shard/test-commands.ts';
 import { type InfoHost, type InfoMember, infoOf, replicationOf } from './info.ts';
+import { isConnectedReplica, isOnline } from './presence.ts';
 
 export type ViewedMember = InfoMember & TestedMember & Pick<MemberState, 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
@@ -168,12 +169,11 @@ export class NodeView implements NodePort {
 
   replicasHolding(write: number): number {
     const { batches, raft } = this.#member;
-    // A follower that has acknowledged nothing yet does not count.
-    const index = Math.max(1, batches.lastIndexOf(write));
-    const { logMembers } = this.#options.identity;
+    const index = batches.lastIndexOf(write);
+    const nowMs = this.#host.clock.monotonicMs();
     let replicas = 0;
-    for (const { id, match, lostLog } of raft.progress()) {
-      if (!logMembers.has(id) && !lostLog && match >= index) replicas++;
+    for (const follower of raft.progress()) {
+      if (follower.match >= index && isConnectedReplica(follower, this.#options, nowMs)) replicas++;
     }
     return replicas;
   }
@@ -204,8 +204,12 @@ export class NodeView implements NodePort {
   #clusterShard(descriptor: ShardDescriptor, listener: string): ClusterShard {
     const primary = this.#primaryOf(descriptor);
     const first = primary || this.#advertisedPrimary(descriptor, listener);
+    const nowMs = this.#host.clock.monotonicMs();
     const members = dataVoters(descriptor)
-      .map((member) => clusterMember(member, member.memberId === first, listener))
+      .map((member) => {
+        const online = isOnline(member, this.#options, nowMs);
+        return clusterMember(member, member.memberId === first, online, listener);
+      })
       .filter((member) => member !== null)
       .sort((a, b) => (a.role === b.role ? 0 : a.role === 'master' ? -1 : 1));
     return {
@@ -235,6 +239,7 @@ function dataVoters({ members }: ShardDescriptor): MemberDescriptor[] {
 function clusterMember(
   member: MemberDescriptor,
   isPrimary: boolean,
+  online: boolean,
   listener: string,
 ): ClusterMember | null {
   const endpoint = endpointOf(member, listener);
@@ -247,7 +252,7 @@ function clusterMember(
     tls: endpoint.tls,
     busPort: member.peerPort,
     role: isPrimary ? 'master' : 'replica',
-    online: member.state === 'online',
+    online,
     replicationOffset: 0,
   };
 }
