@@ -53,6 +53,8 @@ const ABOUT_ALL_CLIENTS: ReadonlySet<string> = new Set([
   'client|unblock',
   'client|unpause',
 ]);
+/** In standalone mode, the connection decides whether these commands report this member's role or the primary's. */
+const ROLE_CHECKS: ReadonlySet<string> = new Set(['info', 'role']);
 const PRIMARY_ONLY_GROUPS: ReadonlySet<string> = new Set(['pubsub', 'scripting', 'transactions']);
 
 /** An upper bound on the argument count. Unlike Infinity, it is a small integer in V8. */
@@ -116,6 +118,8 @@ export class CommandEntry {
   readonly touchesKeyspace: boolean;
   /** In standalone mode, any member may run the command. Other commands must run on the primary. */
   readonly runsAnywhere: boolean;
+  /** Clients use the command to check whether they are connected to a primary. */
+  readonly checksRole: boolean;
   /** The reply waits until the connection's last write is committed (scope `own-writes`). */
   readonly waitsForOwnWrites: boolean;
   /** The reply waits until the newest batch is committed (scope `whole`). */
@@ -159,7 +163,9 @@ export class CommandEntry {
     this.mayTakeLong = !flags.has('fast') && !BOUNDED.test(spec.complexity);
     this.waitsForOwnWrites = spec.scope === 'own-writes';
     this.touchesKeyspace = spec.scope === 'keys' || spec.scope === 'whole' || this.isWrite;
+    this.checksRole = ROLE_CHECKS.has(this.fullName);
     this.runsAnywhere =
+      !this.checksRole &&
       !this.touchesKeyspace &&
       !this.hasKeys &&
       !this.waitsForOwnWrites &&

@@ -97,8 +97,9 @@ export interface NodePort {
   readonly publisher: PublisherPort;
   readonly scripts: ScriptsPort;
   readonly functions: FunctionsPort;
-  /** The role that HELLO and ROLE report. */
   readonly role: 'master' | 'replica';
+  /** Returns true if `command` reports the primary's role to this client, even on a replica. Absent if it never does. */
+  reportsPrimary?(command: string, session: SessionPort): boolean;
   /** The slow log and latency events of this member. */
   readonly slowCommands: SlowCommands;
   readonly replication: InfoData['replication'];

@@ -22,6 +22,7 @@ export class IoThreadConnection implements HeldConnection {
   readonly id: number;
   readonly remoteAddress: string;
   readonly localAddress: string;
+  readonly serverName: string;
   readonly fd: number;
   readonly tls: boolean;
   readonly listener: string;
@@ -47,6 +48,7 @@ export class IoThreadConnection implements HeldConnection {
     this.id = options.id;
     this.remoteAddress = options.remoteAddress;
     this.localAddress = options.localAddress;
+    this.serverName = options.serverName;
     this.fd = options.fd;
     this.tls = options.tls;
     this.listener = options.listener;

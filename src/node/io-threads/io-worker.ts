@@ -136,8 +136,10 @@ function open(socket: Socket): void {
     stats,
   });
   connections.set(key, connection);
-  const { remoteAddress, localAddress, fd } = connection;
-  const opened = utf8(JSON.stringify({ remoteAddress, localAddress, fd } satisfies Opened));
+  const { remoteAddress, localAddress, serverName, fd } = connection;
+  const opened = utf8(
+    JSON.stringify({ remoteAddress, localAddress, serverName, fd } satisfies Opened),
+  );
   requests.write(key, OPENED, opened, 0, opened.length);
   schedule();
   connection.begin(new EventForwarder(key), () => undefined);

@@ -30,6 +30,7 @@ export const DESTROY = 11;
 export interface Opened {
   readonly remoteAddress: string;
   readonly localAddress: string;
+  readonly serverName: string;
   readonly fd: number;
 }
 

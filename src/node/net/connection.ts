@@ -53,6 +53,7 @@ export class Connection implements HeldConnection {
   readonly id: number;
   readonly remoteAddress: string;
   readonly localAddress: string;
+  readonly serverName: string;
   readonly tls: boolean;
   readonly listener: string;
   /** The memberId of the member that proxies this client, or null for a direct connection. */
@@ -82,6 +83,8 @@ export class Connection implements HeldConnection {
     this.remoteAddress =
       origin?.remoteAddress ?? hostAndPort(socket.remoteAddress, socket.remotePort);
     this.localAddress = origin?.localAddress ?? hostAndPort(socket.localAddress, socket.localPort);
+    const sent = socket instanceof TLSSocket && origin === undefined ? socket.servername : null;
+    this.serverName = typeof sent === 'string' ? sent : '';
     this.#socket = socket;
     this.#stats = options.stats;
     this.#closeTimeoutMs = options.closeTimeoutMs;

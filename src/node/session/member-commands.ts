@@ -17,6 +17,9 @@ export function isForThisMember(
   switch (entry.fullName) {
     case 'debug':
       return !DEBUG_OF_PRIMARY.some((name) => args.equalsIgnoreCase(1, name));
+    case 'info':
+      // Clients send this form to check that they can write. See shard/clients/role-checks.ts.
+      return args.count !== 2 || !args.equalsIgnoreCase(1, 'REPLICATION');
     case 'memory|stats':
       return true;
     case 'script|kill':

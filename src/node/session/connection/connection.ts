@@ -8,6 +8,8 @@ export interface ClientConnection {
   readonly remoteAddress: string;
   readonly localAddress: string;
   readonly tls: boolean;
+  /** The host name that the client sent in its TLS handshake (SNI); absent or '' if it sent none. */
+  readonly serverName?: string;
   /** The file descriptor, if the connection has one. */
   readonly fd?: number;
   /** The listener that accepted the connection. Redirects and CLUSTER replies use that listener's endpoints. */

@@ -84,15 +84,16 @@ export class Proxying implements ForwardedClients {
     return this.#outbound.size;
   }
 
-  /** Decides whether a command runs on this member or must be proxied to the primary. See `Router.leadOn`. */
-  route(session: Session, { isReadOnly }: CommandEntry): Refusal | null {
+  /** Decides whether a command runs on this member or must be proxied to the primary. See `Router.routeToPrimary`. */
+  route(session: Session, entry: CommandEntry): Refusal | null {
     const { state, raft } = this.#member;
     if (state === 'primary') {
       if (this.#attempts.size > 0) this.#cancelAttempt(session);
       return null;
     }
+    if (entry.checksRole && !this.#checksPrimary(session, entry)) return null;
     if (state === 'pending') return PARK;
-    if (session.readOnly && isReadOnly && this.#host.freshReplica) return null;
+    if (session.readOnly && entry.isReadOnly && this.#host.freshReplica) return null;
     if (raft.leaderId !== '' && raft.leaderId !== raft.id) {
       const hasCapacity =
         this.isProxied(session) || this.#host.clientMemory.hasCapacityFor(PROXIED_CONNECTION_BYTES);
@@ -100,6 +101,12 @@ export class Proxying implements ForwardedClients {
       return this.#startProxying(session) ? PARK : NO_PRIMARY;
     }
     return this.#host.electing || raft.leaderId !== '' ? PARK : NO_PRIMARY;
+  }
+
+  /** A shard that is without a primary after an election reports each member's own role, which helps to diagnose it. */
+  #checksPrimary(session: Session, { fullName }: CommandEntry): boolean {
+    const hasPrimary = this.#member.raft.leaderId !== '' || this.#host.electing;
+    return hasPrimary && this.#host.node.reportsPrimary?.(fullName, session) === true;
   }
 
   /** The session is being proxied, so this class is responsible for resuming or closing it. */

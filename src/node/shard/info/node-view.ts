@@ -25,6 +25,7 @@ import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
+import { reportsPrimary } from '#node/shard/clients/role-checks.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
@@ -90,6 +91,12 @@ export class NodeView implements NodePort {
 
   get role(): 'master' | 'replica' {
     return this.#member.raft.role === 'leader' ? 'master' : 'replica';
+  }
+
+  reportsPrimary(command: string, { id }: SessionPort): boolean {
+    const session = this.#host.sessions.get(id);
+    if (this.clusterMode || session === undefined) return false;
+    return reportsPrimary(command, session, this.#options.identity);
   }
 
   info(sections: readonly string[]): string {
