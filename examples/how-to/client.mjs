@@ -4,9 +4,7 @@ import { Cluster } from 'ioredis';
 
 const host = process.env.HOST ?? 'my-memorydb-cluster';
 const client = new Cluster([{ host, port: 6379 }], {
-  // Do not resolve member names to IP addresses, because the certificate is verified by name.
-  dnsLookup: (address, callback) => callback(null, address),
-  scaleReads: 'slave',
+  // Reads go to primaries, so they see every acknowledged write. With `scaleReads: 'slave'`, they may be stale.
   // A frozen node does not close its connections. Without timeouts, clients wait for the TCP timeout.
   slotsRefreshInterval: 2000,
   slotsRefreshTimeout: 2000,

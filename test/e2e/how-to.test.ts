@@ -49,11 +49,31 @@ test('redis-py as a cluster client with TLS: set, get, hset with a mapping, hget
   expect(output).toContain("{'name': 'Ada', 'plan': 'free'}");
 });
 
-test('ioredis as a cluster client with TLS and reads from replicas', async () => {
+test('ioredis as a cluster client with TLS reads its own writes', async () => {
   const words = ['node', '--input-type=module', '-'];
   const output = await pod.script(words, program('client.mjs'), environment);
   expect(output).toContain('hello');
   expect(output).toMatch(/name: 'Ada'/);
+});
+
+test('ioredis needs no dnsLookup option for the full or the short name, and can read from replicas', async () => {
+  const script = `
+    import { readFileSync } from 'node:fs';
+    import { Cluster } from 'ioredis';
+    for (const host of [process.env.HOST, '${CLUSTER}']) {
+      const tls = { rejectUnauthorized: true, ca: readFileSync('/ca/ca.crt') };
+      const client = new Cluster([{ host, port: 6379 }], {
+        redisOptions: { username: 'app-user', password: process.env.PASSWORD, tls },
+        scaleReads: 'slave',
+        clusterRetryStrategy: () => null,
+      });
+      await client.hset('order:1', { state: 'paid' });
+      while ((await client.hget('order:1', 'state')) === null);
+      console.log('paid');
+      client.disconnect();
+    }`;
+  const output = await pod.script(['node', '--input-type=module', '-'], script, environment);
+  expect(output.match(/paid/g)).toHaveLength(2);
 });
 
 test('the example Deployment has the endpoint, CA and password, and the command in its manifest returns PONG', async () => {

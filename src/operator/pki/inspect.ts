@@ -74,10 +74,13 @@ export function needsRenewal(pem: string, nowMs: number): boolean {
   return inspect(pem).notAfter.getTime() - nowMs < RENEW_BEFORE_DAYS * DAY_MS;
 }
 
-/** Returns why `pem` must be reissued to be a certificate for `names` signed by `caPem`, or null if it can stay. */
+/**
+ * Returns why `pem` must be reissued to be a certificate for `names` signed by `caPem`, or null if it can stay.
+ * It may lack those of the IP addresses that are in `optionalAddresses`.
+ */
 export function renewalReason(
   pem: string,
-  names: SubjectNames,
+  names: SubjectNames & { readonly optionalAddresses?: readonly string[] },
   caPem: string,
   nowMs: number,
 ): RenewalReason | null {
@@ -90,9 +93,11 @@ export function renewalReason(
     return 'Unreadable';
   }
   if (!signed) return 'OtherIssuer';
+  const addresses = (names.ipAddresses ?? []).map(canonicalAddress);
+  const optional = (names.optionalAddresses ?? []).map(canonicalAddress);
   const same =
     sameSet(info.dnsNames, names.dnsNames ?? []) &&
-    sameSet(info.ipAddresses, (names.ipAddresses ?? []).map(canonicalAddress)) &&
+    sameSet([...info.ipAddresses, ...optional], addresses) &&
     sameSet(info.uris, names.uris ?? []);
   if (!same) return 'NamesChanged';
   return needsRenewal(pem, nowMs) ? 'Expiring' : null;

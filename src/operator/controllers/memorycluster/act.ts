@@ -38,6 +38,7 @@ import type { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { assignmentConfigMap } from './resharding/slot-assignment.ts';
 import type { CertificateStore } from './security/certificates.ts';
+import { serviceAddresses } from './security/service-addresses.ts';
 import { settingsSecret } from './security/settings-secret.ts';
 import type { ApplyErrorTracker } from './status/apply-errors.ts';
 
@@ -189,7 +190,12 @@ class Run implements Outcome {
         await certificates.keepClientCa(this.#context, action.claims);
         return;
       case 'issue':
-        await certificates.issue(this.#context, memberNamed(action.member), this.#allMembers());
+        await certificates.issue(
+          this.#context,
+          memberNamed(action.member),
+          this.#allMembers(),
+          serviceAddresses(this.#observed.live, this.#context, this.#allMembers()),
+        );
         this.progressed = true;
         return;
       case 'store-settings':

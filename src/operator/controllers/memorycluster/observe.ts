@@ -33,6 +33,7 @@ import type {
 } from './observed.ts';
 import type { CertificateStore } from './security/certificates.ts';
 import { observeAcl } from './security/observe-acl.ts';
+import { serviceAddresses } from './security/service-addresses.ts';
 import { readSettings } from './security/settings-secret.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';
@@ -86,7 +87,14 @@ export async function observe(
   // reconcile.
   const isUnseen = previous?.observedGeneration !== object.metadata.generation;
   const nodes = await tools.nodes.read(isUnseen && running.length < memberList.length);
-  const certificates = await tools.certificates.state(object, cluster, memberList, running);
+  const addresses = serviceAddresses(live, { name, uid }, memberList);
+  const certificates = await tools.certificates.state(
+    object,
+    cluster,
+    memberList,
+    running,
+    addresses,
+  );
   const pods = new Map(
     env.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
   );

@@ -43,6 +43,7 @@ import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { caSecret, peerTlsSecret, servingSecret } from '#operator/resources/secrets.ts';
 import type { PemIdentity, PemPair } from '#operator/resources/secrets.ts';
 import type { Member } from '#operator/topology/members.ts';
+import type { ServiceAddresses } from './service-addresses.ts';
 
 const OPERATOR_DAYS = 2;
 /** Lifetime of a backup job's certificate. It is longer than a job may run. */
@@ -80,6 +81,7 @@ export class CertificateStore {
     cluster: Parsed<MemoryCluster>,
     members: readonly Member[],
     running: readonly Member[],
+    addresses: ServiceAddresses,
   ): Promise<Certificates> {
     const { name, namespace = '', uid = '' } = object.metadata;
     this.#owners.set(`${namespace}/${name}`, uid);
@@ -96,7 +98,11 @@ export class CertificateStore {
     }
     const spec = cluster.ok ? cluster.value.spec : null;
     const hosts = memberDnsNames(scope, running);
-    const names = namesOf([...servingNames(scope, members), ...(spec?.tls.extraNames ?? [])]);
+    const extraNames = spec?.tls.extraNames ?? [];
+    const names = {
+      ...namesOf([...servingNames(scope, members), ...addresses.all, ...extraNames]),
+      optionalAddresses: addresses.deferred,
+    };
     return {
       peerCa: peerCa === null ? null : { clusterId: peerCa.clusterId },
       clientCa:
@@ -154,18 +160,21 @@ export class CertificateStore {
     });
   }
 
-  /** Issues a member's peer certificate or, if `member` is null, the serving certificate that names `members`. */
+  /**
+   * Issues a member's peer certificate or, if `member` is null, the serving certificate for `members` and `addresses`.
+   */
   async issue(
     context: ClusterContext,
     member: Member | null,
     members: readonly Member[],
+    addresses: ServiceAddresses,
   ): Promise<void> {
     const { name } = context;
     if (member === null) {
       const ca = pairOf(await this.#clientSecret(context));
       if (ca === null) return;
       const { extraNames } = context.spec.tls;
-      const names = namesOf([...servingNames(context, members), ...extraNames]);
+      const names = namesOf([...servingNames(context, members), ...addresses.all, ...extraNames]);
       const pair = await issue({ ca, commonName: name, ...names });
       await this.#write(context, servingSecret(context, { ...pair, ca: ca.certificate }));
       return;
