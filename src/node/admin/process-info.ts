@@ -1,20 +1,38 @@
 /** Collects the process-level values that INFO reports, such as CPU time, memory and uptime. */
-import { release, totalmem, type } from 'node:os';
+import { machine, release, totalmem, type } from 'node:os';
 import type { Options } from '#node/config/options.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
 
-export function processInfo(
-  runId: string,
-  options: Options,
-  clients: { readonly accepted: number; readonly rejected: number },
-): ProcessInfo {
+export interface ProcessSources {
+  readonly runId: string;
+  readonly options: Options;
+  /** Null until the member listens for clients. */
+  readonly clients: {
+    readonly stats: { readonly accepted: number; readonly rejected: number };
+    readonly ioThreadStats: ProcessInfo['ioThreads'];
+  } | null;
+  readonly links: {
+    readonly linked: readonly string[];
+    readonly traffic: { readonly inputBytes: number; readonly outputBytes: number };
+  };
+  readonly log: { readonly sizeBytes: number };
+}
+
+export function processInfo({ runId, options, clients, links, log }: ProcessSources): ProcessInfo {
   const cpu = process.cpuUsage();
   const main = process.threadCpuUsage();
   return {
     processId: process.pid,
     runId,
-    operatingSystem: `${type()} ${release()} ${process.arch}`,
+    operatingSystem: `${type()} ${release()} ${machine()}`,
+    executable: process.execPath,
+    clientHost: options.clientHost === '' ? '*' : options.clientHost,
     clientPort: options.clientPort,
+    clientTls: options.clientTlsDir !== '',
+    ioThreads: clients?.ioThreadStats ?? { count: 0, sockets: 0, reads: 0, writes: 0 },
+    peers: { links: links.linked.length, ...links.traffic },
+    logBytes: log.sizeBytes,
+    startedSeconds: Math.floor(performance.timeOrigin / 1000),
     uptimeSeconds: process.uptime(),
     residentBytes: process.memoryUsage.rss(),
     systemBytes: totalmem(),
@@ -25,7 +43,7 @@ export function processInfo(
       mainSystemSeconds: main.system / 1e6,
     },
     maxConnections: options.maxConnections,
-    connectionsReceived: clients.accepted,
-    connectionsRefused: clients.rejected,
+    connectionsReceived: clients?.stats.accepted ?? 0,
+    connectionsRefused: clients?.stats.rejected ?? 0,
   };
 }

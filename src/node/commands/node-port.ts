@@ -103,14 +103,17 @@ export interface NodePort {
   /** The slow log and latency events of this member. */
   readonly slowCommands: SlowCommands;
   readonly replication: InfoData['replication'];
-  /** The time of this member's last snapshot, in seconds since the Unix epoch, or 0 if there is none. */
+  /** The time of this member's last snapshot, or of its start if it has created none, in Unix seconds. */
   readonly lastSnapshotSeconds: number;
   /** Collects the data for INFO. This iterates over every connection. */
   infoData(): InfoData;
   /** Returns `count` cryptographically secure random bytes. */
   randomBytes(count: number): Uint8Array;
-  /** The INFO text of `sections` ('default', 'all', 'everything' or names), CRLF line ends. */
-  info(sections: readonly string[]): string;
+  /**
+   * The INFO text of `sections` ('default', 'all', 'everything' or names), CRLF line ends, for a client that connected
+   * to `localAddress`.
+   */
+  info(sections: readonly string[], localAddress: string): string;
   /** This node's 40-digit id. */
   readonly nodeId: string;
   readonly clusterState: 'ok' | 'fail';

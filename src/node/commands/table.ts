@@ -128,6 +128,7 @@ import { lastsave } from './server/lastsave.ts';
 import { latency } from './server/latency.ts';
 import { lolwut } from './server/lolwut.ts';
 import { memory } from './server/memory.ts';
+import { modules } from './server/module.ts';
 import { monitor } from './server/monitor.ts';
 import { role } from './server/role.ts';
 import { bgrewriteaof, bgsave, save } from './server/saving.ts';
@@ -267,6 +268,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   latency,
   lolwut,
   memory,
+  modules,
   monitor,
   role,
   bgrewriteaof,
@@ -492,5 +494,12 @@ export function admittedCommands(
   const known = COMMANDS.filter(({ name, forTests }) => {
     return !later.has(name) && (testing || forTests !== true);
   });
-  return [...known, ...later.values()];
+  const all = [...known, ...later.values()];
+  return testing ? all : all.map(withoutTestSubcommands);
+}
+
+function withoutTestSubcommands(spec: CommandSpec): CommandSpec {
+  const { subcommands = [] } = spec;
+  const kept = subcommands.filter(({ forTests }) => forTests !== true);
+  return kept.length === subcommands.length ? spec : { ...spec, subcommands: kept };
 }

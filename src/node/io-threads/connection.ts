@@ -14,6 +14,7 @@ const ASK_BYTES = 16 * 1024;
 const NOTHING = new Uint8Array(0);
 
 export interface IoThreadConnectionOptions extends Opened, ConnectionIdentity {
+  readonly events: { reads: number; writes: number };
   /** Sends a message about this connection to the I/O thread. */
   readonly post: (kind: number, bytes: Uint8Array, start: number, end: number) => void;
 }
@@ -30,6 +31,7 @@ export class IoThreadConnection implements HeldConnection {
   readonly gone: Promise<void>;
   hasEnded = false;
   readonly #stats: IoThreadConnectionOptions['stats'];
+  readonly #events: IoThreadConnectionOptions['events'];
   readonly #post: IoThreadConnectionOptions['post'];
   #state: 'open' | 'closing' | 'closed' = 'open';
   #handler: ClientHandler | null = null;
@@ -53,6 +55,7 @@ export class IoThreadConnection implements HeldConnection {
     this.tls = options.tls;
     this.listener = options.listener;
     this.#stats = options.stats;
+    this.#events = options.events;
     this.#post = options.post;
     this.gone = new Promise((resolve) => {
       this.#resolveGone = resolve;
@@ -73,6 +76,7 @@ export class IoThreadConnection implements HeldConnection {
   send(bytes: Uint8Array, start: number, end: number): void {
     if (this.#state !== 'open' || end <= start) return;
     this.#stats.outputBytes += end - start;
+    this.#events.writes++;
     this.#post(BYTES, bytes, start, end);
     this.#unconfirmed += end - start;
     this.#unconfirmedWrites++;
@@ -123,6 +127,7 @@ export class IoThreadConnection implements HeldConnection {
   received(bytes: Uint8Array, start: number, end: number): void {
     if (this.#state !== 'open') return;
     this.#stats.inputBytes += end - start;
+    this.#events.reads++;
     this.#handler?.data(bytes, start, end);
   }
 

@@ -32,6 +32,8 @@ const SCRATCH = new Uint8Array(64 * 1024);
 export interface IoThreadOptions extends Omit<IoThreadData, 'toCommand' | 'fromCommand'> {
   readonly opened: (client: TakenClient) => void;
   /** Called if the thread exits unexpectedly, after its connections have been closed. */
+  /** Counts the reads and writes of all I/O threads. */
+  readonly events: { reads: number; writes: number };
   readonly died: (reason: string) => void;
 }
 
@@ -135,7 +137,8 @@ export class IoThread implements PipeEvents {
       process.nextTick(flushIoThread, this);
     };
     this.#options.opened((identity) => {
-      const connection = new IoThreadConnection({ ...socketInfo, ...identity, post });
+      const { events } = this.#options;
+      const connection = new IoThreadConnection({ ...socketInfo, ...identity, events, post });
       this.#connections.set(key, connection);
       return connection;
     });

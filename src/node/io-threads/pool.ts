@@ -57,6 +57,7 @@ export function ioThreadSettings(
 }
 
 export class IoThreadPool implements SocketThreads {
+  readonly events = { reads: 0, writes: 0 };
   readonly #options: IoThreadPoolOptions;
   readonly #ioThreads = new Set<IoThread>();
   readonly #restarts = new Set<NodeJS.Timeout>();
@@ -71,6 +72,10 @@ export class IoThreadPool implements SocketThreads {
       options.tls?.onChange((certificates) => {
         for (const ioThread of this.#ioThreads) ioThread.use(certificates);
       }) ?? (() => undefined);
+  }
+
+  get count(): number {
+    return this.#options.count;
   }
 
   get sockets(): number {
@@ -109,6 +114,7 @@ export class IoThreadPool implements SocketThreads {
       clientAuth,
       handshakeTimeoutMs,
       closeTimeoutMs,
+      events: this.events,
       opened: (client) => this.#opened(client),
       died: (reason) => {
         this.#ioThreads.delete(ioThread);

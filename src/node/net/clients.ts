@@ -20,6 +20,9 @@ import type { TlsFiles } from './tls-files.ts';
 
 /** Threads that handle client sockets instead of the command thread. */
 export interface SocketThreads {
+  /** The number of threads, and of the reads and writes that they have handled. */
+  readonly count: number;
+  readonly events: { readonly reads: number; readonly writes: number };
   /** The number of sockets that the threads own. */
   readonly sockets: number;
   /**
@@ -129,6 +132,11 @@ export class ClientListener {
     );
     this.stats.staticRead = options.staticRead !== false && RawStream.isKnown;
     ioThreads?.onOpened((client) => this.#begin(client(this.#identity())));
+  }
+
+  get ioThreadStats(): { count: number; sockets: number; reads: number; writes: number } {
+    const { count = 0, sockets = 0, events = { reads: 0, writes: 0 } } = this.#ioThreads ?? {};
+    return { count, sockets, ...events };
   }
 
   /** Starts accepting and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */

@@ -500,7 +500,13 @@ export class Node implements AdminNode {
       map: this.#peers.map,
       linksDown: () => this.#peers.linksDown,
       process: () =>
-        processInfo(this.#runId, options, this.#clients?.stats ?? { accepted: 0, rejected: 0 }),
+        processInfo({
+          runId: this.#runId,
+          options,
+          clients: this.#clients,
+          links: this.#peers.links,
+          log,
+        }),
     };
   }
 

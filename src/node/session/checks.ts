@@ -1,4 +1,5 @@
 /** Implements the admission checks that need no connection state, such as finding the slot of a command's keys. */
+import { withAlternative } from '#node/commands/alternatives.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
@@ -101,11 +102,12 @@ export function unknownCommand(args: Arguments): string {
   for (let i = 1; i < args.count && begun.length < 128; i++) {
     begun += `'${args.text(i).slice(0, 128 - begun.length)}' `;
   }
-  return ERRORS.unknownCommand(args.text(0).slice(0, 128), begun);
+  return withAlternative(ERRORS.unknownCommand(args.text(0).slice(0, 128), begun), args);
 }
 
 export function unknownSubcommand(args: Arguments, container: string): string {
-  return ERRORS.unknownSubcommand(args.text(1).slice(0, 128), container.toUpperCase());
+  const error = ERRORS.unknownSubcommand(args.text(1).slice(0, 128), container.toUpperCase());
+  return withAlternative(error, args);
 }
 
 /** Returns the slot of all keys in a transaction, {@link NO_SLOT} or {@link CROSS_SLOT}. */

@@ -237,7 +237,10 @@ export class Member implements MemberState {
     if (message === null || !this.generations.admits(message)) return;
     this.raft.step(message, now);
     if (message.from === this.raft.leaderId) this.leaderContactMs = now;
-    if (message.type === 'append-reply') this.host.blocked.hasProgress = true;
+    // A heartbeat reply may be the only sign that a replica is back, which a WAIT may need.
+    if (message.type === 'append-reply' || message.type === 'heartbeat-reply') {
+      this.host.blocked.hasProgress = true;
+    }
     this.#ports.wakeAtOnce();
   }
 

@@ -104,7 +104,16 @@ export interface ProcessInfo {
   /** 40 hexadecimal digits, new with each start. */
   readonly runId: string;
   readonly operatingSystem: string;
+  readonly executable: string;
+  readonly clientHost: string;
   readonly clientPort: number;
+  readonly clientTls: boolean;
+  readonly ioThreads: InfoData['ioThreads'];
+  readonly peers: InfoData['peers'];
+  /** The size of the transaction log on disk. */
+  readonly logBytes: number;
+  /** The time at which the process started, in seconds since the Unix epoch. */
+  readonly startedSeconds: number;
   readonly uptimeSeconds: number;
   readonly residentBytes: number;
   readonly systemBytes: number;

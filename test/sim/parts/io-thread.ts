@@ -37,7 +37,9 @@ export function openViaIoThread(
     localAddress,
     tls,
     listener,
+    serverName: '',
     fd: -1,
+    events: { reads: 0, writes: 0 },
     stats: { inputBytes: 0, outputBytes: 0 },
     post: (kind, bytes, start, end) => {
       if (client.closedByMember) return;

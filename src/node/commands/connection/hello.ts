@@ -65,7 +65,7 @@ function greet({ reply, session, node }: CommandContext): void {
   reply.bulkText('mode');
   reply.bulkText(node.clusterMode ? 'cluster' : 'standalone');
   reply.bulkText('role');
-  reply.bulkText(node.role);
+  reply.bulkText(node.reportsPrimary?.('hello', session) === true ? 'master' : node.role);
   reply.bulkText('modules');
   reply.array(0);
 }

@@ -1,13 +1,17 @@
 /**
- * Implements CONFIG, which is available only for tests (process option `enable-test-commands`). A change affects only
- * this process: it is not logged and does not change any data on replicas. In production, set `spec.parameters` on the
- * cluster instead.
+ * Implements CONFIG. Settings come from the MemoryCluster, so CONFIG GET only reports them, and CONFIG SET succeeds
+ * only if it changes nothing. With the process option `enable-test-commands`, CONFIG SET changes any setting, as test
+ * suites written for Redis require. Such a change affects only this process and is not logged.
  */
 import { utf8 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import { helpOf } from '#node/commands/help.ts';
+import type { NodePort } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { parseEventClasses } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
+import type { ServerSettings } from './settings.ts';
 
 /** Settings whose values are redacted wherever commands are logged. */
 const SECRETS = new Set([
@@ -18,15 +22,37 @@ const SECRETS = new Set([
   'tls-key-file-pass',
 ]);
 
-function runGet({ args, node, reply }: CommandContext): void {
+/** Limits the work of one call, which matches every pattern against every name. */
+const MAX_REQUEST_BYTES = 64 * 1024;
+const TOO_LARGE = `ERR CONFIG arguments exceed ${MAX_REQUEST_BYTES} bytes; split the command`;
+
+/** Returns the values by name, including aliases. */
+function valuesOf(node: NodePort): ReadonlyMap<string, string> {
   const { settings } = node;
+  if (node.tests !== null) return new Map(settings.names().map((n) => [n, settings.get(n)]));
+  const effective = effectiveSettings(settings, node.infoData());
+  const values = new Map<string, string>();
+  for (const name of [...effective.keys(), ...settings.names()]) {
+    const setting = effective.get(settings.canonical(name));
+    if (setting !== undefined) values.set(name, setting.value);
+  }
+  return values;
+}
+
+function runGet({ args, node, reply }: CommandContext): void {
+  if (args.byteLength + args.count > MAX_REQUEST_BYTES) {
+    reply.error(TOO_LARGE);
+    return;
+  }
   const found = new Map<string, string>();
-  for (let i = 2; i < args.count; i++) {
-    for (const name of settings.names()) {
-      const text = utf8(name);
-      if (globMatches(args.bytes, args.start(i), args.end(i), text, 0, text.length, true)) {
-        found.set(name, settings.get(name));
-      }
+  for (const [name, value] of valuesOf(node)) {
+    const text = utf8(name);
+    for (let i = 2; i < args.count; i++) {
+      if (!globMatches(args.bytes, args.start(i), args.end(i), text, 0, text.length, true))
+        continue;
+      // As in Redis, a name that is not a pattern is returned as the client wrote it.
+      found.set(args.text(i).toLowerCase() === name ? args.text(i) : name, value);
+      break;
     }
   }
   reply.map(found.size);
@@ -36,28 +62,64 @@ function runGet({ args, node, reply }: CommandContext): void {
   }
 }
 
-function runSet(context: CommandContext): void {
-  const { args, node, reply } = context;
-  if (node.tests === null) return;
+/** Returns why a setting cannot get this value, or null if it already has it. */
+function refusalOf(
+  settings: ServerSettings,
+  current: EffectiveSetting | undefined,
+  name: string,
+  value: string,
+): string | null {
+  if (current === undefined) {
+    const isUser = name === 'requirepass' || name === 'aclfile';
+    if (isUser)
+      return 'define users with the User and ACL resources, and set spec.aclName in the MemoryCluster';
+    return name.startsWith('tls-')
+      ? 'set spec.tls in the MemoryCluster'
+      : 'Holdfast has no such setting; see spec.parameters of the MemoryCluster';
+  }
+  const invalid = settings.formatError(name, value);
+  if (invalid !== null) return invalid;
+  // The text form of the event classes omits `n` after `A`.
+  const isSame =
+    name === 'notify-keyspace-events'
+      ? parseEventClasses(value) === settings.eventClasses
+      : settings.normalized(name, value) === current.value;
+  if (isSame) return null;
+  return `CONFIG SET cannot change it from '${current.value}': ${current.remedy}`;
+}
+
+function runSet({ args, node, reply }: CommandContext): void {
   if (args.count % 2 !== 0) {
     reply.error(ERRORS.wrongArity('config|set'));
     return;
   }
-  const { settings } = node;
+  if (args.byteLength + args.count > MAX_REQUEST_BYTES) {
+    reply.error(TOO_LARGE);
+    return;
+  }
+  const { settings, tests } = node;
+  const effective = tests === null ? effectiveSettings(settings, node.infoData()) : null;
   // Validate all settings before changing any.
   const seen = new Set<string>();
   for (let i = 2; i < args.count; i += 2) {
     const name = settings.canonical(args.text(i));
-    const rule = seen.has(name)
-      ? 'duplicate parameter'
-      : settings.validationError(name, args.text(i + 1));
+    const value = args.text(i + 1);
+    let rule: string | null = 'duplicate parameter';
+    if (!seen.has(name)) {
+      rule =
+        effective === null
+          ? settings.validationError(name, value)
+          : refusalOf(settings, effective.get(name), name, value);
+    }
     seen.add(name);
     if (rule === null) continue;
-    reply.error(ERRORS.configSetFailed(args.text(i), rule));
+    reply.error(ERRORS.configSetFailed(args.text(i).slice(0, 128), rule));
     return;
   }
-  for (let i = 2; i < args.count; i += 2) settings.set(args.text(i), args.text(i + 1));
-  node.tests.settingsChanged();
+  if (tests !== null) {
+    for (let i = 2; i < args.count; i += 2) settings.set(args.text(i), args.text(i + 1));
+    tests.settingsChanged();
+  }
   reply.ok();
 }
 
@@ -93,6 +155,7 @@ const resetStatistics: CommandSpec = {
   keys: [],
   scope: 'none',
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
+  forTests: true,
   run: runResetStatistics,
 };
 
@@ -116,7 +179,8 @@ const set: CommandSpec = {
   arity: -4,
   group: 'server',
   since: '2.0.0',
-  summary: 'Changes settings on this member, either all of the given ones or none.',
+  summary:
+    'Succeeds if the settings already have the given values. Otherwise, the error names the MemoryCluster field to set.',
   complexity: 'O(N), N = settings given',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
@@ -147,9 +211,9 @@ const help = helpOf({
     'GET <pattern>',
     '    Return the settings whose names match a pattern.',
     'SET <directive> <value>',
-    '    Change a setting.',
+    '    Succeed if the setting already has this value. Change settings in the MemoryCluster.',
     'RESETSTAT',
-    '    Reset the INFO counters to 0.',
+    '    Reset the INFO counters to 0. Available only if test commands are enabled.',
     'REWRITE',
     '    Return an error, because Holdfast has no configuration file.',
   ],
@@ -160,12 +224,11 @@ export const config: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '2.0.0',
-  summary: 'Groups the test-only subcommands that read and change the settings of this member.',
+  summary: 'Groups the subcommands that read and check the settings of this member.',
   complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],
-  forTests: true,
   scope: 'none',
   subcommands: [get, help, resetStatistics, rewrite, set],
 };

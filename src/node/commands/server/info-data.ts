@@ -52,7 +52,27 @@ export interface InfoData {
   /** 40 hexadecimal digits, regenerated at each start. */
   readonly runId: string;
   readonly operatingSystem: string;
+  /** The path of the Node.js program. */
+  readonly executable: string;
+  /** The address, port and protocol of the client listener. */
+  readonly bindHost: string;
   readonly tcpPort: number;
+  readonly tls: boolean;
+  readonly durability: 'sync' | 'async';
+  readonly ioThreads: {
+    /** The number of I/O threads, without the command thread. */
+    readonly count: number;
+    /** The number of sockets that they own. */
+    readonly sockets: number;
+    readonly reads: number;
+    readonly writes: number;
+  };
+  /** The links to other members, which carry the log, snapshots, gossip and Pub/Sub messages. */
+  readonly peers: {
+    readonly links: number;
+    readonly inputBytes: number;
+    readonly outputBytes: number;
+  };
   /** Milliseconds since the Unix epoch. */
   readonly nowMs: number;
   readonly uptimeSeconds: number;
@@ -74,8 +94,9 @@ export interface InfoData {
     /** The limit on the total memory of clients (0 for none), and the number of connections closed for exceeding it. */
     readonly limitBytes: number;
     readonly evicted: number;
-    /** The limits of one argument and of one reply. */
+    /** The limits of one argument, one request and one reply. */
     readonly maxValueBytes: number;
+    readonly maxRequestBytes: number;
     readonly maxReplyBytes: number;
     readonly received: number;
     readonly refused: number;
@@ -101,6 +122,8 @@ export interface InfoData {
     readonly systemBytes: number;
     /** Effects and entries that are not committed yet. */
     readonly logBufferBytes: number;
+    /** The number of allocations that compaction has moved. */
+    readonly compactionMoves: number;
   };
   readonly scripts: {
     /** The number of cached scripts and the size of their source. */
@@ -115,12 +138,17 @@ export interface InfoData {
   };
   readonly persistence: {
     readonly healthy: boolean;
-    /** Seconds since the Unix epoch of the last snapshot file; 0 for none. */
+    /** The time of the last snapshot or, as in Redis, of the process start if there is none, in Unix seconds. */
     readonly lastSnapshotSeconds: number;
     /** The time taken to create that snapshot, or -1 if there is none. */
     readonly lastSnapshotTookSeconds: number;
-    /** True while a snapshot is being created. */
-    readonly snapshotRunning: boolean;
+    /** The duration so far of the snapshot that is being created, or -1 if there is none. */
+    readonly runningSnapshotSeconds: number;
+    /** The number of snapshots created since the process started. */
+    readonly snapshots: number;
+    /** The sizes of the newest snapshot and of the transaction log. */
+    readonly snapshotBytes: number;
+    readonly logBytes: number;
     /** Entries of the log since the last snapshot. */
     readonly entriesSinceSnapshot: number;
   };
@@ -136,9 +164,11 @@ export interface InfoData {
       readonly host: string;
       readonly port: number;
       readonly up: boolean;
-      /** Seconds since the last message from the primary. */
-      readonly silentSeconds: number;
     } | null;
+    /** On a replica: seconds since the last message from a primary, or -1 if there has been none. */
+    readonly silentSeconds: number;
+    /** True while this member fetches a snapshot from another member. */
+    readonly fetching: boolean;
     readonly replicas: readonly InfoReplica[];
   };
   /** The CPU time of the process and of the command thread. */
@@ -154,6 +184,9 @@ export interface InfoData {
     readonly commands: number;
     readonly inputBytes: number;
     readonly outputBytes: number;
+    /** Event-loop iterations, and the microseconds that they took. */
+    readonly turns: number;
+    readonly turnMicroseconds: number;
   };
   /** The latency percentiles to report. */
   readonly percentiles: readonly number[];

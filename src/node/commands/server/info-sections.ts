@@ -1,7 +1,7 @@
 /**
  * Defines the sections and fields of INFO. Fields that tools read (`redis_version`, `used_memory`, `master_repl_offset`
  * and so on) keep their Redis names. Holdfast-specific fields have their own section. Redis fields that have no
- * meaningful value here are omitted.
+ * meaningful value here are omitted; test/conformance/info.test.ts lists them.
  */
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import { fragmentationOf } from './fragmentation.ts';
@@ -35,17 +35,20 @@ function server(data: InfoData): Fields {
     ['hz', 10],
     ['configured_hz', 10],
     ['lru_clock', Math.floor(data.nowMs / 1000) % 0x1_00_0000],
-    ['executable', ''],
+    ['executable', data.executable],
     ['config_file', ''],
-    ['io_threads_active', 0],
+    ['io_threads_active', data.ioThreads.sockets > 0 ? 1 : 0],
+    data.tls
+      ? ['listener2', `name=tls,bind=${data.bindHost},port=${data.tcpPort}`]
+      : ['listener0', `name=tcp,bind=${data.bindHost},port=${data.tcpPort}`],
     ['holdfast_version', data.version],
   ];
 }
 
-function clients({ clients: c }: InfoData): Fields {
+function clients({ clients: c, clusterMode, peers }: InfoData): Fields {
   return [
     ['connected_clients', c.connected],
-    ['cluster_connections', 0],
+    ['cluster_connections', clusterMode ? peers.links : 0],
     ['maxclients', c.max],
     ['client_recent_max_input_buffer', c.inputBufferBytes],
     ['client_recent_max_output_buffer', c.outputBufferBytes],
@@ -115,12 +118,15 @@ function memory({ memory: m, clients: c, scripts: s }: InfoData): Fields {
     ['max_reply_bytes', c.maxReplyBytes],
     ['allocator_frag_ratio', allocatorRatio.toFixed(2)],
     ['allocator_frag_bytes', wastedBytes],
+    ['allocator_rss_ratio', '1.00'],
+    ['allocator_rss_bytes', 0],
     ['rss_overhead_ratio', overhead.toFixed(2)],
     ['rss_overhead_bytes', m.residentBytes - m.reservedBytes],
     ['mem_fragmentation_ratio', ratio.toFixed(2)],
     ['mem_fragmentation_bytes', wastedBytes],
     ['mem_not_counted_for_evict', 0],
     ['mem_replication_backlog', 0],
+    ['mem_total_replication_buffers', 0],
     ['mem_cluster_links', 0],
     ['mem_clients_slaves', 0],
     ['mem_clients_normal', c.memoryBytes],
@@ -130,22 +136,44 @@ function memory({ memory: m, clients: c, scripts: s }: InfoData): Fields {
   ];
 }
 
-function persistence({ loading, persistence: p }: InfoData): Fields {
+/** Holdfast never forks, so it copies no pages on write. */
+const NO_FORK: Fields = [
+  ['current_cow_peak', 0],
+  ['current_cow_size', 0],
+  ['current_cow_size_age', 0],
+  ['current_fork_perc', '0.00'],
+  ['rdb_last_cow_size', 0],
+  ['aof_last_cow_size', 0],
+  ['module_fork_in_progress', 0],
+  ['module_fork_last_cow_size', 0],
+];
+
+function persistence({ loading, persistence: p, memory: m }: InfoData): Fields {
   return [
     ['loading', loading ? 1 : 0],
     ['async_loading', 0],
     ['rdb_changes_since_last_save', p.entriesSinceSnapshot],
-    ['rdb_bgsave_in_progress', p.snapshotRunning ? 1 : 0],
+    ['rdb_bgsave_in_progress', p.runningSnapshotSeconds >= 0 ? 1 : 0],
     ['rdb_last_save_time', p.lastSnapshotSeconds],
     ['rdb_last_bgsave_status', 'ok'],
     ['rdb_last_bgsave_time_sec', p.lastSnapshotTookSeconds],
-    ['rdb_current_bgsave_time_sec', -1],
-    // The transaction log is reported as the append-only file.
+    ['rdb_current_bgsave_time_sec', p.runningSnapshotSeconds],
+    ['rdb_saves', p.snapshots],
+    // The transaction log is reported as the append-only file. It is truncated, but never rewritten.
     ['aof_enabled', 1],
     ['aof_rewrite_in_progress', 0],
     ['aof_rewrite_scheduled', 0],
+    ['aof_last_rewrite_time_sec', -1],
+    ['aof_current_rewrite_time_sec', -1],
     ['aof_last_bgrewrite_status', 'ok'],
+    ['aof_rewrites', 0],
+    ['aof_rewrites_consecutive_failures', 0],
     ['aof_last_write_status', p.healthy ? 'ok' : 'err'],
+    ['aof_current_size', p.snapshotBytes + p.logBytes],
+    ['aof_base_size', p.snapshotBytes],
+    ['aof_pending_rewrite', 0],
+    ['aof_buffer_length', m.logBufferBytes],
+    ...NO_FORK,
   ];
 }
 
@@ -157,6 +185,9 @@ function stats({
   statistics: s,
   rates,
   denied,
+  ioThreads,
+  peers,
+  memory: m,
 }: InfoData): Fields {
   return [
     ['total_connections_received', c.received],
@@ -164,6 +195,8 @@ function stats({
     ['instantaneous_ops_per_sec', Math.round(rates.commands)],
     ['total_net_input_bytes', s.inputBytes],
     ['total_net_output_bytes', s.outputBytes],
+    ['total_net_repl_input_bytes', peers.inputBytes],
+    ['total_net_repl_output_bytes', peers.outputBytes],
     ['instantaneous_input_kbps', (rates.inputBytes / 1024).toFixed(2)],
     ['instantaneous_output_kbps', (rates.outputBytes / 1024).toFixed(2)],
     ['rejected_connections', c.refused],
@@ -177,6 +210,9 @@ function stats({
     ['pubsubshard_channels', p.shardChannels],
     ['latest_fork_usec', 0],
     ['total_forks', 0],
+    ['migrate_cached_sockets', 0],
+    ['slave_expires_tracked_keys', 0],
+    ['active_defrag_hits', m.compactionMoves],
     ['tracking_total_keys', tracking.keys],
     ['tracking_total_items', tracking.items],
     ['tracking_total_prefixes', tracking.prefixes],
@@ -184,13 +220,18 @@ function stats({
     ['total_error_replies', s.errorReplies],
     ['total_reads_processed', s.reads],
     ['total_writes_processed', s.writes],
-    ['io_threaded_reads_processed', 0],
-    ['io_threaded_writes_processed', 0],
+    ['io_threaded_reads_processed', ioThreads.reads],
+    ['io_threaded_writes_processed', ioThreads.writes],
     ['client_query_buffer_limit_disconnections', s.queryCuts],
     ['client_output_buffer_limit_disconnections', s.replyCuts],
     ['eventloop_cycles', s.turns],
     ['eventloop_duration_sum', Math.round(s.turnMicroseconds)],
     ['eventloop_duration_cmd_sum', Math.round(s.microseconds.reduce((sum, one) => sum + one, 0))],
+    ['instantaneous_eventloop_cycles_per_sec', Math.round(rates.turns)],
+    [
+      'instantaneous_eventloop_duration_usec',
+      Math.round(rates.turnMicroseconds / (rates.turns || 1)),
+    ],
     ['acl_access_denied_auth', denied.auth],
     ['acl_access_denied_cmd', denied.command],
     ['acl_access_denied_key', denied.key],
@@ -198,18 +239,20 @@ function stats({
   ];
 }
 
-function replication({ replication: r }: InfoData): Fields {
+function replication({ replication: r, persistence: p }: InfoData): Fields {
   const fields: [string, string | number][] = [['role', r.role === 'master' ? 'master' : 'slave']];
   if (r.role === 'replica') {
     fields.push(['master_host', r.primary?.host ?? '']);
     fields.push(['master_port', r.primary?.port ?? 0]);
     fields.push(['master_link_status', r.primary?.up === true ? 'up' : 'down']);
-    fields.push(['master_last_io_seconds_ago', r.primary?.silentSeconds ?? -1]);
-    fields.push(['master_sync_in_progress', 0]);
+    fields.push(['master_last_io_seconds_ago', r.primary?.up === true ? r.silentSeconds : -1]);
+    fields.push(['master_sync_in_progress', r.fetching ? 1 : 0]);
     fields.push(['slave_read_repl_offset', r.offset]);
     fields.push(['slave_repl_offset', r.offset]);
+    if (r.primary?.up !== true) fields.push(['master_link_down_since_seconds', r.silentSeconds]);
     fields.push(['slave_priority', 100]);
     fields.push(['slave_read_only', 1]);
+    fields.push(['replica_announced', 1]);
   }
   fields.push(['connected_slaves', r.replicas.length]);
   for (const [at, replica] of r.replicas.entries()) {
@@ -223,6 +266,7 @@ function replication({ replication: r }: InfoData): Fields {
   fields.push(['second_repl_offset', -1]);
   // The transaction log is reported as the replication backlog, with log indexes as offsets.
   fields.push(['repl_backlog_active', 1]);
+  fields.push(['repl_backlog_size', p.logBytes]);
   fields.push(['repl_backlog_first_byte_offset', r.firstOffset]);
   fields.push(['repl_backlog_histlen', Math.max(0, r.offset - r.firstOffset + 1)]);
   return fields;

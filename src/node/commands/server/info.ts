@@ -28,11 +28,11 @@ export function renderInfo(
 }
 
 function run(context: CommandContext): void {
-  const { args, reply, node } = context;
+  const { args, reply, node, session } = context;
   if (!mayHoldKeys(context, args.count)) return;
   const sections: string[] = [];
   for (let at = 1; at < args.count; at++) sections.push(args.text(at));
-  reply.verbatim('txt', node.info(sections));
+  reply.verbatim('txt', node.info(sections, session.localAddress));
 }
 
 export const info: CommandSpec = {

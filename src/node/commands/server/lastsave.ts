@@ -6,7 +6,8 @@ export const lastsave: CommandSpec = {
   arity: 1,
   group: 'server',
   since: '1.0.0',
-  summary: "Returns the Unix time, in seconds, of this member's last snapshot.",
+  summary:
+    "Returns the Unix time, in seconds, of this member's last snapshot, or of its start if it has created none.",
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],

@@ -104,7 +104,7 @@ test('INFO on a replica reports its primary', () => {
   const replication = {
     ...DATA.replication,
     role: 'replica',
-    primary: { host: 'p', port: 6379, up: true, silentSeconds: 0 },
+    primary: { host: 'p', port: 6379, up: true },
     replicas: [],
   } as const;
   const text = renderInfo({ ...DATA, replication }, commands, ['replication']);

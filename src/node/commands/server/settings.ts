@@ -1,6 +1,6 @@
 /**
  * Holds a member's settings under their old and new Redis names, with the Redis defaults. The `spec.parameters` that
- * have an effect arrive through the log; the test-only CONFIG SET can set any setting. Most settings are only stored,
+ * have an effect arrive through the log; with test commands, CONFIG SET can set any setting. Most settings are only stored,
  * so that test suites written for Redis can set them. Encoding thresholds are copied to `Keyspace.limits`, and other
  * settings are passed to their consumers when they change. Unknown names are stored unchanged.
  */
@@ -201,8 +201,13 @@ export class ServerSettings {
 
   /** Returns the Redis error message if `value` is invalid for the setting, otherwise null. */
   validationError(name: string, value: string): string | null {
+    if (IMMUTABLE.has(this.canonical(name))) return "can't set immutable config";
+    return this.formatError(name, value);
+  }
+
+  /** Like {@link validationError}, but also accepts valid values of immutable settings. */
+  formatError(name: string, value: string): string | null {
     const canonical = this.canonical(name);
-    if (IMMUTABLE.has(canonical)) return "can't set immutable config";
     if (canonical === PERCENTILES) return percentilesRule(value);
     if (!Object.hasOwn(DEFAULTS, canonical)) return null;
     const [kind, , bounds] = DEFAULTS[canonical];
@@ -234,6 +239,19 @@ export class ServerSettings {
     this.#lastParameters = parameters;
   }
 
+  /** Returns a valid value as CONFIG GET would print it, so that equivalent values have the same text. */
+  normalized(name: string, value: string): string {
+    const canonical = this.canonical(name);
+    if (canonical === PERCENTILES) return value.split(' ').filter(Boolean).map(Number).join(' ');
+    // This setting is text because it can also be a percentage.
+    if (canonical === 'maxmemory-clients' && bytesOf(value) >= 0) return String(bytesOf(value));
+    const kind = Object.hasOwn(DEFAULTS, canonical) ? DEFAULTS[canonical][0] : 'text';
+    if (kind === 'bytes') return String(bytesOf(value));
+    if (kind === 'events') return formatEventClasses(parseEventClasses(value) ?? 0);
+    if (kind === 'output-buffers') return changeOutputBufferLimits(this.get(canonical), value);
+    return kind === 'text' ? value : value.toLowerCase();
+  }
+
   /** Sets a value that {@link validationError} has accepted. */
   set(name: string, value: string): void {
     const canonical = this.canonical(name);
@@ -242,14 +260,8 @@ export class ServerSettings {
       this.#values.set(OUTPUT_BUFFERS, buffers);
       return;
     }
-    const kind = Object.hasOwn(DEFAULTS, canonical) ? DEFAULTS[canonical][0] : 'text';
-    let kept = value;
-    if (kind === 'bytes') kept = String(bytesOf(value));
-    else if (kind === 'events') {
-      this.eventClasses = parseEventClasses(value) ?? 0;
-      kept = formatEventClasses(this.eventClasses);
-    } else if (kind === 'output-buffers') kept = changeOutputBufferLimits(this.get(name), value);
-    else if (kind !== 'text') kept = value.toLowerCase();
+    const kept = this.normalized(canonical, value);
+    if (canonical === 'notify-keyspace-events') this.eventClasses = parseEventClasses(value) ?? 0;
     this.#values.set(canonical, kept);
     this.#derive();
     if (isLimit(canonical)) this.#limits[LIMITS[canonical]] = Number(kept);

@@ -4,7 +4,7 @@ import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
-import type { MemberOptions } from '#node/shard/options.ts';
+import type { MemberOptions, ProcessInfo } from '#node/shard/options.ts';
 import { isConnectedReplica } from './presence.ts';
 
 export type InfoMember = Pick<
@@ -67,7 +67,13 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
     processId: processInfo.processId,
     runId: processInfo.runId,
     operatingSystem: processInfo.operatingSystem,
+    executable: processInfo.executable,
+    bindHost: processInfo.clientHost,
     tcpPort: processInfo.clientPort,
+    tls: processInfo.clientTls,
+    durability: options.durability,
+    ioThreads: processInfo.ioThreads,
+    peers: processInfo.peers,
     nowMs: host.clock.wallMs(),
     uptimeSeconds: processInfo.uptimeSeconds,
     loading: !host.loaded,
@@ -84,6 +90,7 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       limitBytes: host.clientMemory.limitBytes,
       evicted: host.clientMemory.evictedCount,
       maxValueBytes: host.limits.bulkBytes,
+      maxRequestBytes: host.limits.queryBufferBytes,
       maxReplyBytes: host.limits.replyBytes,
       received: processInfo.connectionsReceived,
       refused: processInfo.connectionsRefused,
@@ -103,6 +110,7 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       policy: host.settings.get('maxmemory-policy'),
       systemBytes: processInfo.systemBytes,
       logBufferBytes: member.batches.inFlightBytes + keyspace.effects.length,
+      compactionMoves: keyspace.compactionMoves,
     },
     scripts: {
       count: host.scripts.count,
@@ -113,16 +121,7 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       scriptBytes: host.scripts.interpreterBytes,
       functionBytes: host.functions.bytes,
     },
-    persistence: {
-      healthy: true,
-      lastSnapshotSeconds: member.snapshots.lastMadeSeconds,
-      lastSnapshotTookSeconds:
-        member.snapshots.lastMadeSeconds === 0
-          ? -1
-          : Math.round(member.snapshots.lastTookMs / 1000),
-      snapshotRunning: member.snapshots.making,
-      entriesSinceSnapshot: member.raft.commitIndex - (member.snapshots.newest?.index ?? 0),
-    },
+    persistence: persistenceOf(member, processInfo, host.clock.monotonicMs()),
     replication: replicationOf(member, host, options),
     cpu: processInfo.cpu,
     statistics: host.statistics,
@@ -169,6 +168,25 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
   };
 }
 
+export function persistenceOf(
+  { snapshots, raft }: InfoMember,
+  { startedSeconds, logBytes }: ProcessInfo,
+  nowMs: number,
+): InfoData['persistence'] {
+  const { madeCount, makingSinceMs, newest } = snapshots;
+  return {
+    healthy: true,
+    lastSnapshotSeconds: madeCount === 0 ? startedSeconds : snapshots.lastMadeSeconds,
+    lastSnapshotTookSeconds: madeCount === 0 ? -1 : Math.round(snapshots.lastTookMs / 1000),
+    runningSnapshotSeconds:
+      makingSinceMs === null ? -1 : Math.floor((nowMs - makingSinceMs) / 1000),
+    snapshots: madeCount,
+    snapshotBytes: newest?.sizeBytes ?? 0,
+    logBytes,
+    entriesSinceSnapshot: raft.commitIndex - (newest?.index ?? 0),
+  };
+}
+
 function percentilesOf(settings: ServerSettings): readonly number[] {
   if (settings.get('latency-tracking') === 'no') return [];
   const texts = settings.get('latency-tracking-info-percentiles').split(' ');
@@ -206,8 +224,31 @@ export function replicationOf(
             host: primary.host,
             port: primary.port,
             up: host.freshReplica && linksDown?.().has(raft.leaderId) !== true,
-            silentSeconds: Math.max(0, Math.floor((now - member.leaderContactMs) / 1000)),
           },
+    silentSeconds:
+      member.leaderContactMs > 0
+        ? Math.max(0, Math.floor((now - member.leaderContactMs) / 1000))
+        : -1,
+    fetching: member.snapshots.fetching,
     replicas,
   };
+}
+
+/**
+ * A client that a replica proxies takes that replica's address for the primary's. If the replica is advertised under
+ * the same address, as in local mode, the two members exchange addresses in the reply. Otherwise one address would have
+ * both roles, and a client that discovers members from the reply would never learn the primary's.
+ */
+export function seenFrom(
+  localAddress: string,
+  replication: InfoData['replication'],
+  { identity, map }: MemberOptions,
+): InfoData['replication'] {
+  const self = map.shard(identity.shard)?.members.find((one) => one.memberId === identity.memberId);
+  const own = self?.endpoints.at(0);
+  if (own === undefined) return replication;
+  const replicas = replication.replicas.map((replica) =>
+    `${replica.host}:${replica.port}` === localAddress ? { ...replica, ...own } : replica,
+  );
+  return { ...replication, replicas };
 }

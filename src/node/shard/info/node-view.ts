@@ -31,7 +31,14 @@ import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { advertisedPrimaryOf } from '#node/shard/slots/advertised-primary.ts';
 import { TestCommands, type TestedHost, type TestedMember } from '#node/shard/test-commands.ts';
-import { type InfoHost, type InfoMember, infoOf, replicationOf } from './info.ts';
+import {
+  type InfoHost,
+  type InfoMember,
+  infoOf,
+  persistenceOf,
+  replicationOf,
+  seenFrom,
+} from './info.ts';
 import { isConnectedReplica, isOnline } from './presence.ts';
 
 export type ViewedMember = InfoMember & TestedMember & Pick<MemberState, 'shardTimeMs' | 'users'>;
@@ -99,8 +106,10 @@ export class NodeView implements NodePort {
     return reportsPrimary(command, session, this.#options.identity);
   }
 
-  info(sections: readonly string[]): string {
-    return renderInfo(this.infoData(), this.commands, sections);
+  info(sections: readonly string[], localAddress: string): string {
+    const data = this.infoData();
+    const replication = seenFrom(localAddress, data.replication, this.#options);
+    return renderInfo({ ...data, replication }, this.commands, sections);
   }
 
   get replication(): InfoData['replication'] {
@@ -108,7 +117,8 @@ export class NodeView implements NodePort {
   }
 
   get lastSnapshotSeconds(): number {
-    return this.#member.snapshots.lastMadeSeconds;
+    const nowMs = this.#host.clock.monotonicMs();
+    return persistenceOf(this.#member, this.#options.process(), nowMs).lastSnapshotSeconds;
   }
 
   infoData(): InfoData {

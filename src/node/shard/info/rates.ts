@@ -4,8 +4,8 @@ import type { CommandStatistics } from '#node/session/statistics.ts';
 
 const SAMPLES = 16;
 const SAMPLE_MS = 100;
-/** The numbers per sample: time, commands, input bytes and output bytes. */
-const WIDTH = 4;
+/** The numbers per sample: time, commands, input bytes, output bytes, event-loop iterations and their duration. */
+const WIDTH = 6;
 
 export class RateSampler {
   /** A ring of samples. */
@@ -23,6 +23,8 @@ export class RateSampler {
     ring[at + 1] = statistics.processed;
     ring[at + 2] = statistics.inputBytes;
     ring[at + 3] = statistics.outputBytes;
+    ring[at + 4] = statistics.turns;
+    ring[at + 5] = statistics.turnMicroseconds;
   }
 
   get rates(): InfoData['rates'] {
@@ -30,6 +32,8 @@ export class RateSampler {
       commands: this.#perSecond(1),
       inputBytes: this.#perSecond(2),
       outputBytes: this.#perSecond(3),
+      turns: this.#perSecond(4),
+      turnMicroseconds: this.#perSecond(5),
     };
   }
 

@@ -125,6 +125,8 @@ export class Snapshots {
   /** The same in monotonic milliseconds, and the duration of that snapshot. */
   lastMadeMs = 0;
   lastTookMs = 0;
+  /** The number of snapshots created since startup. */
+  madeCount = 0;
   /** The number of created or fetched snapshots whose digest differed from the primary's. */
   mismatches = 0;
 
@@ -136,6 +138,11 @@ export class Snapshots {
   /** A scan is in progress, or has finished and waits for its digest. */
   get making(): boolean {
     return this.#making !== null;
+  }
+
+  /** The monotonic time at which the running snapshot started; null if none is running. */
+  get makingSinceMs(): number | null {
+    return this.#making?.startedMs ?? null;
   }
 
   /** A scan is in progress. */
@@ -322,6 +329,7 @@ export class Snapshots {
 
   #made(making: Making): void {
     const { clock } = this.#options;
+    this.madeCount++;
     this.lastMadeMs = clock.monotonicMs();
     this.lastTookMs = this.lastMadeMs - making.startedMs;
     this.lastMadeSeconds = Math.floor(clock.wallMs() / 1000);

@@ -1,0 +1,68 @@
+/**
+ * Names the alternative to each Redis command that Holdfast does not support. The error keeps Redis' text for an
+ * unknown command at its start, because clients match on it.
+ */
+import type { Arguments } from '#node/resp/arguments.ts';
+
+/** Each row has the commands, with `|` before a subcommand, and their alternative. */
+const ROWS: readonly (readonly [string, string])[] = [
+  [
+    'acl|setuser acl|deluser acl|load acl|save',
+    'Define users with the User and ACL resources, and set spec.aclName in the MemoryCluster.',
+  ],
+  [
+    'save bgsave bgrewriteaof',
+    'Writes are already stored in the transaction log. For a copy, run "holdfast backup".',
+  ],
+  [
+    'sync psync replconf',
+    'Holdfast does not replicate to Redis servers or tools. For an RDB file, run "holdfast backup" and then "holdfast export".',
+  ],
+  [
+    'replicaof slaveof cluster|replicate',
+    'To add replicas, set spec.numReplicasPerShard in the MemoryCluster. To import the data of a Redis server, restore its RDB file.',
+  ],
+  ['failover cluster|failover', 'To change the primary, run "holdfast failover".'],
+  [
+    'cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|flushslots cluster|setslot',
+    'Slots are assigned automatically. To change the shards, set spec.numShards in the MemoryCluster.',
+  ],
+  [
+    'cluster|meet cluster|forget cluster|reset',
+    'To add or remove members, set spec.numShards or spec.numReplicasPerShard in the MemoryCluster.',
+  ],
+  [
+    'cluster|bumpepoch cluster|set-config-epoch cluster|saveconfig',
+    'Each shard stores its epoch and slots automatically, so no command is needed.',
+  ],
+  ['migrate restore-asking', 'To copy a key to another server, use DUMP and RESTORE.'],
+  [
+    'shutdown',
+    'To restart the members, run "holdfast restart". To stop them, set spec.suspend in the MemoryCluster.',
+  ],
+  [
+    'module|load module|loadex module|unload',
+    'Holdfast cannot load modules. For server-side code, use FUNCTION LOAD.',
+  ],
+  ['script|debug', 'Holdfast has no Lua debugger. Use redis.log() and read the log of the member.'],
+  ['config|resetstat', 'Counters restart with the member. Compare two readings of INFO instead.'],
+  ['debug', 'DEBUG is available only in a cluster started with "holdfast local --test-commands".'],
+];
+
+/** By the full lowercase name of a command, such as `sync` or `acl|setuser`. */
+export const ALTERNATIVES: ReadonlyMap<string, string> = new Map(
+  ROWS.flatMap(([names, advice]) => names.split(' ').map((name) => [name, advice] as const)),
+);
+
+/** No name in the table is longer. */
+const MAX_NAME_BYTES = 32;
+
+/** Appends the alternative, if there is one, to the `error` for the unknown command or subcommand in `args`. */
+export function withAlternative(error: string, args: Arguments): string {
+  const word = (i: number): string =>
+    i < args.count && args.end(i) - args.start(i) <= MAX_NAME_BYTES
+      ? args.text(i).toLowerCase()
+      : '';
+  const advice = ALTERNATIVES.get(word(0)) ?? ALTERNATIVES.get(`${word(0)}|${word(1)}`);
+  return advice === undefined ? error : `${error.trimEnd()} ${advice}`;
+}
