@@ -108,7 +108,7 @@ describe('commands', () => {
         isListed(name) === missing.some((n) => n === name || n === container),
     );
     expect(wrong).toEqual([]);
-    expect(missing).toEqual(expect.arrayContaining(['config', 'debug', 'replicaof']));
+    expect(missing).toEqual(expect.arrayContaining(['config|resetstat', 'debug', 'replicaof']));
   });
 
   test('a command that requires arguments documents them', () => {

@@ -57,7 +57,7 @@ export const local: Subcommand = {
     ...RUN_OPTIONS,
     'test-commands': {
       type: 'boolean',
-      help: 'Enable CONFIG and DEBUG for every client, as Redis test suites require. Without a manifest, start a cluster that has no TLS, users or replicas.',
+      help: 'Enable CONFIG SET and DEBUG for every client, as Redis test suites require. Without a manifest, start a cluster that has no TLS, users or replicas.',
     },
     shards: {
       type: 'string',
@@ -76,7 +76,7 @@ export const local: Subcommand = {
     const definitions = defineClusters(manifestsOf(options, manifests));
     if (testCommands === true) {
       console.log(
-        'CONFIG and DEBUG are enabled for every client. Use this cluster only for tests.',
+        'CONFIG SET and DEBUG are enabled for every client. Use this cluster only for tests.',
       );
     }
     await runClusters(definitions, {
@@ -94,7 +94,7 @@ export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
   /** Null to use the ports of the previous run, or those in the manifests. */
   readonly basePort: number | null;
   readonly once: boolean;
-  /** True to enable CONFIG and DEBUG on the members. */
+  /** True to enable CONFIG SET and DEBUG on the members. */
   readonly testCommands: boolean;
   /** The manifest files and folders to watch for changes. */
   readonly watched?: readonly string[];

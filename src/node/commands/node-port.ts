@@ -98,7 +98,7 @@ export interface NodePort {
   readonly scripts: ScriptsPort;
   readonly functions: FunctionsPort;
   readonly role: 'master' | 'replica';
-  /** Returns true if `command` reports the primary's role to this client, even on a replica. Absent if it never does. */
+  /** Returns true if `command` reports the primary's role to this client, even on a replica. */
   reportsPrimary?(command: string, session: SessionPort): boolean;
   /** The slow log and latency events of this member. */
   readonly slowCommands: SlowCommands;

@@ -199,7 +199,8 @@ const ENGINE = {
   enableTestCommands: choiceOption({
     of: ['no', 'yes'],
     default: 'no',
-    description: 'yes enables CONFIG and DEBUG for Redis test suites. The operator never sets it.',
+    description:
+      'yes enables DEBUG, and changes through CONFIG SET, for Redis test suites. The operator never sets it.',
   }),
   logLevel: choiceOption({
     of: ['debug', 'info', 'warn', 'error'],

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { ALTERNATIVES } from '#node/commands/alternatives.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
 const OWN = 'a'.repeat(40);
@@ -97,7 +98,7 @@ test('subcommands that change the cluster are unknown', () => {
   const client = new TestHost().connect();
   for (const name of ['meet', 'forget', 'reset', 'failover', 'addslots', 'setslot', 'replicate']) {
     expect(client.send('cluster', name, 'x')).toBe(
-      `-ERR unknown subcommand '${name}'. Try CLUSTER HELP.\r\n`,
+      `-ERR unknown subcommand '${name}'. Try CLUSTER HELP. ${ALTERNATIVES.get(`cluster|${name}`)}\r\n`,
     );
   }
 });

@@ -185,7 +185,7 @@ test('ACL lists users without password hashes and cannot change them', () => {
   expect(client.send('acl', 'list') + client.send('acl', 'getuser', 'app')).not.toContain('fff');
   for (const name of ['setuser', 'deluser', 'load', 'save']) {
     expect(client.send('acl', name, 'x')).toBe(
-      `-ERR unknown subcommand '${name}'. Try ACL HELP.\r\n`,
+      `-ERR unknown subcommand '${name}'. Try ACL HELP. Define users with the User and ACL resources, and set spec.aclName in the MemoryCluster.\r\n`,
     );
   }
 });

@@ -1,8 +1,8 @@
 /**
  * Holds a member's settings under their old and new Redis names, with the Redis defaults. The `spec.parameters` that
- * have an effect arrive through the log; with test commands, CONFIG SET can set any setting. Most settings are only stored,
- * so that test suites written for Redis can set them. Encoding thresholds are copied to `Keyspace.limits`, and other
- * settings are passed to their consumers when they change. Unknown names are stored unchanged.
+ * have an effect arrive through the log; with test commands, CONFIG SET can set any setting. Most settings are only
+ * stored, so that test suites written for Redis can set them. Encoding thresholds are copied to `Keyspace.limits`, and
+ * other settings are passed to their consumers when they change. Unknown names are stored unchanged.
  */
 import type { EncodingLimits } from '#node/keyspace/encodings.ts';
 import { formatEventClasses, parseEventClasses } from '#node/keyspace/key-events.ts';

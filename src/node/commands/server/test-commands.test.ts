@@ -3,16 +3,13 @@ import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
 import { OPEN_USER, TestHost } from '#node/session/testing/host.ts';
 
-test('without enable-test-commands CONFIG and DEBUG are unknown commands', () => {
+test('without enable-test-commands DEBUG and CONFIG RESETSTAT are unknown', () => {
   const host = new TestHost([OPEN_USER], new CommandIndex(admittedCommands(false)));
   const client = host.connect();
-  expect(client.send('CONFIG', 'GET', 'maxmemory')).toBe(
-    "-ERR unknown command 'CONFIG', with args beginning with: 'GET' 'maxmemory' \r\n",
-  );
-  expect(client.send('CONFIG', 'NOSUCH')).toMatch("-ERR unknown command 'CONFIG'");
+  expect(client.send('CONFIG', 'RESETSTAT')).toMatch("-ERR unknown subcommand 'RESETSTAT'");
   expect(client.send('DEBUG', 'SLEEP', '0')).toMatch("-ERR unknown command 'DEBUG'");
   expect(client.send('COMMAND', 'INFO', 'debug')).toBe('*1\r\n$-1\r\n');
-  expect(client.send('COMMAND', 'LIST')).not.toMatch('config');
+  expect(client.send('COMMAND', 'LIST')).not.toMatch('resetstat');
   expect(client.send('FUNCTION', 'FLUSH')).toBe('+OK\r\n');
   expect(client.send('SCRIPT', 'FLUSH', 'ASYNC')).toBe('+OK\r\n');
 });
