@@ -146,14 +146,13 @@ test('INFO and LASTSAVE report measured values', async () => {
   expect(await ours.lastsave()).toBeGreaterThanOrEqual(STARTED_SECONDS);
   expect(await ours.lastsave()).toBeLessThanOrEqual(Date.now() / 1000);
   expect(number('Server/io_threads_active')).toBe(1);
-  for (const name of [
+  const counters = [
     'Stats/io_threaded_reads_processed',
     'Stats/io_threaded_writes_processed',
     'Stats/total_net_repl_output_bytes',
     'Persistence/aof_current_size',
-  ]) {
-    expect(number(name), name).toBeGreaterThan(0);
-  }
+  ];
+  expect(counters.filter((name) => !(number(name) > 0))).toEqual([]);
 });
 
 test('CONFIG GET reports the values in effect, and no setting that Holdfast lacks', async () => {

@@ -3,22 +3,24 @@ import { machine, release, totalmem, type } from 'node:os';
 import type { Options } from '#node/config/options.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
 
-export interface ProcessSources {
-  readonly runId: string;
-  readonly options: Options;
-  /** Null until the member listens for clients. */
-  readonly clients: {
-    readonly stats: { readonly accepted: number; readonly rejected: number };
-    readonly ioThreadStats: ProcessInfo['ioThreads'];
-  } | null;
-  readonly links: {
-    readonly linked: readonly string[];
-    readonly traffic: { readonly inputBytes: number; readonly outputBytes: number };
-  };
-  readonly log: { readonly sizeBytes: number };
+interface Clients {
+  readonly stats: { readonly accepted: number; readonly rejected: number };
+  readonly ioThreadStats: ProcessInfo['ioThreads'];
 }
 
-export function processInfo({ runId, options, clients, links, log }: ProcessSources): ProcessInfo {
+interface Links {
+  readonly linked: readonly string[];
+  readonly traffic: { readonly inputBytes: number; readonly outputBytes: number };
+}
+
+/** @param clients null until the member listens for clients. */
+export function processInfo(
+  runId: string,
+  options: Options,
+  clients: Clients | null,
+  links: Links,
+  log: { readonly sizeBytes: number },
+): ProcessInfo {
   const cpu = process.cpuUsage();
   const main = process.threadCpuUsage();
   return {

@@ -499,14 +499,7 @@ export class Node implements AdminNode {
       ownership,
       map: this.#peers.map,
       linksDown: () => this.#peers.linksDown,
-      process: () =>
-        processInfo({
-          runId: this.#runId,
-          options,
-          clients: this.#clients,
-          links: this.#peers.links,
-          log,
-        }),
+      process: () => processInfo(this.#runId, options, this.#clients, this.#peers.links, log),
     };
   }
 
