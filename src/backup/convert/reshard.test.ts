@@ -188,3 +188,16 @@ test('a restore and an export skip a key whose slot was not owned by the shard o
   const parts = files.map((file, i) => ({ open: () => Readable.from([file]), slots: [HALVES[i]] }));
   expect((await planRdb(parts, 11)).databases).toEqual([{ number: 0, keys: 4, expiring: 0 }]);
 });
+
+test('each new shard gets the stored scripts of all parts, up to the limit of one shard', () => {
+  const partWith = (prefix: string, count: number): Uint8Array => {
+    const { keyspace } = new Driver('primary');
+    for (let i = 0; i < count; i++)
+      keyspace.scripts.put({ name: prefix + i, source: Uint8Array.of(1) });
+    return fileOf(keyspace, { ...HEAD, formatLevel: 6, scripts: keyspace.scripts.all });
+  };
+  const countsOf = (parts: Uint8Array[]): number[] =>
+    reshape(parts, THIRDS).files.map((file) => load(file).driver.keyspace.scripts.all.size);
+  expect(countsOf([partWith('a', 2), partWith('a', 3), partWith('b', 1)])).toEqual([4, 4, 4]);
+  expect(countsOf([partWith('a', 600), partWith('b', 600)])).toEqual([1000, 1000, 1000]);
+});

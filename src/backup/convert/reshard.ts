@@ -6,6 +6,7 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
+import { mergeScripts } from '#node/keyspace/stored-scripts.ts';
 import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { FileWriter } from '#node/snapshot/file-writer.ts';
 import {
@@ -31,7 +32,10 @@ export interface NewShard {
 }
 
 /** The metadata of a source that is carried over to the new snapshots. */
-export type SourceHead = Pick<SnapshotHead, 'shardTimeMs' | 'formatLevel' | 'libraries'>;
+export type SourceHead = Pick<
+  SnapshotHead,
+  'shardTimeMs' | 'formatLevel' | 'libraries' | 'scripts'
+>;
 
 const NOTHING = new Uint8Array(0);
 
@@ -44,11 +48,12 @@ export class Resharder {
   readonly #owners = new Int16Array(TABLE_COUNT).fill(-1);
 
   /**
-   * @param sources the heads of all parts. Each new snapshot gets all their function libraries and the latest shard
-   *   time.
+   * @param sources the heads of all parts. Each new snapshot gets all their function libraries, their stored
+   *   scripts as far as they fit, and the latest shard time.
    */
   constructor(shards: readonly NewShard[], sources: readonly SourceHead[]) {
     const libraries: LibraryMap = new Map(sources.flatMap((head) => [...head.libraries]));
+    const scripts = mergeScripts(sources.map((head) => head.scripts));
     this.#files = shards.map((shard, number) => {
       const head: SnapshotHead = {
         clusterId: shard.clusterId,
@@ -63,6 +68,7 @@ export class Resharder {
         migrations: NOTHING,
         formatLevel: Math.max(...sources.map(({ formatLevel }) => formatLevel)),
         libraries,
+        scripts,
       };
       for (const [first, last] of shard.slots) this.#owners.fill(number, first, last + 1);
       return new FileWriter(head, (bytes) => shard.emit(bytes));
