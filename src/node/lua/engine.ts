@@ -64,6 +64,19 @@ export interface LuaFunction {
 /** The result of a run. A reply is available unless the run is 'paused'; it is an error reply if the run 'failed'. */
 export type LuaOutcome = 'done' | 'failed' | 'paused';
 
+export interface LuaOptions {
+  readonly limitBytes: number;
+  /** The value of redis.REDIS_VERSION. */
+  readonly version: string;
+  /** If present, scripts also have the tables `server` and `os`, as in Valkey 8. */
+  readonly server?: {
+    readonly name: string;
+    readonly version: string;
+    /** Implements os.clock. */
+    readonly clockSeconds: () => number;
+  };
+}
+
 /** The interpreter's exports; see shim/engine.c. */
 interface Exports {
   readonly memory: WebAssembly.Memory;
@@ -71,7 +84,7 @@ interface Exports {
   reserve(size: number): number;
   border(): number;
   used(): number;
-  start(versionLength: number, limit: number): number;
+  start(identityLength: number, limit: number): number;
   compile(sourceLength: number, nameLength: number): number;
   load(sourceLength: number): number;
   forget(handle: number): void;
@@ -112,12 +125,8 @@ export class LuaEngine {
    */
   readonly #exchangeBuffer: number;
 
-  /** `version` is the value of redis.REDIS_VERSION. */
-  constructor(
-    program: WebAssembly.Module,
-    host: LuaHost,
-    options: { readonly limitBytes: number; readonly version: string },
-  ) {
+  constructor(program: WebAssembly.Module, host: LuaHost, options: LuaOptions) {
+    const { version, server } = options;
     this.#host = host;
     this.limitBytes = options.limitBytes;
     const imports = {
@@ -146,6 +155,7 @@ export class LuaEngine {
         this.#refresh();
         return writeDouble(this.bytes, to, value) - to;
       },
+      clock: () => server?.clockSeconds() ?? 0,
       register: this.#register.bind(this),
     };
     const instance = new WebAssembly.Instance(program, {
@@ -155,9 +165,11 @@ export class LuaEngine {
     this.#lua = instance.exports as Exports;
     this.#lua._initialize();
     this.#exchangeBuffer = this.#lua.border() >> 2;
-    const version = utf8(options.version);
-    this.#put(version, 0);
-    const stage = this.#lua.start(version.length, options.limitBytes);
+    const identity = utf8(
+      server === undefined ? version : `${version} ${server.name} ${server.version}`,
+    );
+    this.#put(identity, 0);
+    const stage = this.#lua.start(identity.length, options.limitBytes);
     invariant(stage === 0, `Lua failed to start at stage ${stage}`);
   }
 

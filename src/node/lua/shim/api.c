@@ -343,6 +343,11 @@ static int missing(lua_State *L) {
   return luaL_error(L, "Script attempted to access nonexistent global variable '%s'", lua_tostring(L, 2));
 }
 
+static int os_clock(lua_State *L) {
+  lua_pushnumber(L, host_clock());
+  return 1;
+}
+
 /* freeze(table) makes the table read-only, a feature of Redis' Lua. Returns false if it was already read-only. */
 static int freeze(lua_State *L) {
   lua_pushboolean(L, !lua_isreadonlytable(L, 1));
@@ -373,6 +378,7 @@ void push_api(lua_State *L) {
                                        {"running", coroutine_running},
                                        {"random", math_random},
                                        {"randomseed", math_randomseed},
+                                       {"clock", os_clock},
                                        {"missing", missing},
                                        {"freeze", freeze},
                                        {NULL, NULL}};

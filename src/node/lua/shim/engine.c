@@ -156,8 +156,8 @@ static int open_libraries(lua_State *L) {
   return 0;
 }
 
-/* Creates the interpreter. The `border` buffer holds the Redis version to report. Returns 0 on success. */
-EXPORT(start) int start(size_t version_length, size_t limit) {
+/* Creates the interpreter. The `border` buffer holds `identity` for boot.lua. Returns 0 on success. */
+EXPORT(start) int start(size_t identity_length, size_t limit) {
   state = lua_newstate(allocate, NULL);
   open_threads(state);
   lua_newtable(state);
@@ -165,7 +165,7 @@ EXPORT(start) int start(size_t version_length, size_t limit) {
   if (lua_cpcall(state, (lua_CFunction)open_libraries, NULL) != 0) return 1;
   if (luaL_loadbuffer(state, boot, sizeof boot, "@boot") != 0) return 2;
   push_api(state);
-  lua_pushlstring(state, border.bytes, version_length);
+  lua_pushlstring(state, border.bytes, identity_length);
   if (lua_pcall(state, 2, 3, 0) != 0) return 3;
   function_api = luaL_ref(state, LUA_REGISTRYINDEX);
   library_api = luaL_ref(state, LUA_REGISTRYINDEX);

@@ -36,6 +36,8 @@ enum { GO_ON, KILL, PAUSE };
 IMPORT(log) void host_log(int level, const char *text, size_t length);
 /* Writes the SHA-1 hash to `digits` as 40 hexadecimal digits. */
 IMPORT(sha1) void host_sha1(const char *bytes, size_t length, char *digits);
+/* Returns the value of os.clock, in seconds. */
+IMPORT(clock) double host_clock(void);
 /* Formats a double as in a reply, in at most 32 bytes. Returns the length. */
 IMPORT(double) int host_double(double value, char *text);
 /* Registers a library function; `description` may be NULL. Returns 0 if the name is already registered. */
