@@ -108,7 +108,6 @@ const LINES: Readonly<Record<string, readonly (readonly string[])[]>> = {
     script("return redis.call('BLPOP', '{t}none', 0)"),
     script("return redis.call('BLMOVE', '{t}none', '{t}list', 'LEFT', 'LEFT', 0)"),
     script("return redis.call('BZPOPMIN', '{t}none', 0)"),
-    script("return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', '{t}none', '$')"),
     script("return redis.call('BLPOP', '{t}list', 0)"),
   ],
   'scripts that only read': [

@@ -165,3 +165,29 @@ test('a shard that never had a slot receives the scripts with its first slot', (
   cluster.pass(500);
   expect(target.divergence()).toEqual([]);
 });
+
+test('a script is stored above maxmemory, and with full disks as soon as there is free space', () => {
+  const { shard, replica, client } = start({ seed: 100, limits: { maxmemoryBytes: 1 } });
+  ask(shard, client, 'SET', 'k', 'v');
+  expect(JSON.stringify(ask(shard, client, 'SET', 'k', 'v'))).toMatch('OOM');
+  expect(ask(shard, client, 'SCRIPT', 'LOAD', ONE)).toBe(sha1(ONE));
+  for (const { disk } of shard.members) disk.freeBytes = 1000;
+  pass(shard, 1000);
+  expect(ask(shard, client, 'SCRIPT', 'LOAD', TWO)).toBe(sha1(TWO));
+  pass(shard, 500);
+  expect(stored(replica)).toEqual([sha1(ONE)]);
+  for (const { disk } of shard.members) disk.freeBytes = disk.totalBytes;
+  pass(shard, 1000);
+  expect(stored(replica)).toEqual([sha1(ONE), sha1(TWO)]);
+});
+
+test('in standalone mode, a primary does not acknowledge SCRIPT LOAD during a switchover, when it cannot store it', () => {
+  const { shard, primary, replica, client } = start({ seed: 101, clusterMode: false });
+  const { configIndex = 0, term = 0 } = primary.member?.raft ?? {};
+  void primary.member?.switchover({ configIndex, term, target: '', timeoutMs: 2000 });
+  client.command('SCRIPT', 'LOAD', ONE);
+  pass(shard, 1000);
+  expect(shard.primary?.id).toBe(replica.id);
+  // The command waits to be proxied to the new primary. The simulator has no proxied connections.
+  expect(client.replies).toEqual([]);
+});

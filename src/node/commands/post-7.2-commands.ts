@@ -18,6 +18,7 @@ import { hpttl } from './hash/hpttl.ts';
 import { hscanWithNoValues } from './hash/hscan.ts';
 import { hsetex } from './hash/hsetex.ts';
 import { httl } from './hash/httl.ts';
+import { laterScript } from './scripting/script.ts';
 import { zscanWithNoScores } from './sorted-set/zscan.ts';
 import type { CommandSpec } from './spec.ts';
 import { xackdel } from './stream/xackdel.ts';
@@ -32,6 +33,7 @@ import { setWithComparison } from './string/set-with-comparison.ts';
 export const POST_7_2_COMMANDS: readonly CommandSpec[] = [
   laterClient,
   laterCluster,
+  laterScript,
   setWithComparison,
   msetex,
   delifeq,

@@ -61,6 +61,8 @@ export interface SessionPort {
   monitor(): void;
   setProtocol(protocol: 2 | 3): void;
   setClientName(name: string): void;
+  /** The shard time in microseconds since the Unix epoch. It does not advance within a script or a transaction. */
+  timeMicros(): number;
   setLibrary(attribute: 'lib-name' | 'lib-ver', value: string): void;
   select(database: number): void;
   setReadOnly(on: boolean): void;

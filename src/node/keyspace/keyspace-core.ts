@@ -52,6 +52,8 @@ const FAR_OVER = 1.0625;
 
 export class KeyspaceCore {
   role: 'primary' | 'replica' = 'primary';
+  /** Lookups hide expired keys without deleting them, as on a replica. No command may write while this is true. */
+  keepsExpired = false;
   /** Counters since start: lookup hits and misses, expired keys and evicted keys. */
   readonly statistics = { hits: 0, misses: 0, expired: 0, evicted: 0 };
   /** Number of times that changes were undone or the keyspace was cleared for a rebuild. */

@@ -260,8 +260,8 @@ export class Keyspace extends KeyspaceCore {
 
   /** Returns a copy of a random unexpired key of a database, or null if none is found. */
   randomKey(physicalDb: number): Uint8Array | null {
-    // A replica never deletes expired keys, so give up after as many attempts as Redis does.
-    for (let attempt = 0; attempt < 100 || this.role === 'primary'; attempt++) {
+    // If expired keys are not deleted, give up after as many attempts as Redis does.
+    for (let attempt = 0; attempt < 100 || this.#deletesExpired; attempt++) {
       const record = this.#keyScan.random(physicalDb, this.random);
       if (record === 0) return null;
       if (!this.#isExpired(record)) return this.#keyScan.clientNameOf(record);
@@ -505,8 +505,12 @@ export class Keyspace extends KeyspaceCore {
     this.found = record;
     if (record === 0 || !this.#isExpired(record)) return record;
     this.found = 0;
-    if (this.role !== 'replica') this.#expireLocated();
+    if (this.#deletesExpired) this.#expireLocated();
     return 0;
+  }
+
+  get #deletesExpired(): boolean {
+    return this.role === 'primary' && !this.keepsExpired;
   }
 
   #isExpired(record: number): boolean {
@@ -516,7 +520,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Handles an expired record that a scan found: a primary deletes it, and a replica leaves it. */
   #expireAt(record: number, slot: number): void {
-    if (this.role === 'replica') return;
+    if (!this.#deletesExpired) return;
     this.store.goTo(record, slot);
     this.#expireLocated();
   }

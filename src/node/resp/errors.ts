@@ -241,6 +241,7 @@ export const ERRORS = {
   tooManyScriptKeys: "ERR Number of keys can't be greater than number of args",
   negativeScriptKeys: "ERR Number of keys can't be negative",
   noScript: 'NOSCRIPT No matching script. Please use EVAL.',
+  noScriptToShow: 'NOSCRIPT No matching script.',
   noScriptRuns: 'NOTBUSY No scripts in execution right now.',
   scriptKilled: 'ERR Script killed by user with SCRIPT KILL...',
   scriptTooLong: (limitMs: number): string =>
@@ -268,8 +269,8 @@ export const ERRORS = {
   scriptNotInCluster: "ERR Can not run script on cluster, 'no-cluster' flag is set.",
   writingScriptAtReplica: 'READONLY Can not run script with write flag on readonly replica.',
   writingScriptReadOnly: 'ERR Can not execute a script with write flag using *_ro command.',
-  scriptOutOfMemory:
-    "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'",
+  blockFromScript: (command: string): string =>
+    `ERR ${command} command is not allowed with BLOCK option from scripts`,
   // Errors of redis.call
   unknownToScript: 'ERR Unknown Redis command called from script',
   scriptArity: 'ERR Wrong number of args calling Redis command from script',

@@ -21,6 +21,7 @@ import type { ClientState } from './connection/client-state.ts';
 import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
 import type { Refusal, Router, ShardState } from './host.ts';
 import { isForThisMember } from './member-commands.ts';
+import { isHeldByPause } from './pausing.ts';
 import {
   denialOf,
   endByError,
@@ -35,6 +36,7 @@ import { keyBytesInEffects } from './transaction.ts';
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState {
   park(entry: CommandEntry, args: Arguments): void;
+  hold(entry: CommandEntry, args: Arguments): void;
 }
 
 export interface AdmissionHost<S>
@@ -50,6 +52,7 @@ export interface AdmissionHost<S>
       | 'loaded'
       | 'node'
       | 'outOfMemory'
+      | 'pauseMode'
     > {
   readonly runner: {
     readonly scripts: {
@@ -130,6 +133,8 @@ export function admitKnown<S extends Client>(
     refuse(session, host, entry, ERRORS.loading);
   } else if (host.runner.scripts.paused && !entry.whileBusy && host.runner.scripts.isLong) {
     refuse(session, host, entry, host.runner.scripts.busyError);
+  } else if (host.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
+    session.hold(entry, args);
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
   } else {

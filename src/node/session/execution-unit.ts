@@ -8,7 +8,11 @@
  *
  * After a unit has written its reply, nested units may run for the blocked commands that its writes woke. Each has its
  * own reply.
+ *
+ * Time does not advance within a unit. The host reads the clock once per event-loop iteration, and again before a unit
+ * if a client could notice the difference: after a slow command, and after TIME.
  */
+import { MicrosecondClock, withinMillisecond } from '#base/microsecond-clock.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
@@ -17,15 +21,20 @@ import type { Pushes } from './push/pushes.ts';
 import type { Session } from './session.ts';
 
 export interface UnitHost
-  extends Pick<ShardState, 'keyspace' | 'newestBatch' | 'waitsForCommit'>,
-    Pick<UnitBoundaries, 'beginUnit' | 'reloadKeyspace'> {
+  extends Pick<ShardState, 'clock' | 'keyspace' | 'newestBatch' | 'waitsForCommit'>,
+    Pick<UnitBoundaries, 'beginUnit' | 'refreshTime' | 'reloadKeyspace'> {
   readonly pushes: Pushes;
 }
 
 export class ExecutionUnit {
   /** The unit reads the whole keyspace, so its reply waits for the newest batch. */
   readsWhole = false;
+  /** The next unit must read the clock again. */
+  timeIsOld = false;
   readonly #host: UnitHost;
+  readonly #clock: MicrosecondClock;
+  /** The result of TIME in this unit; null before its first call. */
+  #timeMicros: number | null = null;
   readonly #keyspace: Keyspace;
   /** The length of the recorded effects when the unit began. */
   #effectsBefore = 0;
@@ -33,13 +42,29 @@ export class ExecutionUnit {
   constructor(host: UnitHost) {
     this.#host = host;
     this.#keyspace = host.keyspace;
+    this.#clock = new MicrosecondClock(host.clock);
   }
 
   /** Begins a unit. Only commands that touch the keyspace need one. */
   begin(entry: CommandEntry): void {
     this.readsWhole = entry.readsWhole;
     this.#effectsBefore = this.#keyspace.effects.length;
+    this.#timeMicros = null;
+    if (this.timeIsOld) this.#host.refreshTime();
+    this.timeIsOld = false;
     this.#host.beginUnit();
+  }
+
+  /** The result of TIME within this unit. Its millisecond is the one by which the unit's keys expire. */
+  get timeMicros(): number {
+    this.timeIsOld = true;
+    return (this.#timeMicros ??= withinMillisecond(this.#clock.wallMicros(), this.#keyspace.nowMs));
+  }
+
+  /** The result of TIME outside a unit. */
+  currentTimeMicros(): number {
+    this.#host.refreshTime();
+    return withinMillisecond(this.#clock.wallMicros(), this.#keyspace.nowMs);
   }
 
   /**

@@ -106,6 +106,8 @@ export interface ShardState {
   readonly diskFull: boolean;
   /** A limit of rule W9 is reached: sessions stop consuming input until `Session.resume` is called. */
   readonly overloaded: boolean;
+  /** The mode of the current CLIENT PAUSE; null if there is none. */
+  readonly pauseMode: 'write' | 'all' | null;
   /** This member is the primary, and nothing delays writes: no CLIENT PAUSE, switchover or paused script. */
   readonly mayWriteNow: boolean;
   /** The highest format level that a command's effects may require. */
@@ -143,6 +145,8 @@ export interface Router<S> {
 
 /** Keeps the effects of an execution unit in one batch. */
 export interface UnitBoundaries {
+  /** Sets the keyspace's time to the current shard time. Otherwise it is set once per event-loop iteration. */
+  refreshTime(): void;
   /** Starts a unit: calls `keyspace.beginCommand()` with the time of this event-loop iteration. */
   beginUnit(): void;
   /**
@@ -180,6 +184,8 @@ export interface Scheduler<S> {
    * the deadline, or ends the command with `runner.waker.unblock`. The waker itself handles key changes.
    */
   awaitWake(session: S, command: BlockedCommand): void;
+  /** Schedules the session's `resume` for the end of CLIENT PAUSE. Until then, the session counts as blocked. */
+  awaitUnpause(session: S): void;
   /** Cancels {@link awaitWake}. */
   awaitNoWake(session: S): void;
   /** Schedules the session's `resume` for a later iteration, after the session had stopped at its own limit. */

@@ -45,6 +45,8 @@ export interface RunnerHost
 const MINUS = 0x2d;
 /** A command with more arguments than this is always timed. */
 const MANY_ARGUMENTS = 64;
+/** After a command that took this long, the next unit reads the clock again. */
+const SLOW_MS = 0.5;
 const NO_ARGUMENTS = new Arguments();
 
 const deniedAt: DeniedAt = { argument: 0 };
@@ -179,6 +181,9 @@ export class Runner implements CommandContext {
       return;
     }
     session.inLongScript = false;
+    this.#unit.timeIsOld = true;
+    if (session.tracking !== null)
+      this.#host.clientTracking.ran(session, session.tracking, entry, args);
     this.countIfError(entry, from);
     // The client has disconnected.
     if (session.ended) this.reply.truncate(from);
@@ -214,6 +219,12 @@ export class Runner implements CommandContext {
   /** The newest batch whose data the running unit has read or written. */
   get seenBatch(): number {
     return this.#unit.seenBatch;
+  }
+
+  /** See `SessionPort.timeMicros`. */
+  timeMicros(): number {
+    const isInUnit = this.scripts.running || this.session.inTransaction;
+    return isInUnit ? this.#unit.timeMicros : this.#unit.currentTimeMicros();
   }
 
   /** The arguments of the command whose script is paused. */
@@ -310,7 +321,7 @@ export class Runner implements CommandContext {
     if (monitors.any && !entry.callsOthers) {
       monitors.show(session, entry, this.args, this.scripts.running);
     }
-    if (session.tracking !== null) {
+    if (session.tracking !== null && !(entry.callsOthers && this.scripts.paused)) {
       this.#host.clientTracking.ran(session, session.tracking, entry, this.args);
     }
     this.countIfError(entry, from);
@@ -329,6 +340,7 @@ export class Runner implements CommandContext {
     this.#runOnKeys(session, entry, run);
     const tookMs = clock.monotonicMs() - startMs;
     statistics.observe(entry.id, tookMs, weight);
+    if (tookMs >= SLOW_MS) this.#unit.timeIsOld = true;
     if (tookMs >= slow.thresholdMs && session.blockedCommand === null) {
       slow.note(entry, this.args, session, tookMs, clock.wallMs());
     }

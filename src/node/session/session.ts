@@ -39,8 +39,11 @@ import { endByError } from './rejections.ts';
 export type SessionHost = ClientStateHost &
   AdmissionHost<Session> &
   Pick<ShardState, 'clientMemory' | 'overloaded' | 'turnMs'> &
-  Pick<Scheduler<Session>, 'awaitTurn' | 'ended' | 'resumeLater'> & {
-    readonly runner: { readonly waker: { forget(session: Session): void } };
+  Pick<Scheduler<Session>, 'awaitTurn' | 'awaitUnpause' | 'ended' | 'resumeLater'> & {
+    readonly runner: {
+      readonly waker: { forget(session: Session): void };
+      timeMicros(): number;
+    };
     /** The host releases pushes after the replies, and discards them at a step-down. */
     readonly pushes: Pushes;
     /**
@@ -105,14 +108,14 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       this.#consume();
       return;
     }
-    if (this.blocked) this.input.wait();
+    if (this.blocked || this.held) this.input.wait();
     else this.input.stop();
     this.memory.update();
   }
 
   /** Handles a half-close: the connection closes after all commands have been answered. */
   endInput(): void {
-    if (this.input.stopped && !this.blocked) this.#lastHeld = true;
+    if (this.input.stopped && !this.blocked && !this.held) this.#lastHeld = true;
     else this.closeAfterReply();
   }
 
@@ -288,6 +291,18 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.input.stop();
   }
 
+  /** Parks the command until CLIENT PAUSE ends. If the client disconnects first, the command never runs. */
+  hold(entry: CommandEntry, args: Arguments): void {
+    this.park(entry, args);
+    this.held = true;
+    this.input.wait();
+    this.host.awaitUnpause(this);
+  }
+
+  timeMicros(): number {
+    return this.host.runner.timeMicros();
+  }
+
   /** A command is parked. */
   get parked(): boolean {
     return this.#parkedEntry !== null;
@@ -380,6 +395,10 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (entry === null || args === null) return;
     this.#parkedEntry = null;
     this.#parkedArgs = null;
+    if (this.held) {
+      this.held = false;
+      if (this.closing) return;
+    }
     admitKnown(this, this.host, entry, args);
   }
 

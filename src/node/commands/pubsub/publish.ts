@@ -13,7 +13,7 @@ export const publish: CommandSpec = {
   summary:
     'Sends a message to the subscribers of a channel and returns the number of receivers on this member.',
   complexity: 'O(N+M), N = subscribers, M = patterns in use',
-  flags: ['pubsub', 'loading', 'stale', 'fast'],
+  flags: ['pubsub', 'loading', 'stale', 'fast', 'may_replicate'],
   categories: ['pubsub'],
   keys: [],
   channels: { first: 1, toEnd: false, arePatterns: false },

@@ -13,7 +13,7 @@ export const spublish: CommandSpec = {
   summary:
     'Sends a message to the subscribers of a shard channel and returns the number of receivers on this member.',
   complexity: 'O(N), N = subscribers',
-  flags: ['pubsub', 'loading', 'stale', 'fast'],
+  flags: ['pubsub', 'loading', 'stale', 'fast', 'may_replicate'],
   categories: ['pubsub'],
   keys: [{ flags: ['not_key'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
   channels: { first: 1, toEnd: false, arePatterns: false },

@@ -2,8 +2,7 @@
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { callSpec, FIRST_KEY, keyCountArgument } from './call-spec.ts';
-
-const SHA1_LENGTH = 40;
+import { SHA1_LENGTH } from './scripts-port.ts';
 
 /** @param readOnly the script may not write */
 function runText(readOnly: boolean) {

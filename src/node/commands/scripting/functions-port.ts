@@ -29,6 +29,8 @@ export interface FunctionsPort {
    * {@link run} reports the error.
    */
   has(name: string): boolean;
+  /** Returns the flags of a function; null if it does not exist. */
+  flagsOf(name: string): number | null;
   /**
    * Calls an existing function as part of the running command and writes its reply. The function's first parameter is
    * the `keys` arguments starting at `firstKey`; its second parameter is the remaining arguments.

@@ -2,11 +2,11 @@
  * Implements SCRIPT, which manages the scripts for EVALSHA. Each member has its own cache, and the primary also stores
  * loaded scripts in the shard (`#node/session/scripting/script-store.ts`).
  */
-import { helpOf } from '#node/commands/help.ts';
+import { helpOf, withSubcommands } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
-import type { KillOutcome } from './scripts-port.ts';
+import { type KillOutcome, SHA1_LENGTH } from './scripts-port.ts';
 
 function runLoad({ args, reply, node }: CommandContext): void {
   const sha1 = node.scripts.load(args.view(2), reply);
@@ -18,6 +18,12 @@ function runExists({ args, reply, node }: CommandContext): void {
   for (let i = 2; i < args.count; i++) {
     reply.integer(node.scripts.sourceOf(args.latin1(i)) === null ? 0 : 1);
   }
+}
+
+function runShow({ args, reply, node }: CommandContext): void {
+  const source = args.length(2) === SHA1_LENGTH ? node.scripts.sourceOf(args.latin1(2)) : null;
+  if (source === null) reply.error(ERRORS.noScriptToShow);
+  else reply.bulk(source, 0, source.length);
 }
 
 function runFlush({ args, reply, node }: CommandContext): void {
@@ -117,6 +123,21 @@ const kill: CommandSpec = {
   run: runKill,
 };
 
+const show: CommandSpec = {
+  name: 'show',
+  arity: 3,
+  group: 'scripting',
+  since: '8.0.0',
+  summary: 'Returns the text of a script that is cached on this member or stored in its shard.',
+  complexity: 'O(N), N = bytes',
+  flags: ['noscript', 'stale'],
+  categories: ['scripting'],
+  keys: [],
+  scope: 'none',
+  arguments: [{ name: 'sha1', type: 'string' }],
+  run: runShow,
+};
+
 const help = helpOf({
   container: 'script',
   group: 'scripting',
@@ -147,3 +168,10 @@ export const script: CommandSpec = {
   scope: 'none',
   subcommands: [load, exists, flush, kill, help],
 };
+
+/** SCRIPT in engine version 7.3. */
+export const laterScript = withSubcommands(
+  script,
+  [show],
+  ['SHOW <sha1>', '    Return the text of a script.'],
+);

@@ -3,6 +3,8 @@ import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 
+export const SHA1_LENGTH = 40;
+
 /** The result of SCRIPT KILL or FUNCTION KILL. `other-kind` means that the other of the two commands is required. */
 export type KillOutcome = 'killed' | 'no-script' | 'other-kind';
 
@@ -18,6 +20,8 @@ export interface RunningScript {
 export interface ScriptsPort {
   /** Returns the text of the script with this SHA-1 (40 hexadecimal digits, in any case); null if it is unknown. */
   sourceOf(sha1: string): Uint8Array | null;
+  /** Returns the flags in a script's shebang line; null if it has no valid one. */
+  flagsOf(source: Uint8Array): number | null;
   /**
    * Compiles a script unless it is already cached, retains it longer than scripts cached by EVAL, and stores it in
    * the shard. Returns its SHA-1, or null after writing an error.

@@ -1,15 +1,15 @@
 /**
  * Implements TIME, which returns the shard time in seconds and microseconds. This is the clock that decides expiry
- * (rule W8 in docs/internals/write-path.md).
+ * (rule W8 in docs/internals/write-path.md). As in Redis, it does not advance within a script or a transaction.
  */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ reply, node }: CommandContext): void {
-  const now = node.shardTimeMs;
-  const seconds = Math.floor(now / 1000);
+function run({ reply, session }: CommandContext): void {
+  const now = session.timeMicros();
+  const seconds = Math.floor(now / 1_000_000);
   reply.array(2);
   reply.bulkInteger(seconds);
-  reply.bulkInteger(Math.floor((now - seconds * 1000) * 1000));
+  reply.bulkInteger(now - seconds * 1_000_000);
 }
 
 export const time: CommandSpec = {

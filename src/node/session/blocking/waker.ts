@@ -28,7 +28,7 @@ import { WaitQueues } from './wait-queues.ts';
 export interface WakerHost
   extends Pick<ShardState, 'clock' | 'keyspace' | 'statistics' | 'waitsForCommit'>,
     Pick<Scheduler<Session>, 'awaitNoWake' | 'awaitTurn' | 'awaitWake' | 'resumeLater'>,
-    Pick<UnitBoundaries, 'beginUnit' | 'endUnit'> {
+    Pick<UnitBoundaries, 'beginUnit' | 'endUnit' | 'refreshTime'> {
   readonly clientTracking: ClientTracking;
   readonly pushes: Pushes;
 }
@@ -172,6 +172,8 @@ export class Waker {
 
   /** Serves the commands whose keys the open unit has changed. */
   serveWithin(): void {
+    // A key may have expired while the transaction or script that wrote it was running.
+    this.#host.refreshTime();
     this.#waitQueues.serve(
       (key, length) => this.#typeOf(key, length),
       (session) => this.#answerWithin(session),

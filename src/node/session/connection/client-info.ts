@@ -16,7 +16,7 @@ function flagsOf(session: Described, keyspace: Keyspace): string {
   if (session.monitoring) flags += 'O';
   if (!session.subscribed.empty) flags += 'P';
   if (transaction.open) flags += 'x';
-  if (session.blocked) flags += 'b';
+  if (session.blocked || session.held) flags += 'b';
   if (tracking !== null) flags += 't';
   if (tracking?.redirectBroken === true) flags += 'R';
   if (tracking !== null && tracking.mode.prefixes !== null) flags += 'B';

@@ -68,6 +68,8 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   /** Full name of the last command that was looked up. */
   lastCommand = 'NULL';
   lastWrite = 0;
+  /** CLIENT PAUSE holds the connection's next command. */
+  held = false;
   /** Set for the host: the unsent output may contain a reply to an uncommitted write. */
   acknowledges = false;
   /** The monotonic time at which the blocked command times out; infinite if it has no timeout. */

@@ -32,7 +32,10 @@ import { TrackedKeys } from './tracked-keys.ts';
 
 interface TrackingHost extends Pick<ShardState, 'keyspace' | 'newestBatch' | 'waitsForCommit'> {
   /** `writer` is the connection whose command is changing keys. */
-  readonly runner: { readonly writer: TrackingClient | null };
+  readonly runner: {
+    readonly writer: TrackingClient | null;
+    readonly scripts: { readonly running: boolean };
+  };
   readonly sessions: ReadonlyMap<number, TrackingClient>;
 }
 
@@ -159,7 +162,8 @@ export class ClientTracking implements ChangeListener {
 
   /** Records the keys that a tracking connection's command has read. */
   ran(session: TrackingClient, tracking: Tracking, entry: CommandEntry, args: Arguments): void {
-    if (entry.isReadOnly && entry.hasKeys && tracksReads(tracking)) {
+    // The keys that a script reads are tracked, not those that it declares.
+    if (entry.isReadOnly && entry.looksUpKeys && tracksReads(tracking)) {
       extractKeys(entry.spec, args, keyPositions);
       for (let k = 0; k < keyPositions.count; k++) {
         const at = keyPositions.positions[k];
@@ -167,8 +171,9 @@ export class ClientTracking implements ChangeListener {
         this.keepWithinLimit();
       }
     }
-    // CLIENT CACHING applies to one command or one transaction.
-    if (!session.transaction.open && entry.container?.name !== 'client') tracking.caching = false;
+    // CLIENT CACHING applies to one command, script or transaction.
+    const isNested = session.transaction.open || this.#host.runner.scripts.running;
+    if (!isNested && entry.container?.name !== 'client') tracking.caching = false;
   }
 
   // ChangeListener methods. They are called in the middle of a change and must not access the keyspace.
@@ -192,7 +197,8 @@ export class ClientTracking implements ChangeListener {
       if (!key.startsWith(prefix)) continue;
       if (!state.changed.has(key)) this.#changedBytes += key.length + CHANGED_KEY_BYTES;
       if (this.#changedBytes > this.keys.limitBytes) state.overflowed = true;
-      else state.changed.set(key, runner.writer);
+      // As in Redis, BCAST with NOLOOP still reports the changes of a client's own script.
+      else state.changed.set(key, runner.scripts.running ? null : runner.writer);
       this.#anyToBroadcast = true;
       // A change made by an undo waits for no batch, but other changes in this broadcast may.
       this.#broadcastAfter = Math.max(this.#broadcastAfter, this.#changeAwaits);

@@ -4,6 +4,7 @@
  * secrets are not shown. A monitor that reads too slowly is disconnected, like a slow subscriber.
  */
 import { ByteWriter, fromLatin1, utf8 } from '#base/bytes.ts';
+import { MicrosecondClock } from '#base/microsecond-clock.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { ShardState } from '#node/session/host.ts';
@@ -34,6 +35,7 @@ export class Monitors {
   /** At least one connection is in MONITOR mode. */
   any = false;
   readonly #host: MonitorsHost;
+  #clock: MicrosecondClock | null = null;
   readonly #sessions = new Set<MonitorClient>();
 
   constructor(host: MonitorsHost) {
@@ -65,9 +67,10 @@ export class Monitors {
   ): void {
     if (!isMonitored) return;
     const { clock, limits, pushes } = this.#host;
+    this.#clock ??= new MicrosecondClock(clock);
     const line = new ByteWriter(256);
     const sender = ofScript ? 'lua' : remoteAddress;
-    line.raw(utf8(`+${(clock.wallMs() / 1000).toFixed(6)} [${database} ${sender}]`));
+    line.raw(utf8(`+${(this.#clock.wallMicros() / 1e6).toFixed(6)} [${database} ${sender}]`));
     // A longer line exceeds the hard limit of every monitor, so it need not be complete.
     for (let i = 0; i < args.count && line.length <= limits.pushes.hardBytes; i++) {
       line.uint8(SPACE);

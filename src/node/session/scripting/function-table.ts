@@ -78,6 +78,11 @@ export class FunctionTable implements FunctionsPort {
     return this.#functions.has(name.toLowerCase()) || this.#host.lua.program === null;
   }
 
+  flagsOf(name: string): number | null {
+    this.#update();
+    return this.#functions.get(name.toLowerCase())?.flags ?? null;
+  }
+
   run(
     { reply }: CommandContext,
     name: string,

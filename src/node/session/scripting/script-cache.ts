@@ -76,6 +76,11 @@ export class ScriptCache implements ScriptsPort {
     return (this.#scripts.get(name) ?? this.#stored.get(name))?.source ?? null;
   }
 
+  flagsOf(source: Uint8Array): number | null {
+    const declared = parseShebang(source);
+    return typeof declared === 'string' ? null : declared.flags;
+  }
+
   load(source: Uint8Array, reply: ReplyWriter): string | null {
     this.#dropDeleted();
     const script = this.#keep(source, true, reply);

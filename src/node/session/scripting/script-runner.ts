@@ -28,11 +28,12 @@ import {
   NO_SLOT,
   slotOf,
 } from '#node/session/checks.ts';
-import type { Router, SessionLimits, ShardState } from '#node/session/host.ts';
+import type { Router, ShardState } from '#node/session/host.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
 import { whyDenied } from '#node/session/rejections.ts';
 import type { Session } from '#node/session/session.ts';
 import { keyBytesInEffects } from '#node/session/transaction.ts';
+import { hasBlockOption, isAfter72, refusalOfSize } from './call-checks.ts';
 import { ScriptBudget } from './script-budget.ts';
 
 export interface ScriptHost
@@ -131,6 +132,8 @@ export class ScriptRunner implements LuaHost {
   /** The connection's database, which is restored after the script in case it called SELECT. */
   #database = 0;
   #outOfMemory = false;
+  /** The script has called a write command. As in Redis, `maxmemory` then no longer stops it halfway. */
+  #calledWrite = false;
   #mayPause = false;
   /** A script has left much memory for the garbage collector. */
   #leftGarbage = false;
@@ -160,12 +163,15 @@ export class ScriptRunner implements LuaHost {
 
   /** Creates an interpreter. Requires lua.wasm. */
   newEngine(): LuaEngine {
-    const { lua, node } = this.#host;
+    const { lua, node, clock } = this.#host;
     const { program } = lua;
     invariant(program !== null, 'creating an interpreter requires lua.wasm');
     this.#collectGarbage();
-    const { redisVersion: version } = node.engine;
-    return new LuaEngine(program, this, { limitBytes: this.limitBytes, version });
+    const { name, version, redisVersion } = node.engine;
+    const options = { limitBytes: this.limitBytes, version: redisVersion };
+    if (!isAfter72(node.engine)) return new LuaEngine(program, this, options);
+    const server = { name, version, clockSeconds: () => clock.monotonicMs() / 1000 };
+    return new LuaEngine(program, this, { ...options, server });
   }
 
   /** Call on each tick of the member. */
@@ -221,6 +227,7 @@ export class ScriptRunner implements LuaHost {
       keyspace.awaitedBatch = called.memory.seenBatch;
     }
     this.#outOfMemory = this.#host.outOfMemory;
+    this.#calledWrite = false;
     this.#endedWith = null;
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
@@ -377,9 +384,10 @@ export class ScriptRunner implements LuaHost {
     if ((flags & NO_CLUSTER) !== 0 && this.#host.clusterMode) return ERRORS.scriptNotInCluster;
     if ((flags & NO_WRITES) !== 0) return null;
     if (this.#host.node.role !== 'master') return ERRORS.writingScriptAtReplica;
-    if (readOnly) return ERRORS.writingScriptReadOnly;
-    if ((flags & ALLOW_OOM) === 0 && this.#host.outOfMemory) return ERRORS.scriptOutOfMemory;
-    return null;
+    if ((flags & ALLOW_OOM) === 0 && this.#host.outOfMemory) {
+      return this.#host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory;
+    }
+    return readOnly ? ERRORS.writingScriptReadOnly : null;
   }
 
   // LuaHost
@@ -404,6 +412,7 @@ export class ScriptRunner implements LuaHost {
     const pushedBefore = pushes.madeBytes;
     const refusal = this.#refusalOf(entry, args);
     if (refusal === null) {
+      this.#calledWrite ||= entry.isWrite;
       this.#runner.callWithin(entry, args, reply);
     } else {
       this.#host.statistics.rejected[entry.id]++;
@@ -501,6 +510,9 @@ export class ScriptRunner implements LuaHost {
     if (keyBytesInEffects(entry, args) > limits.queryBufferBytes) return ERRORS.tooManyForKey;
     const tooLarge = refusalOfSize(args, this.#host.limits);
     if (tooLarge !== null) return tooLarge;
+    if ((entry.isWrite || entry.mayReplicate) && this.#mayOnlyRead) return ERRORS.readOnlyScript;
+    if (hasBlockOption(entry, args) && !isAfter72(this.#host.node.engine))
+      return ERRORS.blockFromScript(args.text(0));
     const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;
     if (refusal !== null || !entry.hasKeys) return refusal;
     if (namesReservedKey(entry, args)) return ERRORS.reservedKeyPrefix;
@@ -513,14 +525,18 @@ export class ScriptRunner implements LuaHost {
     return entry.name === 'debug' && this.#host.node.tests?.scriptsMayDebug === true;
   }
 
+  get #mayOnlyRead(): boolean {
+    return this.#readOnly || ((this.#call?.flags ?? 0) & NO_WRITES) !== 0;
+  }
+
   #refusalOfWrite(session: Session, entry: CommandEntry): string | null {
     const flags = this.#call?.flags ?? 0;
-    if (this.#readOnly || (flags & NO_WRITES) !== 0) return ERRORS.readOnlyScript;
     const refusal = this.#host.refusalOfWrite(session);
     if (refusal !== null) return refusal;
     if (!entry.hasKeys && this.#host.holdsWrites(NO_SLOT)) return ERRORS.scriptMovingSlot;
     if (entry.denyOom && this.#outOfMemory && (flags & ALLOW_OOM) === 0) {
-      return this.#host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory;
+      if (this.#host.diskFull) return ERRORS.diskFull;
+      if (!this.#calledWrite) return ERRORS.outOfMemory;
     }
     return null;
   }
@@ -536,18 +552,4 @@ export class ScriptRunner implements LuaHost {
     this.#slot = slot;
     return null;
   }
-}
-
-/** A script can build a command that a client could not send, for example by passing one large string many times. */
-function refusalOfSize(
-  args: Arguments,
-  { bulkBytes, queryBufferBytes }: SessionLimits,
-): string | null {
-  let totalBytes = 0;
-  for (let i = 1; i < args.count; i++) {
-    const length = args.length(i);
-    if (length > bulkBytes) return MEMORY_ERRORS.string(bulkBytes);
-    totalBytes += length;
-  }
-  return totalBytes > queryBufferBytes ? ERRORS.commandTooLargeForScript : null;
 }

@@ -179,6 +179,7 @@ export class TestHost implements SessionHost, RunnerHost {
   outOfMemory = false;
   readonly diskFull = false;
   overloaded = false;
+  readonly pauseMode = null;
   clusterMode = true;
   waitsForCommit = true;
   formatLevel = FORMAT_LEVEL;
@@ -283,6 +284,10 @@ export class TestHost implements SessionHost, RunnerHost {
     return this.nowMs;
   }
 
+  refreshTime(): void {
+    this.keyspace.nowMs = this.nowMs;
+  }
+
   beginUnit(): void {
     invariant(!this.runner.scripts.paused, 'no unit starts while a script is paused');
     this.#inUnit = true;
@@ -320,6 +325,8 @@ export class TestHost implements SessionHost, RunnerHost {
   awaitWake(session: Session): void {
     this.blocked.add(session);
   }
+
+  awaitUnpause(): void {}
 
   awaitNoWake(session: Session): void {
     this.blocked.delete(session);

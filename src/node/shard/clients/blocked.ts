@@ -5,16 +5,20 @@
  *
  * Commands that need the same number of members share one queue, ordered by the batch of the write that they wait for.
  * A member that has a later write also has all earlier ones, so if the first command cannot reply, no later one can.
+ *
+ * Sessions whose next command CLIENT PAUSE holds also count as blocked, as in Redis.
  */
 import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { slotOf } from '#node/session/checks.ts';
-import type { Refusal, ShardState } from '#node/session/host.ts';
+import type { Refusal, Scheduler, ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { Session } from '#node/session/session.ts';
 import { WaitQueue } from './wait-queue.ts';
 
-interface BlockingHost extends Pick<ShardState, 'keyspace' | 'node'> {
+interface BlockingHost
+  extends Pick<ShardState, 'keyspace' | 'node' | 'pauseMode'>,
+    Pick<Scheduler<Session>, 'resumeLater'> {
   readonly runner: Pick<Runner, 'waker'>;
 }
 
@@ -32,13 +36,15 @@ export class BlockedSessions {
   readonly #queues = new Map<number, WaitQueue>();
   /** The sessions that have a timeout. */
   readonly #byDeadline = new WaitQueue();
+  /** The sessions that wait for the end of CLIENT PAUSE, in arrival order. */
+  readonly held = new Set<Session>();
 
   constructor(host: BlockingHost) {
     this.#host = host;
   }
 
   get count(): number {
-    return this.#awaited.size;
+    return this.#awaited.size + this.held.size;
   }
 
   /** The monotonic time of the earliest timeout; Infinity if there is none. */
@@ -85,6 +91,10 @@ export class BlockedSessions {
    * released in this event-loop iteration.
    */
   poll(nowMs: number): void {
+    if (this.held.size > 0 && this.#host.pauseMode === null) {
+      for (const session of this.held) this.#host.resumeLater(session);
+      this.held.clear();
+    }
     if (this.hasProgress && this.#queues.size > 0) this.#wakeSatisfied(nowMs);
     this.hasProgress = false;
     for (;;) {

@@ -37,7 +37,7 @@ export class ClientTimeouts {
   #isIdle(session: Session, nowMs: number): boolean {
     if (this.timeoutMs === 0 || nowMs - session.lastInputMs <= this.timeoutMs) return false;
     const listens = session.monitoring || !session.subscribed.empty;
-    return !session.blocked && !session.hasPending && !listens;
+    return !session.blocked && !session.held && !session.hasPending && !listens;
   }
 
   /** Connections with pushes have their own limit. */

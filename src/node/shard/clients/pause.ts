@@ -1,4 +1,4 @@
-/** Implements CLIENT PAUSE, which holds all keyspace commands, or only writes, until a deadline. */
+/** Keeps the mode and deadline of CLIENT PAUSE. `#node/session/pausing.ts` decides which commands it holds. */
 export class Pause {
   /** Monotonic time, milliseconds. */
   #untilMs = 0;
@@ -18,8 +18,9 @@ export class Pause {
     return nowMs < this.#untilMs;
   }
 
-  /** Whether a write (or, if `write` is false, a read) must wait. */
-  holds(write: boolean, nowMs: number): boolean {
-    return nowMs < this.#untilMs && (write || this.#reads);
+  /** The commands that must wait; null if there is no pause. */
+  modeAt(nowMs: number): 'write' | 'all' | null {
+    if (nowMs >= this.#untilMs) return null;
+    return this.#reads ? 'all' : 'write';
   }
 }

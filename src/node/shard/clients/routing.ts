@@ -1,6 +1,6 @@
 /**
  * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations
- * and CLIENT PAUSE. Keeps the sessions whose commands are parked until they may be retried.
+ * and paused scripts. Keeps the sessions whose commands are parked until they may be retried.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Refusal } from '#node/session/host.ts';
@@ -18,7 +18,7 @@ type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
 interface RoutingHost
   extends Pick<
     ServingView,
-    'clock' | 'electing' | 'freshReplica' | 'owns' | 'pause' | 'replicaRead' | 'runner' | 'turnMs'
+    'clock' | 'electing' | 'freshReplica' | 'owns' | 'replicaRead' | 'runner' | 'turnMs'
   > {
   readonly lossBound: LossBound | null;
   readonly migrationWaiters: MigrationWaiters;
@@ -47,13 +47,12 @@ export class Routing {
       if (slot < 0 || host.owns(slot)) return null;
       return this.#routes.toOwner(slot, session.connection.listener);
     }
-    const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
     if (this.#migrations.active && this.#member.state === 'primary') {
+      const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
       if (host.migrationWaiters.holds(session, entry, slot, changes)) return PARK;
     }
     let refusal = this.#routeByRole(slot, write, session);
-    const waits = host.pause.holds(changes, host.turnMs) || host.runner.scripts.holdsOthers;
-    if (refusal === null && waits) refusal = PARK;
+    if (refusal === null && host.runner.scripts.holdsOthers) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
     return refusal;
   }
@@ -73,8 +72,8 @@ export class Routing {
   /** Commands would still be parked. */
   get mustPark(): boolean {
     const member = this.#member;
-    const { pause, runner, lossBound, clock, turnMs } = this.#host;
-    if (pause.isOn(turnMs) || runner.scripts.holdsOthers) return true;
+    const { runner, lossBound, clock } = this.#host;
+    if (runner.scripts.holdsOthers) return true;
     if (member.state === 'primary') {
       if (member.parking || lossBound === null || lossBound.stuck) return member.parking;
       return lossBound.isNear(clock.monotonicMs());

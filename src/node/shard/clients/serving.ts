@@ -201,9 +201,14 @@ export class ServingHost implements ServingView, Clients {
     return this.#member.formatLevel;
   }
 
+  get pauseMode(): 'write' | 'all' | null {
+    return this.pause.modeAt(this.turnMs);
+  }
+
   get mayWriteNow(): boolean {
     return (
       this.keyspace.recording &&
+      this.pauseMode === null &&
       !this.runner.scripts.paused &&
       !this.lossBound?.stuck &&
       !this.#routing.mustPark
@@ -306,7 +311,13 @@ export class ServingHost implements ServingView, Clients {
     this.#member.role.discardKeyspace();
   }
 
+  refreshTime(): void {
+    this.keyspace.nowMs = this.#member.shardTimeMs();
+  }
+
   beginUnit(): void {
+    // A unit that starts during a pause only reads, so it can leave expired keys in place.
+    this.keyspace.keepsExpired = this.pause.isOn(this.turnMs);
     this.keyspace.beginCommand();
     if (this.#readsByLog && this.#member.state === 'primary') {
       const { batches } = this.#member;
@@ -317,6 +328,7 @@ export class ServingHost implements ServingView, Clients {
 
   endUnit(awaitedBatch: number): void {
     const { effects } = this.keyspace;
+    this.keyspace.keepsExpired = false;
     // The keys that a killed script wrote remain hazards until its batch is committed, even if that batch is now empty.
     if (awaitedBatch === this.#member.batches.openNumber) this.#member.batches.awaited = true;
     if (effects.length === 0) return;
@@ -336,6 +348,10 @@ export class ServingHost implements ServingView, Clients {
 
   awaitWake(session: Session, command: BlockedCommand): void {
     this.blocked.add(session, command);
+  }
+
+  awaitUnpause(session: Session): void {
+    this.blocked.held.add(session);
   }
 
   awaitNoWake(session: Session): void {
@@ -366,6 +382,7 @@ export class ServingHost implements ServingView, Clients {
     this.#later.delete(session);
     this.sessions.delete(session.id);
     this.#routing.forget(session);
+    this.blocked.held.delete(session);
     this.migrationWaiters.forget(session);
     this.proxying.forget(session);
     this.#pending.delete(session);
@@ -414,6 +431,7 @@ export class ServingHost implements ServingView, Clients {
     this.pushes.discard();
     this.relays.discard();
     this.pause.end();
+    this.keyspace.keepsExpired = false;
     const { committedNumber } = this.#member.batches;
     for (const session of this.sessions.values()) {
       // With async durability an acknowledged write may be lost. WAIT must not count the entry that replaces it.
@@ -533,7 +551,7 @@ export class ServingHost implements ServingView, Clients {
   #readClocks(): void {
     this.#clocksRead = true;
     this.turnMs = this.clock.monotonicMs();
-    this.keyspace.nowMs = this.#member.shardTimeMs();
+    this.refreshTime();
   }
 
   #updateOverload(): void {
