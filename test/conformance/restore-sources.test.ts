@@ -9,9 +9,11 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { CheckTask } from '#backup/catalog/task.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { type Content, openContent } from '#backup/job/restore-source.ts';
+import { checkRestore } from '#backup/job/restore.ts';
 import { FolderStore } from '#backup/store/folder.ts';
 import { Prng } from '#base/prng.ts';
 import { startReplicated } from './redis-server.ts';
@@ -179,6 +181,37 @@ test.for([
 test('keys in a database above 15 are refused', async () => {
   write('high.rdb', new RdbFile().set('a', 'v').op(254, 16).set('b', 'v').end());
   await expect(restoredKeys('high.rdb')).rejects.toThrow(/1 keys in database 16.*SWAPDB/);
+});
+
+test('the check refuses a source that the new cluster cannot hold', async () => {
+  const check = (manifest: string, cluster: Partial<CheckTask> = {}): Promise<void> => {
+    const task: CheckTask = {
+      task: 'check',
+      store: { kind: 'folder', path: root },
+      encryptionKeyFile: '',
+      manifest,
+      shards: [{ name: '0001', slots: [[0, 16383]] }],
+      engineVersion: '7.2',
+      clusterMode: true,
+      maxmemoryBytes: 1 << 30,
+      expiry: 'keep',
+      nowMs: Date.now(),
+      ...cluster,
+    };
+    return checkRestore(task, new FolderStore(root), () => undefined);
+  };
+  const library = (code: string): Uint8Array =>
+    new RdbFile().bytes(245).string(`#!lua name=lib\n${code}`).end();
+  write('valkey.rdb', library("server.register_function('f', function() end)"));
+  write('huge-library.rdb', library(' '.repeat(16 << 20)));
+  write('database.rdb', new RdbFile().op(254, 1).set('k', 'v').end());
+  await expect(check('valkey.rdb')).rejects.toThrow(/library lib .*engineVersion: "7.3"/);
+  await expect(check('huge-library.rdb')).rejects.toThrow(/16 MiB.*FUNCTION DELETE/);
+  await expect(check('database.rdb')).rejects.toThrow('clusterMode: false');
+  await expect(check('large.rdb', { maxmemoryBytes: 1000 })).rejects.toThrow('more memory');
+  await check('valkey.rdb', { engineVersion: '7.3' });
+  await check('database.rdb', { clusterMode: false });
+  await check('large.rdb');
 });
 
 test('all RDB files of a folder are loaded, unless two of them hold the same key', async () => {

@@ -93,6 +93,7 @@ export interface RestoreTask extends Access {
 /** Checks the source of a restore before the members of the new cluster are started. */
 export interface CheckTask extends Omit<RestoreTask, 'task' | 'cluster'> {
   readonly task: 'check';
+  readonly engineVersion: string;
   readonly shards: readonly Pick<ShardAccess, 'name' | 'slots'>[];
 }
 

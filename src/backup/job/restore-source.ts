@@ -25,6 +25,7 @@ import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
+import { bytesOf, MAX_LIBRARY_BYTES } from '#node/keyspace/libraries.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-sources.ts';
@@ -118,6 +119,14 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   const plan = await planImport(files, terms).catch(rethrowWithFileName);
   await refuseOverlap(store, names, files, plan.files).catch(rethrowWithFileName);
   refuseHighDatabases(store, names, plan.files);
+  const libraryBytes = plan.libraries.values().reduce((sum, one) => sum + bytesOf(one), 0);
+  if (libraryBytes > MAX_LIBRARY_BYTES) {
+    throw new BackupJobError(
+      'UnsupportedSource',
+      `the function libraries of ${manifest} in ${store.location} exceed the limit of ${MAX_LIBRARY_BYTES / 2 ** 20} MiB: ` +
+        'remove some with FUNCTION DELETE on a copy of the source server, then create a new RDB file',
+    );
+  }
   const timeless = plan.files.findIndex(({ createdAtMs }) => createdAtMs === 0);
   if (shifts && timeless >= 0) {
     const what = `${names[timeless]} in ${store.location} has no creation time, so expiry times cannot be shifted: use expiry keep`;

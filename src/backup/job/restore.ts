@@ -5,6 +5,7 @@
 import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
+import { latin1 } from '#base/bytes.ts';
 import { loadableBytes } from '#node/config/budget.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
@@ -12,9 +13,11 @@ import { Progress, type Reporter } from './progress.ts';
 import { type Content, openContent } from './restore-source.ts';
 import { SnapshotDelivery } from './snapshot-delivery.ts';
 
-/** Rejects with the error that a restore from this source would have before it sends data to the members. */
+/** Rejects if the source is damaged or unsupported, or if it does not fit the new cluster. */
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
-  refuseUnfit(task, task.shards, await openContent(store, task));
+  const content = await openContent(store, task);
+  refuseUnfit(task, task.shards, content);
+  if (task.engineVersion !== '7.3') refuseValkeyLibraries(content);
   emit({ type: 'checked' });
 }
 
@@ -70,6 +73,16 @@ function refuseUnfit(
   }
   for (const { name, slots } of shards) {
     checkFit(name, content.memoryFor(slots), maxmemoryBytes);
+  }
+}
+
+/** A library that registers its functions through Valkey's `server` table would have none on an older engine version. */
+function refuseValkeyLibraries({ heads }: Content): void {
+  for (const { name, source } of heads.flatMap(({ libraries }) => [...libraries.values()])) {
+    const code = latin1(source);
+    if (!/\bserver\.register_function\b/.test(code) || /\blocal\s+server\b/.test(code)) continue;
+    const what = `the function library ${name} calls server.register_function, which requires a cluster with engineVersion: "7.3"`;
+    throw new BackupJobError('DoesNotFit', what);
   }
 }
 

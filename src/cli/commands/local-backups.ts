@@ -174,13 +174,16 @@ export const localRestore: CommandForm = {
           'choose another name or another --data folder, or start the existing cluster with "holdfast local"',
       );
     }
-    const { clusterMode, numShards } = definition.spec;
+    const { clusterMode, engineVersion, numShards } = definition.spec;
     const basePort = readBasePort(options);
     const capacity = { clusterMode, maxmemoryBytes: keyMemoryBytes(definition) };
     const source = { ...accessOf(location, options), ...capacity, manifest, expiry };
     const ranges = equalSlotRanges(numShards);
     const shards = shardNames(numShards).map((name, at) => ({ name, slots: [ranges[at]] }));
-    await runTask({ ...source, task: 'check', shards, nowMs: Date.now() }, 'checked');
+    await runTask(
+      { ...source, task: 'check', shards, engineVersion, nowMs: Date.now() },
+      'checked',
+    );
     await runClusters(definitions, {
       directory,
       basePort,

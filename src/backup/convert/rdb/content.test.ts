@@ -212,6 +212,20 @@ test('the recent encodings load from chunks of any size, and the skipped state i
   }
 });
 
+test('an expiry time above 2^53 ms is capped on import and on export', async () => {
+  const latest = [252, 255, 255, 255, 255, 255, 255, 255, 127];
+  const { driver } = loadRdb(
+    new RdbFile()
+      .bytes(...latest)
+      .set('k', 'v')
+      .end(),
+  );
+  expect(driver.find('k')?.expiresAtMs).toBe(Number.MAX_SAFE_INTEGER);
+  driver.keyspace.setExpiry(fromLatin1('k'), 0, 1, 2 ** 60);
+  const back = loadRdb(await exportRdb(driver.keyspace, 11)).driver;
+  expect(back.find('k')?.expiresAtMs).toBe(Number.MAX_SAFE_INTEGER);
+});
+
 test('the checksum covers all preceding bytes', () => {
   const file = new RdbFile().set('k', 'v').end();
   expect(sealed(file.slice(0, -8))).toEqual(file);

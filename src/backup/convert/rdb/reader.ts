@@ -305,9 +305,10 @@ export class RdbReader {
     );
   }
 
-  /** Sets the record's expiry time. Redis uses -1 for no expiry; Holdfast uses 0. */
+  /** Sets the record's expiry time. Redis uses -1 for no expiry; Holdfast uses 0, and caps times as PEXPIREAT does. */
   #expiry(atMs: number): void {
-    this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#expiryShiftMs || 1;
+    const shiftedMs = Math.min(atMs + this.#expiryShiftMs, Number.MAX_SAFE_INTEGER);
+    this.#head.expiresAtMs = atMs === -1 ? 0 : shiftedMs || 1;
   }
 
   #aux(): void {

@@ -328,7 +328,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
     const out = this.#out;
     if (expiresAtMs !== 0) {
       out.uint8(OPCODE.expiryMs);
-      if (expiresAtMs > 0) out.uint53(Math.floor(expiresAtMs));
+      if (expiresAtMs > 0) out.uint53(Math.min(Math.floor(expiresAtMs), Number.MAX_SAFE_INTEGER));
       else out.bigInt64(BigInt(Math.floor(expiresAtMs)));
     }
     const own = clientNameStart(bytes, start, end);

@@ -6,7 +6,7 @@ const HEADER_BYTES = 6;
 const END = 0xff;
 /** The count in the header of a listpack that has at least this many entries. */
 const UNCOUNTED = 0xffff;
-/** The maximum entry length for each size of the trailing length field, in bytes. */
+/** The maximum entry length for each size of the trailing length field, as in Redis 7.2 (see listpack.ts). */
 const MAX_ENTRY_LENGTHS = [0, 127, 16382, 2097150, 268435454];
 const INT64 = 0xf4;
 

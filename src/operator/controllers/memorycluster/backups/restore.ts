@@ -118,6 +118,7 @@ function planCheck(
   if (clusterId === '') return { jobRequest: null, problem: '' };
   const task: CheckTask = {
     task: 'check',
+    engineVersion: spec.engineVersion,
     ...accessTo(origin.backups),
     manifest: origin.manifest,
     shards: shards.map(({ name, slots }) => ({ name, slots: [slots] })),
