@@ -1,8 +1,9 @@
 /**
  * Reads the member addresses that a backup job needs from a local cluster's files, so that it works from any process.
  */
-import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
+import type { BackupTask, CheckTask, ShardAccess } from '#backup/catalog/task.ts';
+import { parseMemberName, shardNames } from '#operator/topology/members.ts';
+import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { type ClusterFiles, readJson } from './files.ts';
 import { LOOPBACK } from './ports.ts';
 import { readRecords } from './records.ts';
@@ -10,6 +11,12 @@ import type { ClusterState, ServingConfig } from './state.ts';
 
 /** The cluster to back up. */
 export type BackupSource = ServingConfig & Pick<BackupTask, 'cluster'>;
+
+/** Returns the shards of a cluster that is not formed yet. */
+export function newShardsOf(numShards: number): CheckTask['shards'] {
+  const ranges = equalSlotRanges(numShards);
+  return shardNames(numShards).map((name, at) => ({ name, slots: [ranges[at]] }));
+}
 
 /** Returns null if the cluster does not exist or was never formed. */
 export function sourceOf(
