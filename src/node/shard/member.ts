@@ -25,6 +25,7 @@ import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 import { electionDelayOf } from './configure.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
+import { ReturnWatch } from './info/presence.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import {
@@ -89,6 +90,7 @@ export class Member implements MemberState {
   activeExpire = true;
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
+  readonly #returns: ReturnWatch;
   readonly #frames: RaftFrames;
   readonly #proposals = new Proposals();
   readonly #clockGuard: ClockGuard;
@@ -105,6 +107,7 @@ export class Member implements MemberState {
   constructor(options: MemberOptions, ports: MemberPorts, recovered: Recovered) {
     this.#options = options;
     this.#ports = ports;
+    this.#returns = new ReturnWatch(options);
     const now = ports.clock.monotonicMs();
     const { identity, limits } = options;
     this.users = usersOf(0, [], options.commands.catalog).table;
@@ -237,10 +240,9 @@ export class Member implements MemberState {
     if (message === null || !this.generations.admits(message)) return;
     this.raft.step(message, now);
     if (message.from === this.raft.leaderId) this.leaderContactMs = now;
-    // A heartbeat reply may be the only sign that a replica is back, which a WAIT may need.
-    if (message.type === 'append-reply' || message.type === 'heartbeat-reply') {
-      this.host.blocked.hasProgress = true;
-    }
+    const hasReturned =
+      message.type === 'heartbeat-reply' && this.#returns.heartbeatAnswered(message.from, now);
+    if (message.type === 'append-reply' || hasReturned) this.host.blocked.hasProgress = true;
     this.#ports.wakeAtOnce();
   }
 

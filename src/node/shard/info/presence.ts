@@ -3,7 +3,7 @@
  * then wait for that many acknowledgments, so a replica that cannot acknowledge a write must not be counted.
  */
 import type { MemberDescriptor } from '#node/cluster/descriptor.ts';
-import { OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
+import { type LinksDown, OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
 import type { FollowerProgress } from '#node/raft/raft.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 
@@ -32,4 +32,33 @@ export function isOnline(
 ): boolean {
   const downMs = nowMs - (linksDown?.().get(memberId) ?? nowMs);
   return state === 'online' && downMs <= raft.electionTimeoutMs * OFFLINE_TIMEOUTS;
+}
+
+/**
+ * Detects that a follower may count as connected again. If its log is complete, it sends only heartbeat replies, but a
+ * blocked WAIT must still be checked again.
+ */
+export class ReturnWatch {
+  readonly #options: PresenceOptions;
+  /** By memberId: the time of the last heartbeat reply, and the links that were down then. */
+  readonly #last = new Map<string, { atMs: number; linksDown: LinksDown | undefined }>();
+
+  constructor(options: PresenceOptions) {
+    this.#options = options;
+  }
+
+  /** Records a heartbeat reply. Returns true if it follows a silence or a change of the links. */
+  heartbeatAnswered(memberId: string, nowMs: number): boolean {
+    const linksDown = this.#options.linksDown?.();
+    const last = this.#last.get(memberId);
+    if (last === undefined) {
+      this.#last.set(memberId, { atMs: nowMs, linksDown });
+      return true;
+    }
+    const wasSilent = nowMs - last.atMs > this.#options.raft.electionTimeoutMs;
+    const hasReturned = wasSilent || linksDown !== last.linksDown;
+    last.atMs = nowMs;
+    last.linksDown = linksDown;
+    return hasReturned;
+  }
 }
