@@ -204,14 +204,20 @@ test('the check refuses a source that the new cluster cannot hold', async () => 
     new RdbFile().bytes(245).string(`#!lua name=lib\n${code}`).end();
   write('valkey.rdb', library("server.register_function('f', function() end)"));
   write('huge-library.rdb', library(' '.repeat(16 << 20)));
+  // One string with an empty key, in a version without a checksum.
+  write(
+    '48-mib.rdb',
+    new RdbFile(4).op(0, 0, 48 << 20).out.copy(),
+    Buffer.alloc(48 << 20),
+    Buffer.of(255),
+  );
   write('database.rdb', new RdbFile().op(254, 1).set('k', 'v').end());
   await expect(check('valkey.rdb')).rejects.toThrow(/library lib .*engineVersion: "7.3"/);
   await expect(check('huge-library.rdb')).rejects.toThrow(/16 MiB.*FUNCTION DELETE/);
   await expect(check('database.rdb')).rejects.toThrow('clusterMode: false');
-  await expect(check('large.rdb', { maxmemoryBytes: 1000 })).rejects.toThrow('more memory');
+  await expect(check('48-mib.rdb', { maxmemoryBytes: 1 << 20 })).rejects.toThrow('more memory');
   await check('valkey.rdb', { engineVersion: '7.3' });
   await check('database.rdb', { clusterMode: false });
-  await check('large.rdb');
 });
 
 test('all RDB files of a folder are loaded, unless two of them hold the same key', async () => {

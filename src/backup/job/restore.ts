@@ -76,7 +76,7 @@ function refuseUnfit(
   }
 }
 
-/** A library that registers its functions through Valkey's `server` table would have none on an older engine version. */
+/** A library that registers its functions through Valkey's `server` table has none below engine version 7.3. */
 function refuseValkeyLibraries({ heads }: Content): void {
   for (const { name, source } of heads.flatMap(({ libraries }) => [...libraries.values()])) {
     const code = latin1(source);

@@ -14,11 +14,9 @@ import { backupLine } from '#cli/terminal.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
-import { sourceOf } from '#local/member-access.ts';
+import { newShardsOf, sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import { size } from '#management/model/units.ts';
-import { shardNames } from '#operator/topology/members.ts';
-import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { DATA_FLAG, readBasePort, RUN_OPTIONS, runClusters } from './local.ts';
 
 const LOCATION_OPTIONS = {
@@ -178,8 +176,7 @@ export const localRestore: CommandForm = {
     const basePort = readBasePort(options);
     const capacity = { clusterMode, maxmemoryBytes: keyMemoryBytes(definition) };
     const source = { ...accessOf(location, options), ...capacity, manifest, expiry };
-    const ranges = equalSlotRanges(numShards);
-    const shards = shardNames(numShards).map((name, at) => ({ name, slots: [ranges[at]] }));
+    const shards = newShardsOf(numShards);
     await runTask(
       { ...source, task: 'check', shards, engineVersion, nowMs: Date.now() },
       'checked',

@@ -1,6 +1,6 @@
 /**
- * Buffers a hash with expiring fields for DUMP or for export to an RDB file. Redis stores the earliest expiry time before
- * the first field, so nothing can be written until all fields are known.
+ * Buffers a hash with expiring fields for DUMP or for export to an RDB file. Redis stores the earliest expiry time
+ * before the first field, so nothing can be written until all fields are known.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';

@@ -1,4 +1,4 @@
-/** Counts the keys of an RDB file that are imported without some of their state, so that the restore can report them. */
+/** Counts the keys of an RDB file that are imported without some of their state, for the restore's report. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { clientNameStart } from '#node/keyspace/databases.ts';
