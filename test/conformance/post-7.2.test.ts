@@ -16,6 +16,9 @@ import { RedisConnection, startRedis } from './redis-server.ts';
 
 type Generator = (d: Draw) => Line;
 
+/** Matches the errors for a malformed FIELDS list. Their texts vary between versions of Redis. */
+const BAD_FIELDS = /^-ERR .*(?:fields|argument)/i;
+
 /** Starts the real server and a Holdfast session. The returned function runs commands on both and compares them. */
 async function pairWith(name: CondaServerName, protocol: '2' | '3') {
   const server = await startRedis(name);
@@ -48,6 +51,7 @@ async function pairWith(name: CondaServerName, protocol: '2' | '3') {
     for (const [i, line] of lines.entries()) {
       const ours = send(line);
       if (timesAgree(line, ours, theirs[i])) continue;
+      if (line.includes('FIELDS') && BAD_FIELDS.test(ours) && BAD_FIELDS.test(theirs[i])) continue;
       const seen = { seed, before: lines.slice(Math.max(0, i - 3), i), line };
       expect({ ...seen, reply: normalize(line, ours) }).toEqual({
         ...seen,
@@ -146,6 +150,32 @@ const STREAMS: readonly Generator[] = [
   (d) => (d.random.chance(0.15) ? ['DEL', stream(d)] : ['SET', KEYS[2], 'v']),
 ];
 
+function fields(d: Draw, value: readonly string[] = []): string[] {
+  const names = d.times(3, () => [d.of(['a', 'b', 'c'])]);
+  const count = d.random.chance(0.05) ? d.of(['0', '-1', 'x', '5']) : String(names.length);
+  return ['FIELDS', count, ...names.flatMap((name) => [name, ...value])];
+}
+
+/** Absolute times, so that both servers store the same expiry. */
+const expiry = (d: Draw): string =>
+  d.of(['1', '-1', 'x', ...[1, 2, 3, 4].map((days) => String(d.nowMs + days * 86_400_000))]);
+const condition = (d: Draw): string[] => d.some([d.of(['NX', 'XX', 'GT', 'LT'])], 0.6);
+
+const FIELD_EXPIRY: readonly Generator[] = [
+  (d) => ['HSET', d.key(), d.of(['a', 'b', 'c']), 'v'],
+  (d) => ['HPEXPIREAT', d.key(), expiry(d), ...condition(d), ...fields(d)],
+  (d) => [d.of(['HPEXPIRETIME', 'HEXPIRETIME', 'HPERSIST', 'HGETDEL']), d.key(), ...fields(d)],
+  (d) => ['HGETEX', d.key(), ...d.of([[], ['PERSIST'], ['PXAT', expiry(d)]]), ...fields(d)],
+  (d) => [
+    'HSETEX',
+    d.key(),
+    ...d.some([d.of(['FNX', 'FXX'])]),
+    ...d.of([[], ['KEEPTTL'], ['PXAT', expiry(d)]]),
+    ...fields(d, ['w']),
+  ],
+  (d) => ['HLEN', d.key()],
+];
+
 const scanOptions = (d: Draw, name: string): string[] => [
   ...d.some([name], 0.5),
   ...d.of([[], ['MATCH', 'a*'], ['COUNT', '5'], ['MATCH', name]]),
@@ -186,6 +216,7 @@ const SLOTS: readonly Generator[] = [
 const SEQUENCES: readonly [string, CondaServerName, readonly Generator[], number][] = [
   ['MSETEX, DELEX, DIGEST and the comparisons of SET', 'redis-8.8', STRINGS, 40],
   ['XACKDEL, XDELEX and XREAD +', 'redis-8.8', STREAMS, 100],
+  ['hash field expiry', 'redis-8.8', FIELD_EXPIRY, 40],
   ['NOVALUES, NOSCORES, CLIENT CAPA and CLIENT KILL MAXAGE', 'valkey-9.1', SCANS, 10],
   ['CLUSTER SLOT-STATS', 'valkey-9.1', SLOTS, 2],
 ];
