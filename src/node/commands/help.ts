@@ -32,7 +32,7 @@ export function helpOf({ container, group, since, categories, lines }: HelpOptio
   };
 }
 
-/** Returns a container in which `added` replace or follow the subcommands of `container`, with further lines of HELP. */
+/** Returns a copy of `container` with more HELP lines, in which `added` replace or follow its subcommands. */
 export function withSubcommands(
   container: CommandSpec,
   added: readonly CommandSpec[],

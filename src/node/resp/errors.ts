@@ -203,7 +203,6 @@ export const ERRORS = {
   invalidFrequency: 'ERR Invalid FREQ value, must be >= 0 and <= 255',
   wrongPayload: 'ERR DUMP payload version or checksum are wrong',
   badData: 'ERR Bad data format',
-  timedHashNotDumped: 'ERR DUMP does not support hashes with field expiry',
 
   // OBJECT
   lfuPolicy:

@@ -1,6 +1,6 @@
 /**
- * Implements CLIENT CAPA. The only capability that Valkey defines, `redirect`, lets a replica answer with the address of
- * its primary. A member proxies the connection instead, so it ignores every capability.
+ * Implements CLIENT CAPA. The only capability that Valkey defines, `redirect`, lets a replica answer with the address
+ * of its primary. A member proxies the connection instead, so it ignores every capability.
  */
 import type { CommandSpec } from '#node/commands/spec.ts';
 
