@@ -202,7 +202,7 @@ test('the check refuses a source that the new cluster cannot hold', async () => 
   };
   const library = (code: string): Uint8Array =>
     new RdbFile().bytes(245).string(`#!lua name=lib\n${code}`).end();
-  write('valkey.rdb', library("server.register_function('f', function() end)"));
+  write('valkey.rdb', library("local api = server api.register_function('f', function() end)"));
   write('huge-library.rdb', library(' '.repeat(16 << 20)));
   // One string with an empty key, in a version without a checksum.
   write(

@@ -38,6 +38,8 @@ type After = (bytes: number) => Promise<void>;
 export interface Content {
   readonly totalBytes: number;
   readonly heads: readonly SourceHead[];
+  /** The engine version of the cluster that was backed up, or null for RDB files. */
+  readonly engineVersion: string | null;
   /** The number of keys in databases 1 to 15. */
   readonly furtherKeys: number;
   /** Descriptions of the data that is skipped because Holdfast does not support it. */
@@ -69,6 +71,7 @@ async function openParts(
   return {
     totalBytes: totalsOf(manifest.parts).sizeBytes,
     heads,
+    engineVersion: manifest.cluster.engineVersion,
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
     memoryFor: (slots) => memoryFor(manifest, slots),
@@ -136,6 +139,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   return {
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     heads: [{ shardTimeMs: plan.nowMs, formatLevel: RDB_LEVEL, libraries: plan.libraries }],
+    engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
     leftOut: plan.files.flatMap((file, at) =>
       describeLeftOut(file).map((what) => (names.length > 1 ? `${names[at]}: ${what}` : what)),

@@ -33,3 +33,28 @@ test.each([
   });
   expect(report).toMatchObject(end);
 });
+
+test.each([
+  ['7.2', { type: 'checked' }],
+  ['7.3', { type: 'failed', code: 'DoesNotFit' }],
+])('a %s backup with a library that uses os ends as %o on 7.2', async (engineVersion, end) => {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const code = "#!lua name=lib\nredis.register_function('f', function() return os.clock() end)";
+  const libraries = new Map([['lib', { name: 'lib', source: Buffer.from(code) }]]);
+  const { object, manifest } = makeBackup(path, 'monday', 1, libraries);
+  const cluster = { ...manifest.cluster, engineVersion };
+  writeFileSync(join(path, object), encodeManifest({ ...manifest, cluster }));
+  const report = await lastReport({
+    ...folderAt(path),
+    task: 'check',
+    manifest: object,
+    shards: [{ name: '0001', slots: [[0, 16383]] }],
+    engineVersion: '7.2',
+    clusterMode: true,
+    maxmemoryBytes: MAXMEMORY_BYTES,
+    expiry: 'keep',
+    nowMs: Date.now(),
+  });
+  expect(report).toMatchObject(end);
+});

@@ -3,6 +3,7 @@
  * snapshot for each shard and uploads it to the members that will be the shard's first voters.
  */
 import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
+import { findLaterGlobal } from '#backup/convert/library-globals.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
@@ -17,7 +18,7 @@ import { SnapshotDelivery } from './snapshot-delivery.ts';
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
   const content = await openContent(store, task);
   refuseUnfit(task, task.shards, content);
-  if (task.engineVersion !== '7.3') refuseValkeyLibraries(content);
+  if (task.engineVersion !== '7.3') refuseLaterLibraries(content);
   emit({ type: 'checked' });
 }
 
@@ -76,12 +77,14 @@ function refuseUnfit(
   }
 }
 
-/** A library that registers its functions through Valkey's `server` table has none below engine version 7.3. */
-function refuseValkeyLibraries({ heads }: Content): void {
+/** Rejects a function library that cannot run below engine version 7.3. */
+function refuseLaterLibraries({ heads, engineVersion }: Content): void {
+  // The libraries of an earlier engine version behave as they did in the original cluster.
+  if (engineVersion !== null && engineVersion !== '7.3') return;
   for (const { name, source } of heads.flatMap(({ libraries }) => [...libraries.values()])) {
-    const code = latin1(source);
-    if (!/\bserver\.register_function\b/.test(code) || /\blocal\s+server\b/.test(code)) continue;
-    const what = `the function library ${name} calls server.register_function, which requires a cluster with engineVersion: "7.3"`;
+    const global = findLaterGlobal(latin1(source));
+    if (global === null) continue;
+    const what = `the function library ${name} uses the Lua table "${global}", which requires a cluster with engineVersion: "7.3"`;
     throw new BackupJobError('DoesNotFit', what);
   }
 }

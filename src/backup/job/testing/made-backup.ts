@@ -28,12 +28,13 @@ export function makeBackup(
   folder: string,
   backup: string,
   keys = 3,
+  libraries = NO_LIBRARIES,
 ): { readonly object: string; readonly manifest: Manifest } {
   const object = manifestName('shop', 'id', backup);
   const parts = SLOTS.map((slots, at) => {
     const driver = new Driver('primary');
     for (let i = 0; i < keys; i++) driver.set(`{${TAGS[at]}}${i}`, `value ${i}`);
-    const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries: NO_LIBRARIES });
+    const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries });
     const { records, digest } = load(bytes);
     const name = partName(object, '0123456789ab', `000${at + 1}`);
     write(folder, name, bytes);
