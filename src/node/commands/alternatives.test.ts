@@ -22,3 +22,10 @@ test('CONFIG SET refers to spec.parameters for exactly the settings that are par
   const parameters = PARAMETER_KEYS.map(optionName).filter((name) => !name.includes('-pubsub-'));
   expect(referred.toSorted()).toEqual(parameters.toSorted());
 });
+
+test('the alternative to an unknown command cannot be read as one of its arguments', () => {
+  const client = new TestHost().connect();
+  expect(client.send('psync', '?', '-1')).toBe(
+    `-ERR unknown command 'psync', with args beginning with: '?' '-1' (Hint: ${ALTERNATIVES.get('psync')})\r\n`,
+  );
+});

@@ -64,5 +64,7 @@ export function withAlternative(error: string, args: Arguments): string {
       ? args.text(i).toLowerCase()
       : '';
   const advice = ALTERNATIVES.get(word(0)) ?? ALTERNATIVES.get(`${word(0)}|${word(1)}`);
-  return advice === undefined ? error : `${error.trimEnd()} ${advice}`;
+  if (advice === undefined) return error;
+  // The error for an unknown command ends with its arguments, so the advice must not look like one of them.
+  return error.endsWith('.') ? `${error} ${advice}` : `${error.trimEnd()} (Hint: ${advice})`;
 }
