@@ -55,6 +55,26 @@ test('a primary that steps down before that reload still drops the changes of th
   expect(primary.digest()).toEqual(next.digest());
 });
 
+test('while a script is paused, SCRIPT FLUSH and SCRIPT LOAD take effect at once and are logged afterwards', () => {
+  const shard = new SimShard({ seed: 83 });
+  const primary = shard.ready();
+  pass(shard, 1000);
+  const replica = shard.members.find((one) => one !== primary && one.kind === 'data');
+  const stored = (): string[] => [...(replica?.member?.keyspace.scripts.all.keys() ?? [])];
+  const scripts = slowScriptsOf(primary);
+  const client = shard.connect(primary);
+  const first = ask(shard, client, 'SCRIPT', 'LOAD', 'return 1') as string;
+  shard.connect(primary).command('EVAL', 'while true do end', '0');
+  expect(shard.world.runUntilDone(() => scripts.paused, 100)).toBe(true);
+  expect(ask(shard, client, 'SCRIPT', 'FLUSH')).toBe('OK');
+  const second = ask(shard, client, 'SCRIPT', 'LOAD', 'return 2') as string;
+  expect(ask(shard, client, 'SCRIPT', 'EXISTS', first, second)).toEqual([0, 1]);
+  expect(stored()).not.toContain(second);
+  expect(ask(shard, client, 'SCRIPT', 'KILL')).toBe('OK');
+  pass(shard, 500);
+  expect(stored()).toEqual([second]);
+});
+
 test('a replica that is elected ends its paused script and serves', () => {
   const shard = new SimShard({ seed: 82 });
   const primary = shard.ready();

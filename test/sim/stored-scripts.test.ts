@@ -104,17 +104,15 @@ test('with members of an older version, a script is cached at once and stored af
   expect(stored(replica)).toEqual([sha1(ONE)]);
 });
 
-test('during CLIENT PAUSE WRITE, SCRIPT FLUSH and SCRIPT LOAD take effect at once and are logged afterwards', () => {
-  const { shard, replica, client } = start({ seed: 96 });
+test('SCRIPT FLUSH and SCRIPT LOAD during CLIENT PAUSE WRITE survive a failover before the pause ends', () => {
+  const { shard, primary, client } = start({ seed: 96 });
   ask(shard, client, 'SCRIPT', 'LOAD', ONE);
-  ask(shard, client, 'CLIENT', 'PAUSE', '1000', 'WRITE');
+  ask(shard, client, 'CLIENT', 'PAUSE', '60000', 'WRITE');
   expect(ask(shard, client, 'SCRIPT', 'FLUSH')).toBe('OK');
   expect(ask(shard, client, 'SCRIPT', 'LOAD', TWO)).toBe(sha1(TWO));
-  expect(ask(shard, client, 'SCRIPT', 'EXISTS', sha1(ONE), sha1(TWO))).toEqual([0, 1]);
-  pass(shard, 500);
-  expect(stored(replica)).toEqual([sha1(ONE)]);
-  pass(shard, 1500);
-  expect(stored(replica)).toEqual([sha1(TWO)]);
+  shard.crash(primary);
+  const other = shard.connect(shard.ready());
+  expect(ask(shard, other, 'SCRIPT', 'EXISTS', sha1(ONE), sha1(TWO))).toEqual([0, 1]);
 });
 
 test('a replica caches a script, and stores it when it becomes the primary', () => {

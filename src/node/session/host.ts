@@ -108,7 +108,7 @@ export interface ShardState {
   readonly overloaded: boolean;
   /** The mode of the current CLIENT PAUSE; null if there is none. */
   readonly pauseMode: 'write' | 'all' | null;
-  /** This member is the primary, and nothing delays writes: no CLIENT PAUSE, switchover or paused script. */
+  /** This member is the primary, and no switchover or paused script delays writes. CLIENT PAUSE is ignored. */
   readonly mayWriteNow: boolean;
   /** The highest format level that a command's effects may require. */
   readonly formatLevel: number;

@@ -2,8 +2,9 @@
  * Stores the scripts of SCRIPT LOAD in the shard's log, so that they survive failovers and restarts.
  *
  * SCRIPT LOAD and SCRIPT FLUSH are not write commands, so they must succeed when the member cannot write: on a replica,
- * during CLIENT PAUSE, with a full disk, or while the shard has members of an older version. They then change only the
- * member's cache (script-cache.ts), and this class logs the change as soon as the member can write.
+ * with a full disk, or while the shard has members of an older version. They then change only the member's cache
+ * (script-cache.ts), and this class logs the change as soon as the member can write. CLIENT PAUSE WRITE does not delay
+ * them, because they change no key, and a pause often precedes a switchover that would discard the change.
  */
 import { bytesOf, type Library, type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import { SCRIPTS_LEVEL, scriptsFit } from '#node/keyspace/stored-scripts.ts';

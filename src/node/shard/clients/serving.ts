@@ -208,7 +208,6 @@ export class ServingHost implements ServingView, Clients {
   get mayWriteNow(): boolean {
     return (
       this.keyspace.recording &&
-      this.pauseMode === null &&
       !this.runner.scripts.paused &&
       !this.lossBound?.stuck &&
       !this.#routing.mustPark
