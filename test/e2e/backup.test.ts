@@ -36,6 +36,7 @@ let expiresAtMs: number;
 let backedUpMs: number;
 let backedUpKeys: number;
 let manifest: string | undefined;
+let rdb: string | undefined;
 
 /** Returns the manifests of an ACL named `app` that contains only this user. */
 function onlyUser(name: string): readonly object[] {
@@ -123,7 +124,7 @@ function holdfast(...words: string[]): Promise<string> {
 }
 
 async function backUp(name: string, backups: object): Promise<NonNullable<Snapshot['status']>> {
-  const spec = { clusterName: 'shop', backups, verify: true };
+  const spec = { clusterName: 'shop', backups, verify: true, rdb: true };
   await namespace.apply({ apiVersion: API, kind: 'Snapshot', metadata: { name }, spec });
   const tookMs = await namespace.waitFor('snapshot', name, { type: 'Ready', status: 'True' });
   console.log(`e2e: the backup ${name} is complete after ${tookMs} ms`);
@@ -148,8 +149,11 @@ test('a backup under load does not disturb clients and contains all previously a
   for (const { violations } of results) expect(violations.slice(0, 5)).toEqual([]);
 });
 
-test('the backup is verified and its Jobs are deleted', async () => {
+test('the backup is verified and exported, and its Jobs are deleted', async () => {
   await namespace.waitFor('snapshot', 'under-load', { type: 'Verified', status: 'True' });
+  rdb = await eventually('the RDB file is exported', 120_000, async () => {
+    return (await namespace.get<Snapshot>('snapshot', 'under-load')).status?.rdb;
+  });
   await eventually('the backup Jobs are deleted', 30_000, async () => {
     const left = await namespace.list('jobs');
     if (left.length === 0) return true;
@@ -185,6 +189,15 @@ test('restoring a missing backup reports RestoreFailed and forms no shard', asyn
   expect((await namespace.cluster('lost')).status.ready).toBe('0/1');
 });
 
+test('an RDB file that cannot be restored is reported before any member is created', async () => {
+  const restoreFrom = { backups: BACKUPS, manifest: 'lost.rdb' };
+  await namespace.apply(memoryCluster('lost-file', { numReplicasPerShard: 0, restoreFrom }));
+  const stalled = { type: 'Stalled', status: 'True', reason: 'RestoreFailed' };
+  await namespace.waitFor('memorycluster', 'lost-file', stalled, 120_000);
+  const objects = [...(await namespace.list('statefulsets')), ...(await namespace.list('pvc'))];
+  expect(objects.filter(({ metadata }) => metadata.name.includes('lost-file'))).toEqual([]);
+});
+
 test('after the namespace is deleted, a cluster in another namespace restores from the bucket with its own users', async ({
   skip,
 }) => {
@@ -209,6 +222,12 @@ test('after the namespace is deleted, a cluster in another namespace restores fr
     expect(await answer(name, ADMITTED, client)).toBe('heir');
     await elsewhere.kubectl('delete', 'memorycluster', name, '--wait=false');
   }
+  const fromFile = { backups: location, manifest: rdb };
+  await elsewhere.apply(
+    memoryCluster('by-file', { numReplicasPerShard: 0, aclName: 'app', restoreFrom: fromFile }),
+  );
+  await elsewhere.ready('by-file', 300_000);
+  expect(await answer('by-file', digestOf(false), client)).toBe(filled);
   // Including the keys that the load wrote, every shard count gives the same digest and the key count in the Snapshot's
   // status.
   expect([...digests]).toEqual([expect.stringMatching(`^${backedUpKeys} `)]);
