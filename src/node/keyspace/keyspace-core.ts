@@ -190,7 +190,7 @@ export class KeyspaceCore {
 
   /** The average TTL of keys with an expiry, estimated from a sample. */
   get averageTtlMs(): number {
-    return Math.max(0, Math.round(this.store.index.heap.meanTime() - this.nowMs));
+    return Math.max(0, Math.round(this.store.index.heap.meanExpiry(this.store) - this.nowMs));
   }
 
   /** Bytes that keys and values use. `maxmemory` limits this number. */

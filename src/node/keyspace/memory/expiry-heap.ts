@@ -37,12 +37,17 @@ export class ExpiryHeap {
     return this.#times[position >>> PAGE_SHIFT][position & PAGE_MASK];
   }
 
-  /** The mean of the times, estimated from a sample; 0 if the heap is empty. */
-  meanTime(): number {
+  /** Estimates the mean expiry time of the keys from a sample. Skips hashes in which only fields expire. */
+  meanExpiry(keys: { expiryOf(record: number): number }): number {
     let sum = 0;
+    let count = 0;
     const samples = Math.min(this.size, MAX_SAMPLES);
-    for (let i = 0; i < samples; i++) sum += this.timeAt(Math.floor((i * this.size) / samples));
-    return samples === 0 ? 0 : sum / samples;
+    for (let i = 0; i < samples; i++) {
+      const expiresAtMs = keys.expiryOf(this.recordAt(Math.floor((i * this.size) / samples)));
+      sum += expiresAtMs;
+      if (expiresAtMs !== 0) count++;
+    }
+    return count === 0 ? 0 : sum / count;
   }
 
   recordAt(position: number): number {
