@@ -414,7 +414,7 @@ export const REDIS_COMMANDS: readonly RedisCommand[] = TABLE.trim()
  * The commands that only engine version 7.3 has. An access string may name them under any version, because a User can
  * belong to several clusters. They have no categories here, so that ACL CAT lists them only if they can run.
  */
-const LATER_COMMANDS = `
+export const LATER_COMMANDS = `
 client|capa cluster|slot-stats delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
 hpexpireat hpexpiretime hpttl hsetex httl msetex script|show xackdel xdelex`
   .trim()

@@ -2,6 +2,7 @@
  * Names the alternative to each Redis command that Holdfast does not support. The error keeps Redis' text for an
  * unknown command at its start, because clients match on it.
  */
+import { LATER_COMMANDS } from '#node/acl/redis-commands.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 
 /** Each row has the commands, with `|` before a subcommand, and their alternative. */
@@ -54,6 +55,14 @@ export const ALTERNATIVES: ReadonlyMap<string, string> = new Map(
   ROWS.flatMap(([names, advice]) => names.split(' ').map((name) => [name, advice] as const)),
 );
 
+/** The commands that are unknown only below engine version 7.3. */
+const LATER: ReadonlyMap<string, string> = new Map(
+  LATER_COMMANDS.map(({ name }) => [
+    name,
+    'To use it, set spec.engineVersion to "7.3" in the MemoryCluster.',
+  ]),
+);
+
 /** No name in the table is longer. */
 const MAX_NAME_BYTES = 32;
 
@@ -63,7 +72,8 @@ export function withAlternative(error: string, args: Arguments): string {
     i < args.count && args.end(i) - args.start(i) <= MAX_NAME_BYTES
       ? args.text(i).toLowerCase()
       : '';
-  const advice = ALTERNATIVES.get(word(0)) ?? ALTERNATIVES.get(`${word(0)}|${word(1)}`);
+  const adviceFor = (name: string): string | undefined => ALTERNATIVES.get(name) ?? LATER.get(name);
+  const advice = adviceFor(word(0)) ?? adviceFor(`${word(0)}|${word(1)}`);
   if (advice === undefined) return error;
   // The error for an unknown command ends with its arguments, so the advice must not look like one of them.
   return error.endsWith('.') ? `${error} ${advice}` : `${error.trimEnd()} (Hint: ${advice})`;

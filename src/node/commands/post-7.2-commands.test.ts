@@ -16,7 +16,9 @@ test('engine version 7.2 rejects later commands and options', () => {
   const client = connect('7.2');
   client.send('SET', 'k', 'v');
   expect(client.send('SET', 'k', 'w', 'IFEQ', 'v')).toBe('-ERR syntax error\r\n');
-  expect(client.send('DELIFEQ', 'k', 'v')).toMatch("-ERR unknown command 'DELIFEQ'");
+  expect(client.send('DELIFEQ', 'k', 'v')).toMatch(
+    /^-ERR unknown command 'DELIFEQ'.* set spec.engineVersion to "7.3"/,
+  );
   expect(client.send('COMMAND', 'INFO', 'delifeq')).toBe('*1\r\n$-1\r\n');
   expect(client.send('COMMAND', 'DOCS', 'set')).not.toMatch('IFEQ');
   client.send('HSET', 'h', 'f', 'v');
@@ -101,4 +103,12 @@ test('XDELEX refuses more lookups than its limit and changes nothing', () => {
     'exceeds 4000000; split the command',
   );
   expect(client.send('XLEN', 's')).toBe(':1\r\n');
+});
+
+test('the average TTL ignores the expiry of hash fields', () => {
+  const host = hostOf('7.3');
+  const client = host.connect();
+  client.send('SET', 'k', 'v', 'EX', '100');
+  client.send('HSETEX', 'h', 'EX', '900000', 'FIELDS', '1', 'f', 'v');
+  expect(host.keyspace.averageTtlMs).toBe(100_000);
 });
