@@ -15,6 +15,8 @@ const COUNTS = /^num(keys|fields|ids)$/;
 function weightOf({ hasKeys, isWrite, isReadOnly, fullName, spec }: CommandEntry): number {
   if (/^(flush|function\|(flush|delete)|script\|flush|client\|(pause|kill)|command)/.test(fullName))
     return 1;
+  // Keys that follow a keyword are the hardest to locate.
+  if (isWrite && spec.keys.some(({ begin }) => !('index' in begin))) return 300;
   if (hasKeys) return isWrite ? 60 : 25;
   return isWrite || isReadOnly || spec.group === 'scripting' ? 12 : 4;
 }
