@@ -43,6 +43,8 @@ export interface ControllerEnv {
   readonly enqueue: (kind: Kind, key: string) => void;
   /** The applied users by cluster key, as the MemoryCluster controller last observed them. */
   readonly appliedUsers: Map<string, AppliedUsers>;
+  /** The egress rules by which backup jobs reach object stores. If absent, they may connect anywhere. */
+  readonly backupEgress?: readonly object[] | undefined;
 }
 
 export interface AppliedUsers {
