@@ -5,12 +5,15 @@ import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 class ManualClock {
   monotonic = 1000;
   wall = 1_700_000_000_000;
+  /** How long the thread is descheduled before each of the next reads of the wall clock. */
+  delaysMs: number[] = [];
 
   monotonicMs(): number {
     return this.monotonic;
   }
 
   wallMs(): number {
+    this.pass(this.delaysMs.shift() ?? 0);
     return this.wall;
   }
 
@@ -49,6 +52,32 @@ test('small clock steps add up, so that no lease is extended by more than the to
     unnoticedMs += 10;
   }
   expect(unnoticedMs).toBeLessThanOrEqual(20);
+});
+
+test.each([[[300]], [[300, 40, 25]], [[19]]])(
+  'a thread that is descheduled between the two reads for %j ms sees no jump, then or later',
+  (delaysMs) => {
+    const clock = new ManualClock();
+    clock.delaysMs = [...delaysMs];
+    const guard = new ClockGuard(clock, 20);
+    expect(guard.jumped()).toBe(false);
+    clock.pass(1000);
+    clock.delaysMs = [...delaysMs];
+    expect(guard.jumped()).toBe(false);
+    clock.wall -= 2;
+    expect(guard.jumped()).toBe(false);
+  },
+);
+
+test('a suspension is detected even if the thread is descheduled during every read', () => {
+  for (const delaysMs of [[300], Array.from({ length: 100 }, () => 300)]) {
+    const clock = new ManualClock();
+    const guard = new ClockGuard(clock, 20);
+    clock.pass(35, 30);
+    clock.delaysMs = delaysMs;
+    expect(guard.jumped()).toBe(true);
+    expect(guard.lastJumpMs).toBeGreaterThanOrEqual(30);
+  }
 });
 
 test('a slow drift is never a jump', () => {

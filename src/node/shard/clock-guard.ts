@@ -6,11 +6,17 @@
  * Each check compares the difference between the two clocks with a reference value. The reference follows the
  * difference at a limited rate, instead of being reset at each check, so that many small jumps cannot add up unnoticed
  * within a lease.
+ *
+ * The two clocks cannot be read at the same instant. If the thread is descheduled between the reads, the wall clock
+ * appears to be ahead. A check that finds a difference therefore measures again. A real jump is still there.
  */
 import type { Clock } from '#base/clock.ts';
 
 /** The drift that does not count as a jump, as a fraction of the elapsed time. */
 const FOLLOWED_PART = 0.05;
+/** The error of an uninterrupted measurement. The wall clock has a resolution of one millisecond. */
+const PRECISION_MS = 2;
+const MAX_MEASUREMENTS = 5;
 
 export class ClockGuard {
   /** By how many milliseconds the wall clock ran ahead of (or, negative, behind) the monotonic one. */
@@ -25,13 +31,16 @@ export class ClockGuard {
     this.#clock = clock;
     this.#toleranceMs = toleranceMs;
     this.#checkedMs = clock.monotonicMs();
-    this.#offsetMs = clock.wallMs() - this.#checkedMs;
+    this.#offsetMs = this.#measureOffsetMs();
   }
 
   /** Returns true once for each jump since the last check. */
   jumped(): boolean {
     const nowMs = this.#clock.monotonicMs();
-    const offsetMs = this.#clock.wallMs() - nowMs;
+    let offsetMs = this.#clock.wallMs() - nowMs;
+    if (Math.abs(offsetMs - this.#offsetMs) > Math.min(PRECISION_MS, this.#toleranceMs)) {
+      offsetMs = this.#measureOffsetMs();
+    }
     const byMs = offsetMs - this.#offsetMs;
     const followedMs = (nowMs - this.#checkedMs) * FOLLOWED_PART;
     this.#checkedMs = nowMs;
@@ -42,6 +51,19 @@ export class ClockGuard {
     }
     this.#offsetMs += Math.max(-followedMs, Math.min(followedMs, byMs));
     return false;
+  }
+
+  /**
+   * Returns the wall clock minus the monotonic clock, from two reads with no delay between them. If every attempt is
+   * delayed, the result is too large, so the error drops a lease and does not extend one.
+   */
+  #measureOffsetMs(): number {
+    for (let attempt = 1; ; attempt++) {
+      const beforeMs = this.#clock.monotonicMs();
+      const wallMs = this.#clock.wallMs();
+      const delayMs = this.#clock.monotonicMs() - beforeMs;
+      if (delayMs <= PRECISION_MS / 2 || attempt === MAX_MEASUREMENTS) return wallMs - beforeMs;
+    }
   }
 }
 
