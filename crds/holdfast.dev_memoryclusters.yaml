@@ -123,8 +123,11 @@ spec:
                   type: object
                   maxProperties: 100
                   additionalProperties:
-                    description: The value of the parameter.
-                    type: string
+                    description: The value of the parameter, as a string or an integer.
+                    anyOf:
+                      - type: integer
+                      - type: string
+                    x-kubernetes-int-or-string: true
                     maxLength: 256
                 port:
                   description: The port for clients. Cannot be changed.
@@ -220,17 +223,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                         limits:
                           description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                           type: object
@@ -240,17 +243,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                     storage:
                       description: Volumes of log members.
                       type: object
@@ -260,9 +263,9 @@ spec:
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                   default: {}
                 storage:
                   description: Volumes of data members.
@@ -273,9 +276,9 @@ spec:
                       anyOf:
                         - type: integer
                         - type: string
+                      x-kubernetes-int-or-string: true
                       pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       maxLength: 32
-                      x-kubernetes-int-or-string: true
                       default: 1Gi
                     storageClassName:
                       description: The StorageClass of the volumes. If unset, the default StorageClass is used. The operator rejects a later change.
@@ -629,17 +632,17 @@ spec:
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                         memory:
                           description: Memory as a Kubernetes quantity, such as 2Gi.
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                     limits:
                       description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                       type: object
@@ -649,17 +652,17 @@ spec:
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                         memory:
                           description: Memory as a Kubernetes quantity, such as 2Gi.
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                 topology:
                   description: The placement of members across zones.
                   type: object
@@ -1171,17 +1174,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                         limits:
                           description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                           type: object
@@ -1191,17 +1194,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                     maxmemoryBytes:
                       description: The memory for keys and values on each data member, in bytes.
                       type: integer

@@ -1,9 +1,21 @@
+# Whether a parent chart installs Holdfast, if its dependency has `condition: holdfast.enabled`. This chart ignores it.
+enabled: true
+
+# A suffix for the names of the operator's objects. If empty, they are named after the release alone.
+nameOverride: ""
+# The name of the operator's objects, instead of the release name and nameOverride. Set one of the two in a subchart.
+fullnameOverride: ""
+# Additional labels for all objects of the chart and for the operator's pods.
+commonLabels: {}
+
 # The image of the operator. New clusters use it too, and existing clusters upgrade to it in their maintenance windows.
 image:
   # The image repository.
   repository: holdfast
   # The image tag. If empty, the chart's appVersion is used.
   tag: ""
+  # The image digest, such as sha256:0123…. If set, it pins the image, and the tag is only informative.
+  digest: ""
   # The pull policy for the operator's image: Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 # Secrets for pulling the operator's image, such as [{name: registry}]. Members use spec.imagePullSecrets instead.
@@ -84,7 +96,7 @@ podAnnotations: {}
 serviceAccount:
   # Whether to create the ServiceAccount.
   create: true
-  # The name of the ServiceAccount. If empty, it is the release name, or "default" if create is false.
+  # The name of the ServiceAccount. If empty, it is the name of the other objects, or "default" if create is false.
   name: ""
   # Annotations for the ServiceAccount.
   annotations: {}

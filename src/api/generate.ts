@@ -1,7 +1,7 @@
 /**
  * Writes the files that are generated from the resource kinds: docs/reference/conditions.md, the CRDs in crds/, and the
- * same CRDs as chart templates. The templates survive an uninstall, because deleting a CRD would delete every database.
- * The chart's `templates/crds/take-over.yaml` adopts CRDs that an uninstalled release left behind.
+ * same CRDs as chart templates. The templates survive an uninstall and pruning, because deleting a CRD would delete
+ * every database. The chart's `templates/crds/take-over.yaml` adopts CRDs that an uninstalled release left behind.
  *
  * `npm run generate` runs this file, and a test checks that its output is current. No other file in this module does
  * I/O.
@@ -52,6 +52,8 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
     meta.helm.sh/release-name: {{ .Release.Name }}
     meta.helm.sh/release-namespace: {{ .Release.Namespace }}
 ${toYaml(rest)}{{- end }}

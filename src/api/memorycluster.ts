@@ -71,7 +71,10 @@ const memoryDbFields = {
     map(
       'Engine parameters by name, such as slowlog-max-len. An invalid value is rejected, and the applied value stays. ' +
         'status.inactiveFields lists unknown names.',
-      text('The value of the parameter.', { maxLength: 256 }),
+      text('The value of the parameter, as a string or an integer.', {
+        maxLength: 256,
+        acceptsInteger: true,
+      }),
       100,
     ),
   ),

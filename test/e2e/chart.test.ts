@@ -44,6 +44,12 @@ test('the CRDs belong to the release that was installed or upgraded last, and ou
   }
 });
 
+test('helm test writes and reads a key in a cluster of its own', async () => {
+  expect(await helm('test', RELEASE, '--namespace', SYSTEM_NAMESPACE)).toMatch(
+    /TEST SUITE: +holdfast-test-smoke\n.*\n.*\nPhase: +Succeeded/,
+  );
+});
+
 test('pods set no user ID on OpenShift, and use runAsUser if it is set', async () => {
   const ids = async (...words: string[]): Promise<string[]> => {
     const text = await helm('template', OTHER, CHART, '--set', 'crds.create=false', ...words);

@@ -1,6 +1,10 @@
-{{/* The base name of the operator's objects. It is the release name, so that two releases can coexist. */}}
+{{/* The base name of the operator's objects. It contains the release name, so that two releases can coexist. */}}
 {{- define "holdfast.fullname" -}}
-{{- .Release.Name | trunc 50 | trimSuffix "-" -}}
+{{- $name := .Release.Name -}}
+{{- with .Values.nameOverride -}}
+{{- if not (contains . $name) }}{{ $name = printf "%s-%s" $name . }}{{ end -}}
+{{- end -}}
+{{- default $name .Values.fullnameOverride | trunc 50 | trimSuffix "-" -}}
 {{- end -}}
 
 {{/* The names of cluster-wide objects also include the namespace. */}}
@@ -10,16 +14,22 @@
 
 {{- define "holdfast.selector" -}}
 app.kubernetes.io/name: holdfast-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
 {{- define "holdfast.labels" -}}
-{{ include "holdfast.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/component: operator
-app.kubernetes.io/part-of: holdfast
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
+{{- $own := dict
+  "app.kubernetes.io/version" (include "holdfast.labelValue" .Chart.AppVersion)
+  "app.kubernetes.io/component" "operator"
+  "app.kubernetes.io/part-of" "holdfast"
+  "app.kubernetes.io/managed-by" .Release.Service
+  "helm.sh/chart" (include "holdfast.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version)) -}}
+{{- merge $own (include "holdfast.selector" . | fromYaml) (default dict .Values.commonLabels) | toYaml -}}
+{{- end -}}
+
+{{/* Makes a version a valid label value. Flux, for example, appends +COMMIT to the chart's version. */}}
+{{- define "holdfast.labelValue" -}}
+{{- . | replace "+" "_" | trunc 63 | trimAll "-_." -}}
 {{- end -}}
 
 {{- define "holdfast.serviceAccountName" -}}
@@ -32,6 +42,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 
 {{- define "holdfast.image" -}}
 {{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
+{{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
 {{/* The user ID that pods run as, or none. */}}

@@ -15,14 +15,9 @@ spec:
   template:
     metadata:
       labels:
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-        {{- include "holdfast.labels" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+        {{- merge (include "holdfast.labels" . | fromYaml) (default dict .Values.podLabels) | toYaml | nindent 8 }}
       annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- merge (dict "kubectl.kubernetes.io/default-container" "operator") (default dict .Values.podAnnotations) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ include "holdfast.serviceAccountName" . }}
       automountServiceAccountToken: true

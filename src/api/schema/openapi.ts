@@ -9,6 +9,11 @@ import type { ListSchema, Node, NumberSchema, StringSchema } from './schema.ts';
 
 type JsonObject = Readonly<Record<string, Json>>;
 
+const INTEGER_OR_STRING: JsonObject = {
+  anyOf: [{ type: 'integer' }, { type: 'string' }],
+  'x-kubernetes-int-or-string': true,
+};
+
 /** Returns the CRD manifest of one kind. */
 export function customResourceDefinition(definition: KindDefinition): JsonObject {
   const { kind, plural, singular, shortName, columns, scale } = definition;
@@ -99,12 +104,7 @@ function typeOf(node: Node): JsonObject {
     case 'boolean':
       return { type: 'boolean' };
     case 'quantity':
-      return {
-        anyOf: [{ type: 'integer' }, { type: 'string' }],
-        pattern: QUANTITY_PATTERN,
-        maxLength: 32,
-        'x-kubernetes-int-or-string': true,
-      };
+      return { ...INTEGER_OR_STRING, pattern: QUANTITY_PATTERN, maxLength: 32 };
     case 'list':
       return listType(schema);
     case 'map': {
@@ -125,10 +125,11 @@ function typeOf(node: Node): JsonObject {
   }
 }
 
-function stringType({ minLength, maxLength, pattern, values, format }: StringSchema): JsonObject {
+function stringType(schema: StringSchema): JsonObject {
+  const { minLength, maxLength, pattern, values, format, acceptsInteger } = schema;
   if (values !== undefined) return { type: 'string', enum: values };
   return {
-    type: 'string',
+    ...(acceptsInteger === true ? INTEGER_OR_STRING : { type: 'string' }),
     ...(minLength === undefined ? {} : { minLength }),
     maxLength,
     ...(pattern === undefined ? {} : { pattern }),

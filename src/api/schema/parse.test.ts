@@ -202,3 +202,24 @@ test('fields without effect are reported when they are set', () => {
     'snapshotWindow',
   ]);
 });
+
+test('a parameter may be an unquoted integer, unless a double cannot hold it', () => {
+  const parametersOf = (value: unknown): unknown => {
+    const spec = { parameters: { timeout: value } };
+    const manifest = {
+      apiVersion: API_VERSION,
+      kind: 'MemoryCluster',
+      metadata: { name: 'a' },
+      spec,
+    };
+    const parsed = parseManifest('MemoryCluster', manifest);
+    return parsed.ok ? parsed.value.spec.parameters : describeErrors(parsed.errors);
+  };
+  expect([0, -1, '300'].map(parametersOf)).toEqual([
+    { timeout: '0' },
+    { timeout: '-1' },
+    { timeout: '300' },
+  ]);
+  for (const value of [2 ** 53, 1.5, true])
+    expect(parametersOf(value)).toContain('put the value in quotes');
+});

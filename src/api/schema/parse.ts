@@ -146,9 +146,11 @@ function parseValue(node: Node, value: unknown, field: string, scope: Scope): un
   };
   switch (schema.type) {
     case 'string':
-      return typeof value === 'string'
-        ? parseString(schema, value, fail)
-        : fail('type', 'must be a string');
+      if (typeof value === 'string') return parseString(schema, value, fail);
+      if (schema.acceptsInteger !== true) return fail('type', 'must be a string');
+      return Number.isSafeInteger(value)
+        ? String(value)
+        : fail('type', 'must be a string or an integer below 2^53; put the value in quotes');
     case 'integer':
     case 'number':
       return typeof value === 'number'

@@ -28,6 +28,8 @@ export interface StringSchema {
   readonly pattern?: string;
   readonly values?: readonly string[];
   readonly format?: 'date-time';
+  /** An integer is accepted too, and parsed to its decimal text. */
+  readonly acceptsInteger?: true;
 }
 
 export interface NumberSchema {

@@ -8,6 +8,8 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
     meta.helm.sh/release-name: {{ .Release.Name }}
     meta.helm.sh/release-namespace: {{ .Release.Namespace }}
 spec:
@@ -130,8 +132,11 @@ spec:
                   type: object
                   maxProperties: 100
                   additionalProperties:
-                    description: The value of the parameter.
-                    type: string
+                    description: The value of the parameter, as a string or an integer.
+                    anyOf:
+                      - type: integer
+                      - type: string
+                    x-kubernetes-int-or-string: true
                     maxLength: 256
                 port:
                   description: The port for clients. Cannot be changed.
@@ -227,17 +232,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                         limits:
                           description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                           type: object
@@ -247,17 +252,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                     storage:
                       description: Volumes of log members.
                       type: object
@@ -267,9 +272,9 @@ spec:
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                   default: {}
                 storage:
                   description: Volumes of data members.
@@ -280,9 +285,9 @@ spec:
                       anyOf:
                         - type: integer
                         - type: string
+                      x-kubernetes-int-or-string: true
                       pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       maxLength: 32
-                      x-kubernetes-int-or-string: true
                       default: 1Gi
                     storageClassName:
                       description: The StorageClass of the volumes. If unset, the default StorageClass is used. The operator rejects a later change.
@@ -636,17 +641,17 @@ spec:
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                         memory:
                           description: Memory as a Kubernetes quantity, such as 2Gi.
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                     limits:
                       description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                       type: object
@@ -656,17 +661,17 @@ spec:
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                         memory:
                           description: Memory as a Kubernetes quantity, such as 2Gi.
                           anyOf:
                             - type: integer
                             - type: string
+                          x-kubernetes-int-or-string: true
                           pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           maxLength: 32
-                          x-kubernetes-int-or-string: true
                 topology:
                   description: The placement of members across zones.
                   type: object
@@ -1178,17 +1183,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                         limits:
                           description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                           type: object
@@ -1198,17 +1203,17 @@ spec:
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                             memory:
                               description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
+                              x-kubernetes-int-or-string: true
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
-                              x-kubernetes-int-or-string: true
                     maxmemoryBytes:
                       description: The memory for keys and values on each data member, in bytes.
                       type: integer

@@ -1,3 +1,8 @@
+{{- /*
+Helm lists kinds among the API versions only when it is connected to Kubernetes. `helm template` therefore omits the
+test, which `kubectl apply` would run as an ordinary Job.
+*/ -}}
+{{- if .Capabilities.APIVersions.Has "batch/v1/Job" }}
 {{- $cluster := include "holdfast.testCluster" . }}
 {{- $namespace := include "holdfast.testNamespace" . }}
 {{- $name := printf "%s-smoke" $cluster }}
@@ -102,3 +107,4 @@ spec:
         "CLUSTER_DOMAIN" .Values.clusterDomain
         "TIMEOUT_SECONDS" (.Values.test.timeoutSeconds | toString) }}
       {{- include "holdfast.scriptPod" (dict "root" . "name" $name "script" "smoke.mjs" "env" $env) | nindent 6 }}
+{{- end }}
