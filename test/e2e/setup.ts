@@ -31,9 +31,12 @@ export async function setup(): Promise<() => Promise<void>> {
   };
 }
 
-async function install(image: string): Promise<void> {
+/** Installs or upgrades the release. */
+export async function install(
+  image: string,
+  chart = join(PROJECT_FOLDER, 'charts', 'holdfast'),
+): Promise<void> {
   const colon = image.lastIndexOf(':');
-  const chart = join(PROJECT_FOLDER, 'charts', 'holdfast');
   const startedMs = performance.now();
   const values = [
     `image.repository=${image.slice(0, colon)}`,

@@ -1,0 +1,83 @@
+/**
+ * Upgrades the chart and a cluster from the last release under load. It builds the release's image from the Git
+ * history, which takes minutes, so it runs only with E2E_FULL=1.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Change } from './change.ts';
+import { driver } from './choose-driver.ts';
+import { ClientPod } from './client-pod.ts';
+import { helm, memoryCluster, Namespace } from './cluster.ts';
+import { holdfastImage, PROJECT_FOLDER } from './images.ts';
+import { underLoad } from './load.ts';
+import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
+import { eventually, run } from './shell.ts';
+import { IS_FULL } from './size.ts';
+
+const LAST_RELEASE = 'd464de7';
+const OLD_IMAGE = `holdfast:${LAST_RELEASE}`;
+
+/** Replaces the installed chart with that of the last release. */
+async function installLastRelease(): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-release-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const archive = join(folder, 'source.tar');
+  await run('git', ['-C', PROJECT_FOLDER, 'archive', '--output', archive, LAST_RELEASE]);
+  await run('tar', ['-xf', archive, '-C', folder]);
+  await driver().buildAndLoadImage(OLD_IMAGE, folder);
+  await helm('uninstall', RELEASE, '--namespace', SYSTEM_NAMESPACE, '--wait');
+  await install(OLD_IMAGE, join(folder, 'charts/holdfast'));
+}
+
+test.runIf(IS_FULL)(
+  'a cluster of the last release is upgraded without losing a write',
+  { timeout: 1_500_000 },
+  async () => {
+    const namespace = await Namespace.create('e2e-upgrade');
+    onTestFinished(async () => {
+      await install(holdfastImage());
+      await namespace.drop();
+    });
+    await installLastRelease();
+    await namespace.apply(memoryCluster('shop', { autoMinorVersionUpgrade: false }));
+    await namespace.ready('shop');
+    await namespace.settled('shop');
+    const members = async (path: string): Promise<string[]> => {
+      const words = [
+        'get',
+        'pods',
+        '-l',
+        'holdfast.dev/member',
+        '-o',
+        `jsonpath={.items[*].${path}}`,
+      ];
+      return (await namespace.kubectl(...words)).split(' ');
+    };
+    const pods = await members('metadata.uid');
+    const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
+
+    const load = { namespace, pod, settings: { HOST: 'shop' } };
+    const results = await underLoad(load, 'an upgrade', async () => {
+      await install(holdfastImage());
+      // The new operator must apply a change to the old members without restarting them.
+      await (
+        await Change.begin(namespace, 'shop', { parameters: { 'slowlog-max-len': 64 } })
+      ).observed();
+      await namespace.settled('shop');
+      expect(await members('metadata.uid')).toEqual(pods);
+      await namespace.kubectl('annotate', 'memorycluster/shop', 'holdfast.dev/apply-now=@1');
+      await eventually('every member runs the new image', 480_000, async () => {
+        const images = await members('spec.containers[0].image');
+        expect(images).toEqual(pods.map(() => holdfastImage()));
+        return true;
+      });
+      await namespace.settled('shop');
+    });
+    for (const { violations, acknowledged } of results) {
+      expect(violations.slice(0, 5)).toEqual([]);
+      expect(acknowledged).toBeGreaterThan(100);
+    }
+  },
+);

@@ -1,0 +1,121 @@
+/** Renders the chart without Kubernetes, as GitOps tools, parent charts and a release do. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { parseAllDocuments, stringify } from 'yaml';
+import { packageChart } from '../../tools/release/manifests.ts';
+import { ROOT } from '../../tools/release/run.ts';
+import { readVersion } from '../../tools/release/version.ts';
+
+const CHART = join(ROOT, 'charts/holdfast');
+let folder: string;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-chart-test-'));
+});
+
+afterEach(() => {
+  rmSync(folder, { recursive: true, force: true });
+});
+
+interface Rendered {
+  readonly kind: string;
+  readonly metadata: {
+    readonly name: string;
+    readonly labels: Readonly<Record<string, string>>;
+    readonly annotations?: Readonly<Record<string, string>>;
+  };
+}
+
+/** Returns the objects of the release `shop`. Duplicate keys are errors, as they are for kustomize. */
+function render(chart: string, ...args: string[]): Rendered[] {
+  const text = execFileSync('helm', ['template', 'shop', chart, ...args], {
+    encoding: 'utf8',
+    stdio: 'pipe',
+  });
+  const documents = parseAllDocuments(text);
+  expect(documents.flatMap(({ errors }) => errors)).toEqual([]);
+  return documents.flatMap((document) => (document.toJS() as Rendered | null) ?? []);
+}
+
+const deploymentIn = (objects: readonly Rendered[]): Rendered | undefined =>
+  objects.find(({ kind }) => kind === 'Deployment');
+
+describe.skipIf(spawnSync('helm', ['version']).status !== 0)('the chart', () => {
+  test('renders its test only when Helm knows the kinds of a cluster', () => {
+    const hooks = (objects: Rendered[]): Rendered[] =>
+      objects.filter(({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined);
+    expect(hooks(render(CHART))).toEqual([]);
+    expect(hooks(render(CHART, '--api-versions=batch/v1/Job')).map(({ kind }) => kind)).toContain(
+      'Job',
+    );
+  });
+
+  test.each([
+    ['logLevel=info', 'shop'],
+    ['nameOverride=holdfast', 'shop-holdfast'],
+    ['nameOverride=shop', 'shop'],
+    ['nameOverride=holdfast,fullnameOverride=database', 'database'],
+  ])('with %s names its objects %s', (values, name) => {
+    const objects = render(CHART, `--set=crds.create=false,${values}`);
+    expect(deploymentIn(objects)?.metadata.name).toBe(name);
+    expect(objects.filter(({ metadata }) => !metadata.name.includes(name))).toEqual([]);
+  });
+
+  test('pins the images of the operator and the members by digest, and refuses a malformed one', () => {
+    const digest = `sha256:${'ab'.repeat(32)}`;
+    const text = JSON.stringify(
+      deploymentIn(render(CHART, `--set=image.tag=v,image.digest=${digest}`)),
+    );
+    expect(text).toContain(`"image":"holdfast:v@${digest}"`);
+    expect(text).toContain(`"--image=holdfast:v@${digest}"`);
+    expect(() => render(CHART, '--set=image.digest=abab')).toThrow('digest');
+  });
+
+  test('labels every object with commonLabels, which cannot replace its own labels', () => {
+    const values = 'commonLabels.team=a,podLabels.team=a,commonLabels.app\\.kubernetes\\.io/name=x';
+    for (const { metadata } of render(CHART, `--set=${values},metrics.dashboards.create=true`)) {
+      expect(metadata.labels).toMatchObject({
+        team: 'a',
+        'app.kubernetes.io/name': 'holdfast-operator',
+      });
+    }
+  });
+
+  test('works as an optional subchart, also with a version that has build metadata', () => {
+    const version = `${readVersion(ROOT)}+0123abc`;
+    const subchart = join(folder, 'charts/holdfast');
+    cpSync(CHART, subchart, { recursive: true });
+    const definition = readFileSync(join(subchart, 'Chart.yaml'), 'utf8');
+    writeFileSync(
+      join(subchart, 'Chart.yaml'),
+      definition.replace(/^version: .*/m, `version: ${version}`),
+    );
+    const dependencies = [{ name: 'holdfast', version, condition: 'holdfast.enabled' }];
+    const parent = { apiVersion: 'v2', name: 'parent', version: '1.0.0', dependencies };
+    writeFileSync(join(folder, 'Chart.yaml'), stringify(parent));
+    const objects = render(folder, '--set=holdfast.enabled=true,global.anything=1');
+    expect(deploymentIn(objects)?.metadata.labels['helm.sh/chart']).toBe(
+      `holdfast-${version.replace('+', '_')}`,
+    );
+    expect(render(folder, '--set=holdfast.enabled=false')).toEqual([]);
+  });
+
+  test("is packaged with the release's image as its default", () => {
+    const version = readVersion(ROOT);
+    packageChart('example.test/holdfast', folder);
+    const objects = render(join(folder, `holdfast-${version}.tgz`));
+    expect(JSON.stringify(deploymentIn(objects))).toContain(`example.test/holdfast:${version}`);
+  });
+});
+
+test('a release is refused if the chart and the package have different versions', () => {
+  mkdirSync(join(folder, 'charts/holdfast'), { recursive: true });
+  for (const name of ['package.json', 'package-lock.json']) {
+    writeFileSync(join(folder, name), '{"version": "1.2.3"}');
+  }
+  writeFileSync(join(folder, 'charts/holdfast/Chart.yaml'), 'version: 1.2.3\nappVersion: 1.2.2');
+  expect(() => readVersion(folder)).toThrow('appVersion in charts/holdfast/Chart.yaml is 1.2.2');
+});

@@ -1,0 +1,42 @@
+/**
+ * Builds the software bill of materials, in CycloneDX format. It lists the npm packages that Holdfast needs at run time
+ * and the third-party code in its built programs. It does not list Node or the Debian packages of the image.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT, run } from './run.ts';
+
+/** The build includes this development dependency in the operator (rolldown.config.ts). */
+const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
+
+const LUA = {
+  type: 'library',
+  name: 'lua',
+  version: '5.1.5',
+  description:
+    'The Lua interpreter and libraries of Redis 7.0.15, with the patches in src/node/lua/shim',
+  licenses: [{ license: { id: 'MIT' } }],
+};
+
+export function renderSbom(): string {
+  const options = [
+    '--sbom-format=cyclonedx',
+    '--package-lock-only',
+    '--omit=dev',
+    '--omit=optional',
+  ];
+  const sbom = JSON.parse(run('npm', 'sbom', ...options)) as { components: object[] };
+  const manifest = readFileSync(
+    join(ROOT, 'node_modules', INCLUDED_PACKAGE, 'package.json'),
+    'utf8',
+  );
+  const { version, license } = JSON.parse(manifest) as { version: string; license: string };
+  sbom.components.push(LUA, {
+    type: 'library',
+    name: INCLUDED_PACKAGE,
+    version,
+    purl: `pkg:npm/${INCLUDED_PACKAGE.replace('@', '%40')}@${version}`,
+    licenses: [{ license: { id: license } }],
+  });
+  return `${JSON.stringify(sbom, null, 2)}\n`;
+}
