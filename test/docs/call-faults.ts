@@ -254,7 +254,10 @@ function helmFaults(args: Faults): Faults {
   const [verb = '', , chart] = positionals;
   if (['rollback', 'test', 'uninstall'].includes(verb)) return [];
   return [
-    ...unless(['install', 'template', 'upgrade'].includes(verb), `no check exists for helm ${verb}`),
+    ...unless(
+      ['install', 'template', 'upgrade'].includes(verb),
+      `no check exists for helm ${verb}`,
+    ),
     ...unless(chart === CHART, `${chart} is not the chart`),
     ...(values.set ?? []).flatMap((pair) => chartValueFaults(pair.split('=')[0].split('.'))),
     ...unless(
