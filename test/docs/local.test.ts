@@ -129,13 +129,22 @@ test('a local cluster is backed up, exported and restored', async () => {
     'shop/ID/monday.json': object,
   });
   expect(exported).toContain(object.replace('.json', '.rdb: '));
-  const restored = await paste(lineOf('docs/how-to/local-mode.md', 'holdfast restore '), {
-    '/tmp/backups': join(folder, 'backups'),
-    'quickstart/ID/2026-01-01-03-00-00.json': object,
-    '/tmp/restored': join(folder, 'restored'),
-    ' --base-port 7000': `${await freePort(3)} --once`,
-  });
+  const restored = await paste(
+    lineOf('docs/how-to/local-mode.md', 'holdfast restore /tmp/backups'),
+    {
+      '/tmp/backups': join(folder, 'backups'),
+      'quickstart/ID/2026-01-01-03-00-00.json': object,
+      '/tmp/restored': join(folder, 'restored'),
+      ' --base-port 7000': `${await freePort(3)} --once`,
+    },
+  );
   expect(restored).toContain('three-shards: ready after');
+  const imported = await paste(lineOf('docs/how-to/local-mode.md', 'dump.rdb'), {
+    '/var/lib/redis': join(folder, 'backups'),
+    'dump.rdb': object.replace('.json', '.rdb'),
+    '/tmp/imported': `${join(folder, 'imported')}${await freePort(1)} --once`,
+  });
+  expect(imported).toContain('quickstart: ready after');
 }, 180_000);
 
 test('the quickstart and simulator commands of the README run', async () => {
