@@ -76,6 +76,11 @@ export function isNotFound(error: unknown): boolean {
   return error instanceof ApiError && error.status === 404;
 }
 
+/** True if RBAC or admission denies the request. */
+export function isForbidden(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 403;
+}
+
 /** True if another writer was first: the resourceVersion is stale or the name exists. */
 export function isConflict(error: unknown): boolean {
   return error instanceof ApiError && error.status === 409;

@@ -27,6 +27,7 @@ export const KINDS = {
   Secret: row('Secret', 'v1', 'secrets'),
   Event: row('Event', 'events.k8s.io/v1', 'events'),
   Node: row('Node', 'v1', 'nodes', false),
+  Namespace: row('Namespace', 'v1', 'namespaces', false),
   Lease: row('Lease', 'coordination.k8s.io/v1', 'leases'),
   PodDisruptionBudget: row('PodDisruptionBudget', 'policy/v1', 'poddisruptionbudgets'),
   NetworkPolicy: row('NetworkPolicy', 'networking.k8s.io/v1', 'networkpolicies'),

@@ -1,6 +1,6 @@
 /** Classifies a Reflector's errors: whether it must list again or only watch again, and after what delay. */
 import type { Backoff } from './backoff.ts';
-import { ApiError } from './errors.ts';
+import { ApiError, isForbidden } from './errors.ts';
 
 function rootOf(error: unknown): unknown {
   return error instanceof Error && error.cause !== undefined ? error.cause : error;
@@ -11,6 +11,11 @@ export function isExpired(error: unknown): boolean {
   const root = rootOf(error);
   if (root instanceof ApiError) return root.status === 410 || root.status === 400;
   return (root as { code?: unknown } | null)?.code === 'Expired';
+}
+
+/** True if the list or the watch was refused for lack of permission. */
+export function isDenied(error: unknown): boolean {
+  return isForbidden(rootOf(error));
 }
 
 /** Returns the delay before the next attempt, honoring the server's Retry-After. */

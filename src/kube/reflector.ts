@@ -4,6 +4,7 @@
  * - Whatever ends a watch (410, 429, a reset, an idle timeout), another watch or list follows.
  * - Events from a stopped loop are ignored.
  * - A deletion that no watch reported is found and reported by the next list.
+ * - A list that is forbidden leaves the cache unchanged. `denial` then shows that the cache is out of date.
  */
 import { Backoff, delay, jittered } from './backoff.ts';
 import type { Random } from './backoff.ts';
@@ -15,7 +16,7 @@ import { pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
 import { keyOf } from './object.ts';
 import type { KubeObject } from './object.ts';
-import { backoffFor, isExpired } from './reflector-errors.ts';
+import { backoffFor, isDenied, isExpired } from './reflector-errors.ts';
 
 /** Called when `object` is added, changed or removed. `before` is the previously cached version. */
 export type ChangeListener = (
@@ -45,6 +46,8 @@ export interface ReflectorOptions {
   /** A cache shared by several reflectors of one kind, each for a different namespace. */
   readonly cache?: Cache;
   readonly indexers?: Readonly<Record<string, Indexer>>;
+  /** Called when `synced` or `denial` changes. */
+  readonly onState?: () => void;
   readonly log: ReflectorLog;
   readonly observer: ReflectorObserver;
   /** The requested duration of one watch, before jitter. */
@@ -66,6 +69,7 @@ export class Reflector {
   #loop: Promise<void> | null = null;
   #abort: AbortController | null = null;
   #synced = false;
+  #denial = '';
   #lastContactMs = 0;
   #resolveSynced: () => void = () => undefined;
   readonly #whenSynced: Promise<void>;
@@ -83,6 +87,11 @@ export class Reflector {
   /** True once a list has filled the cache. */
   get synced(): boolean {
     return this.#synced;
+  }
+
+  /** The API server's message if it has forbidden a list and allowed none since; otherwise ''. */
+  get denial(): string {
+    return this.#denial;
   }
 
   /** The performance.now() of the last response from the API server; 0 before the first. */
@@ -114,7 +123,7 @@ export class Reflector {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { log, observer } = this.#options;
+    const { log, observer, namespace } = this.#options;
     const backoff = new Backoff(
       this.#options.firstBackoffMs ?? 800,
       this.#options.maxBackoffMs ?? 30_000,
@@ -122,13 +131,15 @@ export class Reflector {
     );
     let resourceVersion = '';
     let relistAtMs = 0;
+    let wasDenied = false;
     while (!signal.aborted) {
       try {
         if (resourceVersion === '' || performance.now() >= relistAtMs) {
           resourceVersion = await this.#list(signal);
           relistAtMs =
             performance.now() + jittered(this.#options.relistMs ?? 600_000, 0.2, this.#random);
-          backoff.reset();
+          // If only the watch is forbidden, the lists must not repeat at the shortest delay.
+          if (!wasDenied) backoff.reset();
         }
         const startedMs = performance.now();
         resourceVersion = await this.#watch(resourceVersion, signal);
@@ -139,15 +150,23 @@ export class Reflector {
         if (signal.aborted) return;
         const code = errorCode(error);
         observer.watchRestarted(this.kind, code);
-        log.debug({ kind: this.kind, code, error: errorMessage(error) }, 'watch ended');
-        if (isExpired(error)) resourceVersion = '';
+        const fields = { kind: this.kind, namespace, code, error: errorMessage(error) };
+        log.debug(fields, 'watch ended');
+        wasDenied = isDenied(error);
+        if (wasDenied && !(error instanceof WatchInterrupted)) this.#deny(fields.error);
+        if (wasDenied || isExpired(error)) resourceVersion = '';
         else if (error instanceof WatchInterrupted) resourceVersion = error.resourceVersion;
-        if (backoff.failures === 5) {
-          log.warn({ kind: this.kind, code, error: errorMessage(error) }, 'cannot watch; retrying');
-        }
+        if (backoff.failures === 5) log.warn(fields, 'cannot watch; retrying');
         await delay(backoffFor(error, backoff), signal);
       }
     }
+  }
+
+  #deny(message: string): void {
+    this.#lastContactMs = performance.now();
+    if (this.#denial === message) return;
+    this.#denial = message;
+    this.#options.onState?.();
   }
 
   async #list(signal: AbortSignal): Promise<string> {
@@ -173,8 +192,11 @@ export class Reflector {
     }
     for (const key of gone) this.#remove(key);
     if (this.#synced && missed + gone.size > 0) observer.cacheMissed(kind, missed + gone.size);
+    const isChange = !this.#synced || this.#denial !== '';
     this.#synced = true;
+    this.#denial = '';
     this.#resolveSynced();
+    if (isChange) this.#options.onState?.();
     return resourceVersion;
   }
 

@@ -6,9 +6,8 @@ import type { Kind } from '#api/kinds.ts';
 import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import { Applier } from '#kube/apply.ts';
 import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
-import { keyOf, listAt, stringAt } from '#kube/object.ts';
+import { keyOf, listAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { Reflector } from '#kube/reflector.ts';
 import type { ChangeListener } from '#kube/reflector.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
 import { MemoryClusterController } from '#operator/controllers/memorycluster/controller.ts';
@@ -19,10 +18,13 @@ import type { Metrics } from '#operator/runtime/metrics.ts';
 import { OperatorProcess } from '#operator/runtime/operator-process.ts';
 import type { Parts, ProcessOptions } from '#operator/runtime/operator-process.ts';
 import { Recorder } from '#operator/runtime/recorder.ts';
+import { Scope } from '#operator/runtime/scope.ts';
 import { WorkQueue } from '#operator/runtime/workqueue.ts';
+import type { Handler } from '#operator/runtime/workqueue.ts';
 import { emptyCaches } from './caches.ts';
 import { clustersOfUser, INDEX, WATCHED } from './context.ts';
 import type { WatchedKind, ControllerEnv } from './context.ts';
+import { releasableFinalizers, releaseWithNamespace } from './namespace-deletion.ts';
 import { SecretReader } from './secrets.ts';
 
 export interface HoldfastOptions extends ProcessOptions {
@@ -43,12 +45,20 @@ const CONCURRENCY: Readonly<Record<Kind, number>> = {
 };
 /** Retry delay after a write conflict. A conflict is not an error: the object changed after it was read. */
 const CONFLICT_MS = 200;
+/** How often a deleted object in a forbidden namespace is checked for the deletion of that namespace. */
+const FORBIDDEN_MS = 5000;
 
-type Reconciler = (key: string) => Promise<number | null>;
+interface Controller {
+  reconcile(key: string): Promise<number | null>;
+  /** Called instead of `reconcile` while the object's namespace is not served. */
+  exclude?(key: string): void;
+}
 
 export class HoldfastOperator extends OperatorProcess {
   readonly #holdfast: HoldfastOptions;
   readonly #queues = new Map<Kind, WorkQueue>();
+  /** By namespace; '' is the key of the scope of all namespaces. */
+  readonly #scopes = new Map<string, Scope>();
 
   constructor(options: HoldfastOptions) {
     super(options);
@@ -56,7 +66,7 @@ export class HoldfastOperator extends OperatorProcess {
   }
 
   protected override build(): Parts {
-    const { metrics, operator, instance } = this.#holdfast;
+    const { metrics, operator, instance, namespaces } = this.#holdfast;
     const caches = emptyCaches();
     const env: ControllerEnv = {
       client: this.client,
@@ -73,18 +83,37 @@ export class HoldfastOperator extends OperatorProcess {
     const users = new UserController(env);
     const acls = new AclController(env);
     const snapshots = new SnapshotController(env, operator);
-    this.#queue('MemoryCluster', (key) => clusters.reconcile(key));
-    this.#queue('User', (key) => users.reconcile(key));
-    this.#queue('ACL', (key) => acls.reconcile(key));
-    this.#queue('Snapshot', (key) => snapshots.reconcile(key));
-    const reflectors = WATCHED.flatMap((kind) => this.#reflect(kind, env));
-    return { reflectors, queues: [...this.#queues.values()] };
+    this.#queue('MemoryCluster', env, clusters);
+    this.#queue('User', env, users);
+    this.#queue('ACL', env, acls);
+    this.#queue('Snapshot', env, snapshots);
+    for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
+      this.#scopes.set(namespace, this.#watch(namespace, env));
+    }
+    return { scopes: [...this.#scopes.values()], queues: [...this.#queues.values()] };
   }
 
-  #queue(kind: Kind, reconcile: Reconciler): void {
-    const handler: Reconciler = async (key) => {
+  async #reconcile(
+    kind: Kind,
+    env: ControllerEnv,
+    controller: Controller,
+    key: string,
+  ): Promise<number | null> {
+    const object = env.caches[kind].get(key);
+    const own = this.#scopes.get(splitKey(key).namespace);
+    const hasFinalizers = kind === 'MemoryCluster' || kind === 'Snapshot';
+    if (own !== undefined && object !== undefined && hasFinalizers) {
+      if (await releaseWithNamespace(env, kind, object)) return null;
+    }
+    if ((own ?? this.#scopes.get(''))?.state === 'served') return controller.reconcile(key);
+    controller.exclude?.(key);
+    return object !== undefined && releasableFinalizers(object).length > 0 ? FORBIDDEN_MS : null;
+  }
+
+  #queue(kind: Kind, env: ControllerEnv, controller: Controller): void {
+    const handler: Handler = async (key) => {
       try {
-        return await reconcile(key);
+        return await this.#reconcile(kind, env, controller, key);
       } catch (error) {
         if (isConflict(error)) return CONFLICT_MS;
         throw error;
@@ -99,23 +128,35 @@ export class HoldfastOperator extends OperatorProcess {
     this.#queues.set(kind, new WorkQueue({ name: kind, handler, concurrency, observer, onError }));
   }
 
-  #reflect(kind: WatchedKind, env: ControllerEnv): readonly Reflector[] {
-    const { metrics, namespaces } = this.#holdfast;
-    const scopes = namespaces.length === 0 ? [''] : namespaces;
-    const selector = `${LABELS.managedBy}=${OPERATOR_NAME}`;
-    return scopes.map((namespace) => {
-      const reflector = new Reflector({
-        client: this.client,
-        kind,
-        namespace,
-        ...(OWN_KINDS.has(kind) ? {} : { labelSelector: selector }),
-        cache: env.caches[kind],
-        log: this.log,
-        observer: metrics,
-      });
+  #watch(namespace: string, env: ControllerEnv): Scope {
+    const scope = new Scope(namespace, () => this.#scopeChanged(scope, env));
+    const common = { client: this.client, log: this.log, observer: env.metrics };
+    const labelSelector = `${LABELS.managedBy}=${OPERATOR_NAME}`;
+    for (const kind of WATCHED) {
+      const selection = OWN_KINDS.has(kind) ? {} : { labelSelector };
+      const reflector = scope.add({ ...common, ...selection, kind, cache: env.caches[kind] });
       reflector.onChange(routes(env, kind));
-      return reflector;
-    });
+    }
+    return scope;
+  }
+
+  /** Reports the scope's new state and enqueues all of its objects. */
+  #scopeChanged({ namespace, state, denial }: Scope, env: ControllerEnv): void {
+    if (state === 'forbidden') {
+      const message =
+        'namespace is not served: it is missing, or the operator lacks permissions in it; create it and upgrade the chart';
+      this.log.warn({ namespace, error: denial }, namespace === '' ? 'permission denied' : message);
+    }
+    if (namespace !== '') {
+      if (state === 'served') this.log.info({ namespace }, 'namespace is served');
+      const labels = { watched_namespace: namespace };
+      env.metrics.set('namespace_served', labels, state === 'served' ? 1 : 0);
+    }
+    for (const [kind, queue] of this.#queues) {
+      for (const key of env.caches[kind].keys()) {
+        if (namespace === '' || splitKey(key).namespace === namespace) queue.add(key);
+      }
+    }
   }
 }
 

@@ -79,6 +79,12 @@ export const METRICS = {
     unit: '',
     labels: [],
   },
+  namespace_served: {
+    type: 'gauge',
+    help: '1 if the operator serves this namespace of watchNamespaces, 0 if the namespace is missing or the operator lacks permissions in it.',
+    unit: '',
+    labels: ['watched_namespace'],
+  },
   memorycluster_ready: {
     type: 'gauge',
     help: '1 if the Ready condition is True: all slots are served, and at least one user can connect.',

@@ -12,6 +12,7 @@ import { KubeClient } from '#kube/client.ts';
 import type { RequestObserver } from '#kube/client.ts';
 import type { Reflector } from '#kube/reflector.ts';
 import { Election } from './election.ts';
+import type { Scope } from './scope.ts';
 import type { WorkQueue } from './workqueue.ts';
 
 export interface OperatorLog {
@@ -36,16 +37,17 @@ export interface ProcessOptions {
 
 /** The components that the process starts and stops. */
 export interface Parts {
-  readonly reflectors: readonly Reflector[];
+  readonly scopes: readonly Scope[];
   readonly queues: readonly WorkQueue[];
 }
 
-/** Starts the reflectors, waits for their caches to sync, runs the election and starts the queues. Stops in reverse. */
+/** Starts the reflectors, waits for their scopes to load, runs the election and starts the queues. Stops in reverse. */
 export abstract class OperatorProcess extends skeleton.default {
   readonly client: KubeClient;
   protected readonly log: OperatorLog;
   readonly #options: ProcessOptions;
-  #parts: Parts = { reflectors: [], queues: [] };
+  #parts: Parts = { scopes: [], queues: [] };
+  #ready = false;
   #election: Election | null = null;
   #stopping = false;
 
@@ -64,10 +66,11 @@ export abstract class OperatorProcess extends skeleton.default {
 
   protected override async init(): Promise<void> {
     this.#parts = this.build();
-    for (const reflector of this.#parts.reflectors) reflector.start();
-    await Promise.all(this.#parts.reflectors.map((reflector) => reflector.whenSynced()));
+    for (const reflector of this.#reflectors) reflector.start();
+    await Promise.all(this.#parts.scopes.map((scope) => scope.whenLoaded()));
     if (this.#stopping) return;
-    this.log.info({ caches: this.#parts.reflectors.length }, 'caches are filled');
+    this.#ready = true;
+    this.log.info({ caches: this.#reflectors.length }, 'caches are filled');
     const { election } = this.#options;
     if (election === null) {
       this.#lead();
@@ -91,15 +94,18 @@ export abstract class OperatorProcess extends skeleton.default {
     for (const queue of this.#parts.queues) queue.start();
   }
 
-  /** True after every cache has synced once. */
+  get #reflectors(): readonly Reflector[] {
+    return this.#parts.scopes.flatMap(({ reflectors }) => reflectors);
+  }
+
+  /** True after every scope has loaded. */
   get ready(): boolean {
-    const { reflectors } = this.#parts;
-    return reflectors.length > 0 && reflectors.every((reflector) => reflector.synced);
+    return this.#ready;
   }
 
   /** Milliseconds since the API server last answered any watch or list. */
   get silentMs(): number {
-    const last = Math.max(0, ...this.#parts.reflectors.map((reflector) => reflector.lastContactMs));
+    const last = Math.max(0, ...this.#reflectors.map((reflector) => reflector.lastContactMs));
     return performance.now() - last;
   }
 
@@ -114,7 +120,7 @@ export abstract class OperatorProcess extends skeleton.default {
     await Promise.race([drained, late]);
     clearTimeout(timer);
     await this.#election?.stop();
-    await Promise.all(this.#parts.reflectors.map((reflector) => reflector.stop()));
+    await Promise.all(this.#reflectors.map((reflector) => reflector.stop()));
     this.stop();
     this.client.close();
   }

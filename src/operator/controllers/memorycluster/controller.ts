@@ -105,6 +105,12 @@ export class MemoryClusterController {
     }
   }
 
+  /** Drops the state of a cluster that the operator cannot manage now, so that no other cluster's upgrade waits for it. */
+  exclude(key: string): void {
+    this.#forget(key);
+    if (this.#env.caches.MemoryCluster.get(key) !== undefined) this.#fleet.record(key, 'excluded');
+  }
+
   async #setFinalizers({ metadata }: KubeObject, finalizers: readonly string[]): Promise<void> {
     const { name, namespace = '', uid = '', resourceVersion = '' } = metadata;
     const patch = { uid, resourceVersion, finalizers };

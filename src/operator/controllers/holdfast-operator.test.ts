@@ -1,0 +1,143 @@
+/** Runs the assembled operator with two watched namespaces against the fake API server. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { API_VERSION } from '#api/kinds.ts';
+import { FINALIZERS } from '#api/names.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { Metrics } from '#operator/runtime/metrics.ts';
+import { HoldfastOperator } from './holdfast-operator.ts';
+import { created, NOW } from './memorycluster/testing/observations.ts';
+
+const SOON = { timeout: 20_000 };
+const ignore = (): void => undefined;
+
+let server: FakeApiServer;
+let folder: string;
+let operator: HoldfastOperator;
+let metrics: Metrics;
+/** If false, the operator has only its cluster-wide permissions in the namespace `lost`. */
+let hasRole: boolean;
+
+beforeEach(async () => {
+  server = new FakeApiServer();
+  await server.start();
+  hasRole = false;
+  server.fault = ({ path }, response) => {
+    const isClusterWide = /\/(memoryclusters|snapshots)(\/[^/]+)?$/.test(path);
+    if (hasRole || isClusterWide || !path.includes('/namespaces/lost/')) return null;
+    fail(response, 403, 'Forbidden');
+    return 'handled';
+  };
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-operator-'));
+  writeFileSync(join(folder, 'config'), server.config().exportConfig());
+  vi.stubEnv('KUBECONFIG', join(folder, 'config'));
+  metrics = new Metrics();
+  operator = new HoldfastOperator({
+    log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
+    metrics,
+    instance: 'test',
+    namespaces: ['lost', 'app'],
+    operator: created().operator,
+    election: null,
+    onLost: ignore,
+    onLeading: ignore,
+  });
+});
+
+afterEach(async () => {
+  await operator.shutDown();
+  await server.stop();
+  vi.unstubAllEnvs();
+  rmSync(folder, { recursive: true });
+});
+
+function putAcl(namespace: string, name: string): void {
+  const metadata = { name, namespace, generation: 1 };
+  const acl = { apiVersion: API_VERSION, kind: 'ACL', metadata, spec: { userNames: [] } };
+  server.put(pathOf('ACL', namespace), acl);
+}
+
+function isReconciled(namespace: string, name: string): boolean {
+  return server.object(pathOf('ACL', namespace, name))?.['status'] !== undefined;
+}
+
+async function isServed(): Promise<boolean> {
+  return (await metrics.registry.metrics()).includes('served{watched_namespace="lost"} 1');
+}
+
+function putNamespace(metadata: object): void {
+  const namespace = {
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name: 'lost', ...metadata },
+  };
+  server.put(pathOf('Namespace'), namespace);
+}
+
+function putDeleted(
+  kind: 'MemoryCluster' | 'Snapshot',
+  name: string,
+  finalizers: readonly string[],
+  spec: object = {},
+): () => readonly string[] | undefined {
+  const metadata = { name, namespace: 'lost', deletionTimestamp: NOW, finalizers };
+  server.put(pathOf(kind, 'lost'), { apiVersion: API_VERSION, kind, metadata, spec });
+  return () => server.object(pathOf(kind, 'lost', name))?.metadata.finalizers;
+}
+
+test('a forbidden namespace delays no other, and is served when it is allowed', async () => {
+  putAcl('app', 'one');
+  putAcl('lost', 'one');
+  await operator.start();
+  expect(operator.ready).toBe(true);
+  await expect.poll(() => isReconciled('app', 'one'), SOON).toBe(true);
+  expect(await isServed()).toBe(false);
+  hasRole = true;
+  await expect.poll(() => isReconciled('lost', 'one'), SOON).toBe(true);
+  expect(await isServed()).toBe(true);
+}, 60_000);
+
+test('a namespace that becomes forbidden is not reconciled from its outdated caches', async () => {
+  hasRole = true;
+  await operator.start();
+  hasRole = false;
+  server.dropWatches('end');
+  await expect.poll(isServed, SOON).toBe(false);
+  const cluster = created().object;
+  const metadata = { ...cluster.metadata, namespace: 'lost' };
+  server.put(pathOf('MemoryCluster', 'lost'), { ...cluster, metadata });
+  putAcl('app', 'later');
+  await expect.poll(() => isReconciled('app', 'later'), SOON).toBe(true);
+  await expect
+    .poll(() => metrics.registry.metrics(), SOON)
+    .toContain('reconcile_total{kind="MemoryCluster",result="success"}');
+  expect(server.requests.filter(({ path }) => path.includes('/lost/secrets'))).toEqual([]);
+}, 60_000);
+
+test('a terminating namespace is released from all finalizers except deletion protection and foreign ones', async () => {
+  const { deletionProtection, finalSnapshot, objectStore } = FINALIZERS;
+  const both = [deletionProtection, finalSnapshot];
+  putNamespace({ deletionTimestamp: NOW });
+  const kept = putDeleted('MemoryCluster', 'kept', both, { deletionProtection: true });
+  const cluster = putDeleted('MemoryCluster', 'shop', [...both, 'example.com/other']);
+  const snapshot = putDeleted('Snapshot', 'nightly', [objectStore]);
+  await operator.start();
+  await expect.poll(cluster, SOON).toEqual(['example.com/other']);
+  await expect.poll(snapshot, SOON).toEqual([]);
+  expect(kept()).toEqual(both);
+  putDeleted('MemoryCluster', 'kept', [deletionProtection], { deletionProtection: false });
+  await expect.poll(kept, SOON).toEqual([]);
+}, 60_000);
+
+test('a namespace that is only forbidden keeps the finalizer of the final snapshot', async () => {
+  putNamespace({});
+  const cluster = putDeleted('MemoryCluster', 'shop', [FINALIZERS.finalSnapshot]);
+  await operator.start();
+  await expect
+    .poll(() => metrics.registry.metrics(), SOON)
+    .toContain('reconcile_total{kind="MemoryCluster",result="success"}');
+  expect(cluster()).toEqual([FINALIZERS.finalSnapshot]);
+}, 60_000);
