@@ -945,6 +945,13 @@ spec:
                                   type: string
                                   maxLength: 64
                                   pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                    egressRules:
+                      description: Whether the NetworkPolicy has egress rules, which allow the members to reach each other and DNS, and nothing else. If unset or Auto, it has them while another NetworkPolicy restricts the egress of the members.
+                      type: string
+                      enum:
+                        - Auto
+                        - Always
+                        - Never
                 service:
                   description: Settings for the Services of the cluster.
                   type: object

@@ -382,6 +382,11 @@ const accessFields = {
         networkPeer,
         50,
       ),
+      egressRules: choice(
+        'Whether the NetworkPolicy has egress rules, which allow the members to reach each other and DNS, and nothing ' +
+          'else. If unset or Auto, it has them while another NetworkPolicy restricts the egress of the members.',
+        ['Auto', 'Always', 'Never'],
+      ),
     }),
   ),
   service: present(

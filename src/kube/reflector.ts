@@ -46,6 +46,8 @@ export interface ReflectorOptions {
   /** A cache shared by several reflectors of one kind, each for a different namespace. */
   readonly cache?: Cache;
   readonly indexers?: Readonly<Record<string, Indexer>>;
+  /** Reduces an object to the fields that the cache must keep. */
+  readonly reduce?: (object: KubeObject) => KubeObject;
   /** Called when `synced` or `denial` changes. */
   readonly onState?: () => void;
   readonly log: ReflectorLog;
@@ -269,7 +271,7 @@ export class Reflector {
   }
 
   #put(received: KubeObject): void {
-    const object = trimmed(received);
+    const object = (this.#options.reduce ?? trimmed)(received);
     const before = this.cache.set(object);
     this.#notify('set', object, before);
   }

@@ -13,6 +13,7 @@ import type { BackupLocation } from '#api/backups.ts';
 import { parseDefaultLocation } from '#api/default-location.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { errorMessage } from '#kube/errors.ts';
+import { isRecord } from '#kube/object.ts';
 import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
@@ -33,6 +34,7 @@ const { values } = parseArgs({
     'run-as-user': { type: 'string', default: '1000' },
     'gone-node-seconds': { type: 'string', default: '1800' },
     backups: { type: 'string', default: '{}' },
+    'backup-egress': { type: 'string' },
     'admission-policy': { type: 'boolean', default: false },
     'log-level': { type: 'string', default: 'info' },
     version: { type: 'boolean', default: false },
@@ -55,6 +57,7 @@ const operator = new HoldfastOperator({
   metrics,
   instance: identity,
   namespaces: values['watch-namespaces'].split(',').filter((name) => name !== ''),
+  backupEgress: egressRulesOf(values['backup-egress']),
   operator: {
     image: values.image,
     version: readVersion(),
@@ -135,6 +138,22 @@ function locationOf(value: string): BackupLocation | null {
     { value, reason },
     "--backups must be JSON in the format of a MemoryCluster's spec.backups",
   );
+  return process.exit(2);
+}
+
+/** The API server validates the rules. It would ignore an unknown field, and the rule would then allow more. */
+function egressRulesOf(value: string | undefined): readonly object[] | undefined {
+  if (value === undefined) return undefined;
+  const isRule = (rule: unknown): rule is object =>
+    isRecord(rule) && Object.keys(rule).every((field) => field === 'to' || field === 'ports');
+  let reason = 'a rule has only the fields to and ports';
+  try {
+    const rules: unknown = JSON.parse(value);
+    if (Array.isArray(rules) && rules.every(isRule)) return rules;
+  } catch (error) {
+    reason = errorMessage(error);
+  }
+  log.fatal({ value, reason }, '--backup-egress must be a JSON list of NetworkPolicy egress rules');
   return process.exit(2);
 }
 

@@ -13,6 +13,7 @@ export function manifestFaults(text: string): readonly string[] {
     if ('problem' in document) return [document.problem];
     const { apiVersion, kind } = document.value as Readonly<Record<string, string>>;
     if (apiVersion === 'v1' && kind === 'PersistentVolumeClaim') return [];
+    if (apiVersion === 'networking.k8s.io/v1' && kind === 'NetworkPolicy') return [];
     return isKind(kind)
       ? objectFaults(kind, document.value)
       : [`no check exists for the kind ${kind}`];
@@ -45,7 +46,7 @@ export function yamlFaults(text: string, page: string): readonly string[] {
 }
 
 function pathsIn(value: unknown): readonly (readonly string[])[] {
-  if (typeof value !== 'object' || value === null) return [[]];
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return [[]];
   return Object.entries(value).flatMap(([key, inner]) =>
     pathsIn(inner).map((path) => [key, ...path]),
   );

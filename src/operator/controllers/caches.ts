@@ -4,11 +4,15 @@ import { Cache } from '#kube/cache.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { INDEX, WATCHED } from './context.ts';
-import type { WatchedKind } from './context.ts';
+import type { Caches, WatchedKind } from './context.ts';
 
-export function emptyCaches(): Record<WatchedKind, Cache> {
+const BY_NAMESPACE = {
+  [INDEX.namespace]: ({ metadata }: KubeObject): readonly string[] => [metadata.namespace ?? ''],
+};
+
+export function emptyCaches(): Caches {
   const caches = WATCHED.map((kind) => [kind, new Cache(indexersOf(kind))]);
-  return Object.fromEntries(caches) as Record<WatchedKind, Cache>;
+  return Object.fromEntries([...caches, ['ForeignPolicy', new Cache(BY_NAMESPACE)]]) as Caches;
 }
 
 function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => readonly string[]> {
@@ -16,7 +20,10 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
     names.filter((name) => name !== '').map((name) => `${object.metadata.namespace ?? ''}/${name}`);
   switch (kind) {
     case 'MemoryCluster':
-      return { [INDEX.refers]: (object) => within(object, [stringAt(object, 'spec', 'aclName')]) };
+      return {
+        ...BY_NAMESPACE,
+        [INDEX.refers]: (object) => within(object, [stringAt(object, 'spec', 'aclName')]),
+      };
     case 'ACL':
       return {
         [INDEX.refers]: (object) =>

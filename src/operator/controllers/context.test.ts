@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Cache } from '#kube/cache.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { clustersOfUser, INDEX, WATCHED } from './context.ts';
-import type { AppliedUsers, WatchedKind } from './context.ts';
+import type { AppliedUsers, Caches } from './context.ts';
 
 function object(kind: string, name: string): KubeObject {
   return { apiVersion: 'holdfast.dev/v1alpha1', kind, metadata: { name, namespace: 'app' } };
@@ -15,7 +15,7 @@ test('a User affects the clusters of its ACLs, and clusters that still have it a
       const named = kind === 'ACL' || kind === 'MemoryCluster' ? refers[kind] : [];
       return [kind, new Cache({ [INDEX.refers]: () => named })];
     }),
-  ) as Record<WatchedKind, Cache>;
+  ) as Caches;
   caches.ACL.set(object('ACL', 'my-acl'));
   caches.MemoryCluster.set(object('MemoryCluster', 'shop'));
   const admits = (...userNames: string[]): AppliedUsers => {

@@ -31,13 +31,16 @@ export const WATCHED = [
 
 export type WatchedKind = (typeof WATCHED)[number];
 
+/** `ForeignPolicy` holds the NetworkPolicies that the operator did not create, without their rules. */
+export type Caches = Readonly<Record<WatchedKind | 'ForeignPolicy', Cache>>;
+
 export interface ControllerEnv {
   readonly client: KubeClient;
   readonly applier: Applier;
   readonly recorder: Recorder;
   readonly metrics: Metrics;
   readonly log: OperatorLog;
-  readonly caches: Readonly<Record<WatchedKind, Cache>>;
+  readonly caches: Caches;
   readonly secrets: SecretReader;
   /** Queues the object for a reconcile by the controller of `kind`. */
   readonly enqueue: (kind: Kind, key: string) => void;
@@ -64,6 +67,8 @@ export const INDEX = {
   refers: 'refers',
   /** Pods of backup jobs, by the Job's `namespace/name`. */
   backupJob: 'backupJob',
+  /** MemoryClusters and foreign policies, by namespace. */
+  namespace: 'namespace',
 } as const;
 
 /**

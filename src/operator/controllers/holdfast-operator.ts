@@ -12,6 +12,7 @@ import type { ChangeListener } from '#kube/reflector.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
 import { MemoryClusterController } from '#operator/controllers/memorycluster/controller.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
+import { policyScope } from '#operator/controllers/memorycluster/security/egress.ts';
 import { SnapshotController } from '#operator/controllers/snapshot/controller.ts';
 import { UserController } from '#operator/controllers/user/controller.ts';
 import type { Metrics } from '#operator/runtime/metrics.ts';
@@ -32,6 +33,7 @@ export interface HoldfastOptions extends ProcessOptions {
   /** The namespaces to watch; empty means all. */
   readonly namespaces: readonly string[];
   readonly metrics: Metrics;
+  readonly backupEgress?: ControllerEnv['backupEgress'];
   /** The name of this operator replica, for Events. */
   readonly instance: string;
 }
@@ -78,6 +80,7 @@ export class HoldfastOperator extends OperatorProcess {
       secrets: new SecretReader(this.client),
       enqueue: (kind, key) => this.#queues.get(kind)?.add(key),
       appliedUsers: new Map(),
+      backupEgress: this.#holdfast.backupEgress,
     };
     const clusters = new MemoryClusterController(env, operator);
     const users = new UserController(env);
@@ -137,6 +140,21 @@ export class HoldfastOperator extends OperatorProcess {
       const reflector = scope.add({ ...common, ...selection, kind, cache: env.caches[kind] });
       reflector.onChange(routes(env, kind));
     }
+    const policies = scope.add({
+      ...common,
+      kind: 'NetworkPolicy',
+      labelSelector: `${LABELS.managedBy}!=${OPERATOR_NAME}`,
+      cache: env.caches.ForeignPolicy,
+      reduce: policyScope,
+    });
+    policies.onChange((_change, { metadata }) => {
+      for (const cluster of env.caches.MemoryCluster.by(
+        INDEX.namespace,
+        metadata.namespace ?? '',
+      )) {
+        env.enqueue('MemoryCluster', keyOf(cluster));
+      }
+    });
     return scope;
   }
 

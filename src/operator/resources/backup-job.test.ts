@@ -92,6 +92,12 @@ test("with a bucket, the credentials come only from the user's Secret", () => {
     'NODE_EXTRA_CA_CERTS',
   ]);
   expect(egressOf(made)).toEqual([{}]);
+  const store = { to: [{ ipBlock: { cidr: '10.20.0.0/24' } }], ports: [{ port: 443 }] };
+  expect(egressOf({ ...made, storeEgress: [store] })).toMatchObject([
+    { ports: [{ port: 53 }, { port: 53 }, { port: 5353 }, { port: 5353 }] },
+    { ports: [{ port: 9443 }] },
+    store,
+  ]);
   expect(made.task).toMatchObject({
     store: { kind: 's3', bucket: 'b', region: 'us-east-1', prefix: '', pathStyle: false },
   });

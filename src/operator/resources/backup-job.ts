@@ -15,6 +15,7 @@ import { contentHash } from './content-hash.ts';
 import { clusterSelector, withoutEmpty } from './manifest.ts';
 import type { Manifest, ManifestMetadata } from './manifest.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
+import { DNS_EGRESS } from './policies.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
@@ -33,8 +34,6 @@ const SECOND_STORE_MIB = 128;
 const HELD_COPIES = 3;
 const MAX_HELD_MIB = 4096;
 const TASK_FILE = 'task.json';
-/** Some Kubernetes clusters serve DNS on port 5353 behind the Service. */
-const DNS_PORTS = [53, 5353];
 
 /** The settings that a pod needs to run where the cluster's own pods run. */
 export type PodPlacement = Pick<MemoryClusterSpec, 'imagePullSecrets' | 'scheduling'>;
@@ -53,6 +52,8 @@ export interface BackupJobRequest {
   readonly heldBytes?: number;
   /** The cluster whose members the job calls, and its client identity; null if it calls none. */
   readonly visits: { readonly cluster: string; readonly identity: PemIdentity } | null;
+  /** The egress rules that reach object stores. If absent, a job that uses a bucket may connect anywhere. */
+  readonly storeEgress?: readonly object[] | undefined;
   readonly image: string;
   readonly surroundings: PodPlacement | null;
   readonly userId: number | null;
@@ -140,10 +141,9 @@ function taskSecret(request: BackupJobRequest): Manifest {
   };
 }
 
-/** A bucket and its identity provider may be anywhere, so they need unrestricted egress. A volume needs none. */
+/** A bucket and its identity provider may be anywhere, so by default they need unrestricted egress. A volume needs none. */
 function backupJobPolicy(request: BackupJobRequest): Manifest {
-  const { name, visits, backups, source } = request;
-  const dns = DNS_PORTS.flatMap((port) => ['UDP', 'TCP'].map((protocol) => ({ port, protocol })));
+  const { name, visits, backups, source, storeEgress } = request;
   const members =
     visits === null
       ? []
@@ -153,6 +153,8 @@ function backupJobPolicy(request: BackupJobRequest): Manifest {
             to: [{ podSelector: { matchLabels: clusterSelector(visits.cluster) } }],
           },
         ];
+  const local = [DNS_EGRESS, ...members];
+  const remote = storeEgress === undefined ? [{}] : [...local, ...storeEgress];
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
@@ -160,7 +162,7 @@ function backupJobPolicy(request: BackupJobRequest): Manifest {
     spec: {
       podSelector: { matchLabels: { [LABELS.backupJob]: name } },
       policyTypes: ['Ingress', 'Egress'],
-      egress: (backups.s3 ?? source?.s3) === undefined ? [{ ports: dns }, ...members] : [{}],
+      egress: (backups.s3 ?? source?.s3) === undefined ? local : remote,
     },
   };
 }

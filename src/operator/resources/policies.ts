@@ -34,8 +34,21 @@ export function disruptionBudget(context: ClusterContext, shard: string, voters:
   };
 }
 
-/** Builds the ingress rules of the members. Metrics are open to all, because Prometheus may run anywhere. */
-export function networkPolicy(context: ClusterContext): Manifest {
+/** Allows DNS at any address, which includes a cache on the node. Some clusters serve it on 5353 behind the Service. */
+export const DNS_EGRESS = {
+  ports: [53, 5353].flatMap((port) => ['UDP', 'TCP'].map((protocol) => ({ port, protocol }))),
+};
+
+/**
+ * Builds the members' policy. Metrics are open to all, because Prometheus may run anywhere.
+ *
+ * Egress rules deny all traffic that no policy allows, such as that of a sidecar. By default, they are therefore added
+ * only if another policy has that effect already.
+ * @param isEgressRestricted true if another policy restricts the egress of the members
+ */
+export function networkPolicy(context: ClusterContext, isEgressRestricted = false): Manifest {
+  const { egressRules = 'Auto' } = context.spec.access;
+  const hasEgress = egressRules === 'Auto' ? isEgressRestricted : egressRules === 'Always';
   const members = { podSelector: { matchLabels: clusterSelector(context.name) } };
   const clients = clientPeers(context.spec);
   const clientPorts = [context.spec.port, ...(hasSentinel(context.spec) ? [SENTINEL_PORT] : [])];
@@ -46,6 +59,7 @@ export function networkPolicy(context: ClusterContext): Manifest {
     allow(METRICS_PORT, []),
     allow(ADMIN_PORT, adminPeers(context)),
   ];
+  const peerPorts = [PEER_PORT, HEARTBEAT_PORT].map((port) => ({ port, protocol: 'TCP' }));
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
@@ -56,8 +70,9 @@ export function networkPolicy(context: ClusterContext): Manifest {
     }),
     spec: {
       podSelector: { matchLabels: clusterSelector(context.name) },
-      policyTypes: ['Ingress'],
+      policyTypes: hasEgress ? ['Ingress', 'Egress'] : ['Ingress'],
       ingress,
+      ...(hasEgress ? { egress: [{ ports: peerPorts, to: [members] }, DNS_EGRESS] } : {}),
     },
   };
 }

@@ -64,7 +64,7 @@ export class BackupJobs {
   async create(request: BackupJobRequest): Promise<void> {
     const { applier, client, secrets, log } = this.#env;
     const ours = ownedBy(request.sender.uid);
-    for (const object of backupJobObjects(request)) {
+    for (const object of backupJobObjects({ ...request, storeEgress: this.#env.backupEgress })) {
       if (object.kind === 'Job') {
         try {
           await client.create(object, 'holdfast-operator');

@@ -39,7 +39,10 @@ import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 export function objectActions(view: ClusterView): readonly Action[] {
   const { context, observed, shards } = view;
   const { certificates } = observed;
-  const manifests: Manifest[] = [...services(context), networkPolicy(context)];
+  const manifests: Manifest[] = [
+    ...services(context),
+    networkPolicy(context, observed.isEgressRestricted),
+  ];
   const account = serviceAccount(context);
   if (account !== undefined) manifests.push(account);
   for (const shard of shards) {

@@ -32,6 +32,7 @@ import type {
   ObservedPod,
 } from './observed.ts';
 import type { CertificateStore } from './security/certificates.ts';
+import { isEgressRestricted } from './security/egress.ts';
 import { observeAcl } from './security/observe-acl.ts';
 import { serviceAddresses } from './security/service-addresses.ts';
 import { readSettings } from './security/settings-secret.ts';
@@ -110,6 +111,7 @@ export async function observe(
   await Promise.all(asked);
   const settings = await readSettings(env, namespace, name, uid);
   const inOrder = names.flatMap((member) => members.get(member) ?? []);
+  const policies = env.caches.ForeignPolicy.by(INDEX.namespace, namespace);
   const suspended = cluster.ok && cluster.value.spec.suspend;
   return {
     operator,
@@ -129,6 +131,7 @@ export async function observe(
     members,
     nodes: new Map([...nodes].map(([name, { zone }]) => [name, zone])),
     zones: cluster.ok ? zonesFor(cluster.value.spec, [...nodes.values()]) : [],
+    isEgressRestricted: isEgressRestricted(policies, name, [...pods.values()]),
     acl: await observeAcl(env, namespace, cluster.ok ? cluster.value.spec.aclName : '', settings),
     settings,
     podFailures: suspended

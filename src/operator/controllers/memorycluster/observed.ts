@@ -175,6 +175,8 @@ export interface Observed {
   readonly nodes: ReadonlyMap<string, string>;
   /** Zones of the nodes on which members may run. */
   readonly zones: readonly string[];
+  /** True if NetworkPolicies that the operator did not create restrict the egress of the members. */
+  readonly isEgressRestricted: boolean;
   readonly acl: ObservedAcl;
   /** The most recently stored settings, from their Secret; null before the first. */
   readonly settings: Settings | null;

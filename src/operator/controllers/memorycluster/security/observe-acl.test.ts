@@ -1,9 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cache } from '#kube/cache.ts';
 import { KubeClient } from '#kube/client.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
-import { WATCHED } from '#operator/controllers/context.ts';
-import type { WatchedKind } from '#operator/controllers/context.ts';
+import { emptyCaches } from '#operator/controllers/caches.ts';
 import { SecretReader } from '#operator/controllers/secrets.ts';
 import { observeAcl } from './observe-acl.ts';
 
@@ -22,10 +20,7 @@ afterAll(async () => {
 });
 
 test('a user counts as deleted only if the API server confirms it, not if it is merely missing from the cache', async () => {
-  const caches = Object.fromEntries(WATCHED.map((kind) => [kind, new Cache()])) as Record<
-    WatchedKind,
-    Cache
-  >;
+  const caches = emptyCaches();
   const env = { client, caches, secrets: new SecretReader(client) };
   server.put(USERS, {
     apiVersion: 'holdfast.dev/v1alpha1',

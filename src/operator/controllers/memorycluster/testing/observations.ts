@@ -86,6 +86,7 @@ export function created(input: ClusterInput = {}): Observed {
     members: new Map(members.map(({ name }) => [name, silent(name)])),
     nodes: new Map(['a', 'b', 'c'].map((name) => [`node-${name}`, `zone-${name}`])),
     zones: ['zone-a', 'zone-b', 'zone-c'],
+    isEgressRestricted: false,
     acl: { state: 'open' },
     settings: null,
     othersCalm: true,
