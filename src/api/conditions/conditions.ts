@@ -31,6 +31,13 @@ const MAJORITY_LOST = [
   'Restore the nodes or volumes of the missing members; the shard then resumes automatically. If they are permanently ' +
     'lost, see [Recover from quorum loss](../how-to/recover-from-quorum-loss.md) to continue with a surviving member.',
 ] as const;
+const VOTERS_DISCONNECTED = [
+  'A majority of a shard responds to the operator, but has elected no leader for 15 seconds.',
+  'Allow the members to reach each other and DNS. If a policy of your network plugin denies egress, set ' +
+    '`access.egressRules` to `Always`. See [Network flows](network.md).',
+] as const;
+const MEMBERS_UNKNOWN_REMEDY =
+  'Check that the pods are running and that network policies allow the operator to reach their port 9443.';
 const DATA_LOST = [
   'Every disk of a shard is empty, so its data is lost. The operator does not create the shard again.',
   'Restore its volumes if they still exist. To restart the shard empty, set `suspend` to true, delete the ConfigMap ' +
@@ -141,18 +148,24 @@ export const CLUSTER_CONDITIONS = {
       Suspended: SUSPENDED,
       MembersUnknown: [
         'The operator cannot reach any member. The cluster may still be serving clients.',
-        'Check that the pods are running and that network policies allow the operator to reach their port 9443.',
+        MEMBERS_UNKNOWN_REMEDY,
       ],
     },
   },
   QuorumHealthy: {
-    meaning: 'A majority of the voters of each shard is reachable.',
+    meaning: 'A majority of the voters of each shard is running and has elected a leader.',
     reasons: {
-      AllVotersHealthy: 'Every voter is reachable.',
+      AllVotersHealthy: 'Every voter is reachable and in contact with its leader.',
       VoterMissing: [
-        'A voter is unreachable, but every shard still has a majority.',
+        'A voter is unreachable or has no contact with its leader, but every shard still has a majority.',
         'Wait for the member to restart. If this persists, check the pod named in the message: the shard may lose its ' +
           'majority if another voter fails.',
+      ],
+      Electing: ['A shard has no leader at the moment.', 'Wait: an election takes seconds.'],
+      VotersDisconnected: VOTERS_DISCONNECTED,
+      MembersUnknown: [
+        'The pods of a shard are ready, but the operator cannot reach any of them. The shard may still be serving clients.',
+        MEMBERS_UNKNOWN_REMEDY,
       ],
       MajorityLost: MAJORITY_LOST,
       DataLost: DATA_LOST,
@@ -378,6 +391,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       ForeignVolume: FOREIGN_VOLUME,
       MajorityLost: MAJORITY_LOST,
+      VotersDisconnected: VOTERS_DISCONNECTED,
       DataLost: DATA_LOST,
       ZoneUnavailable: [
         'A member is bound to a zone that has no usable node.',

@@ -112,6 +112,7 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'Applying',
   'Bootstrapping',
   'Creating',
+  'Electing',
   'Issuing',
   'Restoring',
   'ShardUnavailable',

@@ -203,6 +203,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
 const QUIET: ReadonlySet<string> = new Set([
   'Creating',
   'Bootstrapping',
+  'Electing',
   'Issuing',
   'Applying',
   'ZonesUnknown',

@@ -30,7 +30,6 @@ import {
   isResharding,
 } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { foreignClaims, growingClaims } from '#operator/controllers/memorycluster/objects.ts';
-import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import type { Observed, ApplyError } from '#operator/controllers/memorycluster/observed.ts';
@@ -41,6 +40,7 @@ import {
 } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
 import { backupHealth } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/upgrade.ts';
+import { hasMajority, isBootstrapped, quorum } from './quorum.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
@@ -67,10 +67,11 @@ export function unreadable(observed: Observed): readonly ClusterIntent[] {
 /** @param now RFC 3339 */
 export function evaluateConditions(findings: Findings, now: string): readonly ClusterIntent[] {
   const { view } = findings;
+  const quorumHealthy = quorum(view, now);
   const evaluated: readonly (ClusterIntent | null)[] = [
     accepted(findings),
     ready(findings),
-    quorum(findings),
+    quorumHealthy,
     slots(findings),
     zones(findings),
     storage(findings),
@@ -80,7 +81,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     { type: 'BackupHealthy', ...backupHealth(view, now) },
     paused(findings),
     withHeldSlots(reconciling(findings), findings),
-    stalled(findings),
+    stalled(findings, quorumHealthy),
     cpuLimited(findings),
     protectionIncomplete(view),
   ];
@@ -111,17 +112,6 @@ function accepted({ view, rollout }: Findings): ClusterIntent {
 /** Returns the names of the shards that fail `test`. */
 function shardsWithout(view: ClusterView, test: (shard: ShardView) => boolean): string[] {
   return view.settled.filter((shard) => !test(shard)).map((shard) => shard.name);
-}
-
-export function isBootstrapped(shard: ShardView): boolean {
-  const { step } = shard.formation;
-  return step === 'formed' || step === 'bootstrap' || dataLoss(shard) !== null;
-}
-
-/** Returns the message for a formed shard that has lost all its disks; null for any other shard. */
-function dataLoss({ formation }: ShardView): string | null {
-  const isLost = formation.step === 'blocked' && formation.reason === 'DataLost';
-  return isLost ? formation.message : null;
 }
 
 /** Returns true if the cluster has served before, so a missing shard is an outage and not a creation in progress. */
@@ -168,47 +158,6 @@ export function ready({ view, settings }: Findings): ClusterIntent {
   }
   const message = `no primary serves the slots of shard ${truncatedList(missing)}`;
   return { type, status: 'False', reason: 'ShardUnavailable', message };
-}
-
-/** Returns the names of a formed shard's voters that are unreachable, damaged or replaced by an empty disk. */
-function missingVoters(view: ClusterView, shard: ShardView): readonly string[] {
-  return shard.present
-    .filter(({ name }) => {
-      const status = view.observed.members.get(name)?.status ?? null;
-      return status === null || Boolean(status.damage) || !shard.voters.includes(status.memberId);
-    })
-    .map(({ name }) => name);
-}
-
-export function hasMajority(view: ClusterView, shard: ShardView): boolean {
-  if (shard.primary?.status.quorum === true) return true;
-  const total = shard.present.length;
-  return total - missingVoters(view, shard).length >= Math.floor(total / 2) + 1;
-}
-
-function quorum({ view }: Findings): ClusterIntent {
-  const type = 'QuorumHealthy';
-  if (view.context.spec.suspend) {
-    return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
-  }
-  const emptied = view.shards.flatMap((shard) => dataLoss(shard) ?? []);
-  if (emptied.length > 0) {
-    return { type, status: 'False', reason: 'DataLost', message: truncatedList(emptied, '; ') };
-  }
-  if (!view.settled.every(isBootstrapped)) {
-    return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
-  }
-  const lost = view.settled.filter((shard) => !hasMajority(view, shard));
-  if (lost.length > 0) {
-    const message = describeLoss(view, lost);
-    return { type, status: 'False', reason: 'MajorityLost', message };
-  }
-  const missing = view.settled.flatMap((shard) => missingVoters(view, shard));
-  if (missing.length > 0) {
-    const message = `unavailable voters: ${truncatedList(missing)}`;
-    return { type, status: 'True', reason: 'VoterMissing', message };
-  }
-  return { type, status: 'True', reason: 'AllVotersHealthy', message: 'all voters are reachable' };
 }
 
 function unowned(view: ClusterView): string | null {
@@ -404,7 +353,7 @@ function reconciling(findings: Findings): ClusterIntent | null {
     return { type, status: 'True', reason: 'RollingOut', message };
   }
   const replaced = view.shards.flatMap((shard) => replacing(shard) ?? []);
-  if (replaced.length > 0 && view.settled.every((shard) => hasMajority(view, shard))) {
+  if (replaced.length > 0 && view.settled.every(hasMajority)) {
     const reason = view.shards.some(isReshaping) ? 'ChangingMembers' : 'ReplacingMember';
     return { type, status: 'True', reason, message: truncatedList(replaced, '; ') };
   }
@@ -457,7 +406,7 @@ function awaitingNewVoters({ observed, members }: ClusterView): ClusterIntent | 
   return { type, status: 'True', reason, message };
 }
 
-function stalled(findings: Findings): ClusterIntent | null {
+function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | null {
   const { view } = findings;
   const type = 'Stalled';
   if (view.intent.waits) {
@@ -474,7 +423,6 @@ function stalled(findings: Findings): ClusterIntent | null {
   if (assigned.reason === 'ForeignVolume' || assigned.reason === 'IdentityConflict') {
     return { type, status: 'True', reason: 'ForeignVolume', message: assigned.message };
   }
-  const evaluated = quorum(findings);
   if (evaluated.reason === 'DataLost') {
     return { type, status: 'True', reason: 'DataLost', message: evaluated.message };
   }
@@ -500,8 +448,9 @@ function stalled(findings: Findings): ClusterIntent | null {
     const message = `${name} cannot be scheduled${where}: ${pod.unschedulable}`;
     return { type, status: 'True', reason, message };
   }
-  if (evaluated.reason !== 'MajorityLost') return null;
-  return { type, status: 'True', reason: 'MajorityLost', message: evaluated.message };
+  const { reason, message } = evaluated;
+  if (reason !== 'MajorityLost' && reason !== 'VotersDisconnected') return null;
+  return { type, status: 'True', reason, message };
 }
 
 /** Prefixes the object's name if the error lacks it, as an eviction error does. */

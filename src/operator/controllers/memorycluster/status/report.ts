@@ -22,8 +22,9 @@ import { primaryHost } from '#operator/resources/services.ts';
 import { type Member, shardName } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
-import { isBootstrapped, evaluateConditions, ready, unreadable } from './conditions.ts';
+import { evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
+import { isBootstrapped } from './quorum.ts';
 
 /** @param now RFC 3339 */
 export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {

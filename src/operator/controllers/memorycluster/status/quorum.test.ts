@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  NOW,
+  reasonOf,
+  serving,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const ALONE = { leader: '', lease: false, quorum: false };
+
+function quorumOf({ status }: Plan): unknown {
+  return status.conditions.find(({ type }) => type === 'QuorumHealthy');
+}
+
+function after(seconds: number): string {
+  return new Date(Date.parse(NOW) + seconds * 1000).toISOString();
+}
+
+test('voters that respond but elect no leader are reported as disconnected after 15 seconds', () => {
+  let observed: Observed = serving();
+  for (const name of observed.members.keys()) {
+    observed = withMember(observed, changed(observed, name, ALONE));
+  }
+  const first = plan(observed, after(100));
+  expect(quorumOf(first)).toMatchObject({ status: 'Unknown', reason: 'Electing' });
+  const soon = plan({ ...observed, previous: first.status }, after(114));
+  expect(soon.status).toEqual(first.status);
+  const late = plan({ ...observed, previous: soon.status }, after(115));
+  expect(quorumOf(late)).toMatchObject({ status: 'False', reason: 'VotersDisconnected' });
+  expect(reasonOf(late.status, 'Stalled')).toBe('VotersDisconnected');
+  expect(plan({ ...observed, previous: late.status }, after(116)).status).toEqual(late.status);
+  const healed = plan({ ...serving(), previous: late.status }, after(117));
+  expect(quorumOf(healed)).toMatchObject({ status: 'True', reason: 'AllVotersHealthy' });
+});
+
+test('a voter that only the operator can reach is reported as missing', () => {
+  const observed = withMember(serving(), changed(serving(), 'shop-0001-002', ALONE));
+  expect(quorumOf(plan(observed, NOW))).toMatchObject({
+    status: 'True',
+    reason: 'VoterMissing',
+    message: 'voters without contact to their leader: shop-0001-002',
+  });
+});
+
+test.each([
+  [true, 'Unknown', 'MembersUnknown'],
+  [false, 'False', 'MajorityLost'],
+])(
+  'if no member responds and the readiness of the pods is %s, the condition is %s',
+  (ready, status, reason) => {
+    let observed = serving();
+    for (const member of observed.members.values()) {
+      const pod = member.pod && { ...member.pod, ready };
+      observed = withMember(observed, { ...member, pod, status: null });
+    }
+    expect(quorumOf(plan(observed, NOW))).toMatchObject({ status, reason });
+  },
+);

@@ -1,0 +1,126 @@
+/**
+ * Computes the condition `QuorumHealthy`. A voter counts only if it is connected to its shard: a response to the
+ * operator does not show that the members can reach each other. Pure.
+ */
+import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
+import { HEARTBEAT_PORT, PEER_PORT } from '#api/names.ts';
+import { truncatedList } from '#api/truncated-list.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
+import { leaderAmong } from '#operator/topology/membership.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+
+type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
+
+const type = 'QuorumHealthy';
+/** Voters that have no leader for longer than this are reported as disconnected. An election takes about a second. */
+const ELECTION_MS = 15_000;
+
+export function isBootstrapped(shard: ShardView): boolean {
+  const { step } = shard.formation;
+  return step === 'formed' || step === 'bootstrap' || dataLoss(shard) !== null;
+}
+
+/** Returns the message for a formed shard that has lost all its disks; null for any other shard. */
+function dataLoss({ formation }: ShardView): string | null {
+  const isLost = formation.step === 'blocked' && formation.reason === 'DataLost';
+  return isLost ? formation.message : null;
+}
+
+/** Returns the names of a formed shard's voters that are unreachable, damaged or replaced by an empty disk. */
+function missingVoters({ present, voters }: ShardView): readonly string[] {
+  return present
+    .filter(
+      ({ status }) =>
+        status === null || Boolean(status.damage) || !voters.includes(status.memberId),
+    )
+    .map(({ name }) => name);
+}
+
+/** Returns the names of the voters that respond to the operator but have no contact with a leader. */
+function disconnectedVoters(shard: ShardView): readonly string[] {
+  const missing = missingVoters(shard);
+  return shard.present
+    .filter(({ name, status }) => !missing.includes(name) && status?.quorum !== true)
+    .map(({ name }) => name);
+}
+
+function isMajority({ present }: ShardView, count: number): boolean {
+  return count > present.length / 2;
+}
+
+/** Returns true if enough voters exist to elect a leader, whether or not they can reach each other. */
+export function hasMajority(shard: ShardView): boolean {
+  if (shard.primary?.status.quorum === true) return true;
+  return isMajority(shard, shard.present.length - missingVoters(shard).length);
+}
+
+/** The operator may be unable to reach a leader that its followers reach. */
+function hasLeader(shard: ShardView): boolean {
+  if (leaderAmong(shard.members) !== null) return true;
+  return shard.present.some(({ status }) => status?.quorum === true);
+}
+
+/** Returns true if no member responds to the operator although the kubelets report a majority as ready. */
+function isHidden({ observed }: ClusterView, shard: ShardView): boolean {
+  const ready = shard.present.filter(({ name }) => observed.members.get(name)?.pod?.ready === true);
+  return shard.present.every(({ status }) => status === null) && isMajority(shard, ready.length);
+}
+
+/** @param now RFC 3339 */
+export function quorum(view: ClusterView, now: string): Intent {
+  const { settled } = view;
+  if (view.context.spec.suspend) {
+    return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
+  }
+  const emptied = view.shards.flatMap((shard) => dataLoss(shard) ?? []);
+  if (emptied.length > 0) {
+    return { type, status: 'False', reason: 'DataLost', message: truncatedList(emptied, '; ') };
+  }
+  if (!settled.every(isBootstrapped)) {
+    return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
+  }
+  const hidden = settled.filter((shard) => isHidden(view, shard));
+  const visible = settled.filter((shard) => !hidden.includes(shard));
+  const lost = visible.filter((shard) => !hasMajority(shard));
+  if (lost.length > 0) {
+    return { type, status: 'False', reason: 'MajorityLost', message: describeLoss(view, lost) };
+  }
+  const leaderless = visible.filter((shard) => !hasLeader(shard));
+  if (leaderless.length > 0) return withoutLeader(view, leaderless, now);
+  if (hidden.length > 0) {
+    const message = `the operator cannot reach any member of shard ${namesOf(hidden)}, although their pods are ready`;
+    return { type, status: 'Unknown', reason: 'MembersUnknown', message };
+  }
+  const missing = settled.flatMap(missingVoters);
+  const disconnected = settled.flatMap(disconnectedVoters);
+  const faults = [
+    ...(missing.length === 0 ? [] : [`unavailable voters: ${truncatedList(missing)}`]),
+    ...(disconnected.length === 0
+      ? []
+      : [`voters without contact to their leader: ${truncatedList(disconnected)}`]),
+  ];
+  return faults.length > 0
+    ? { type, status: 'True', reason: 'VoterMissing', message: faults.join('; ') }
+    : { type, status: 'True', reason: 'AllVotersHealthy', message: 'all voters are reachable' };
+}
+
+function withoutLeader(view: ClusterView, shards: readonly ShardView[], now: string): Intent {
+  const before = view.observed.previous?.conditions.find((one) => one.type === type);
+  // The condition is also `Unknown` while shards are formed, so its transition time can be older than the election.
+  const times = [before?.lastTransitionTime, ...shards.map(({ record }) => record?.createdAt)];
+  const sinceMs = Math.max(...times.map((time) => Date.parse(time ?? now)));
+  const isOverdue = before?.reason === 'Electing' && Date.parse(now) - sinceMs >= ELECTION_MS;
+  if (!isOverdue && before?.reason !== 'VotersDisconnected') {
+    const message = `shard ${namesOf(shards)} is electing a leader`;
+    return { type, status: 'Unknown', reason: 'Electing', message };
+  }
+  const message =
+    `the voters of shard ${namesOf(shards)} respond to the operator but elect no leader: ` +
+    `check that they can reach each other on ports ${PEER_PORT} and ${HEARTBEAT_PORT}`;
+  return { type, status: 'False', reason: 'VotersDisconnected', message };
+}
+
+function namesOf(shards: readonly ShardView[]): string {
+  return truncatedList(shards.map(({ name }) => name));
+}
