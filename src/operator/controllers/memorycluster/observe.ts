@@ -23,6 +23,7 @@ import { observeSnapshots } from './backups/observe-snapshots.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import type { NodeReader } from './membership/nodes.ts';
+import { pollPastSwitchover } from './membership/switchover-wait.ts';
 import type {
   EncryptionState,
   ObservedMember,
@@ -99,18 +100,16 @@ export async function observe(
   const pods = new Map(
     env.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
   );
-  const members = new Map<string, ObservedMember>();
-  const asked = names.map(async (member) => {
-    const pod = pods.get(podName(member));
-    const observedPod = pod === undefined ? null : observePod(pod, nodes);
-    members.set(
-      member,
-      await tools.members.fetchStatus(key, member, observedPod, certificates.peerCa?.clusterId),
-    );
-  });
-  await Promise.all(asked);
+  const poll = async (): Promise<ReadonlyMap<string, ObservedMember>> => {
+    const asked = names.map((member) => {
+      const pod = pods.get(podName(member));
+      const observedPod = pod === undefined ? null : observePod(pod, nodes);
+      return tools.members.fetchStatus(key, member, observedPod, certificates.peerCa?.clusterId);
+    });
+    return new Map((await Promise.all(asked)).map((member) => [member.name, member]));
+  };
+  const members = await pollPastSwitchover(poll, previous);
   const settings = await readSettings(env, namespace, name, uid);
-  const inOrder = names.flatMap((member) => members.get(member) ?? []);
   const policies = env.caches.ForeignPolicy.by(INDEX.namespace, namespace);
   const suspended = cluster.ok && cluster.value.spec.suspend;
   return {
@@ -136,7 +135,7 @@ export async function observe(
     settings,
     podFailures: suspended
       ? []
-      : await tools.podFailures.find(inOrder, { cluster: key, pods, live }),
+      : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
     applyErrors,
   };
 }
