@@ -5,20 +5,23 @@ import { latestEvents } from '#management/model/events.ts';
 import { podView } from '#management/model/pods.ts';
 import { type Kube, tryRead } from './kube.ts';
 import { listMemberPods, scrapeMembers } from './members.ts';
+import { inspectOperator } from './operator.ts';
 
 /** Reads the pods, events and metrics of a cluster. Data that cannot be read is listed in the view's `hidden`. */
 export async function inspectCluster(kube: Kube, object: KubeObject): Promise<ClusterView> {
   const { name, namespace = kube.namespace } = object.metadata;
   const hidden: string[] = [];
-  const [pods, events] = await Promise.all([
+  const [pods, events, operator] = await Promise.all([
     listMemberPods(kube, namespace, name, hidden),
     tryRead('events', hidden, () => kube.client.list('Event', namespace)),
+    inspectOperator(kube, object),
   ]);
   return clusterView({
     object,
     pods: pods && new Map([...pods].map(([member, pod]) => [member, podView(pod)])),
     metrics: await scrapeMembers(kube, pods ?? new Map(), hidden),
     events: latestEvents(events?.items ?? [], name, Date.now()),
+    operator,
     hidden,
   });
 }

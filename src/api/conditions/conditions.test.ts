@@ -64,5 +64,11 @@ test('every type and reason is CamelCase and is set somewhere in the code', () =
 });
 
 test('kstatus conditions exist only while they are true', () => {
-  expect(ONLY_WHILE_TRUE).toEqual(['Reconciling', 'Stalled', 'CPULimited', 'ProtectionIncomplete']);
+  expect(ONLY_WHILE_TRUE).toEqual([
+    'Reconciling',
+    'Stalled',
+    'NodesDown',
+    'CPULimited',
+    'ProtectionIncomplete',
+  ]);
 });

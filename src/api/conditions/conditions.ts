@@ -422,6 +422,19 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
+  NodesDown: {
+    meaning: 'Members do not respond, and Kubernetes reports their nodes as not ready.',
+    reasons: {
+      ZoneDown: [
+        'No node in the zone of a member is ready.',
+        'Bring the zone back; its members then rejoin automatically. Until then, restart no other member.',
+      ],
+      NodeDown: [
+        'The node of a member is not ready.',
+        'Bring the node back; its members then rejoin automatically. If it is permanently lost, delete the Node.',
+      ],
+    },
+  },
   CPULimited: {
     meaning: 'A CPU limit is set.',
     reasons: {
@@ -455,6 +468,7 @@ export type ClusterConditionType = ConditionType<typeof CLUSTER_CONDITIONS>;
 export const ONLY_WHILE_TRUE: readonly ClusterConditionType[] = [
   'Reconciling',
   'Stalled',
+  'NodesDown',
   'CPULimited',
   'ProtectionIncomplete',
 ];

@@ -1,6 +1,10 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CommandError } from '#cli/subcommand.ts';
 import { EVENTS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { networkPolicy } from '#operator/resources/policies.ts';
 import { status } from './status.ts';
 
 let kube: Kubernetes;
@@ -227,4 +231,61 @@ test('a missing kubeconfig or context is reported clearly', async () => {
   expect(other.message).toBe(
     'the kubeconfig has no context prod; available contexts: loaded-context',
   );
+});
+
+function putOutage(unreachable: readonly string[]): void {
+  kube.putCluster({}, (before) => {
+    const missing = withCondition(before, 'QuorumHealthy', 'True', 'VoterMissing', 'some are gone');
+    const silent = withCondition(missing, 'MembersReachable', 'False', 'Unreachable', 'no answer');
+    const message = 'zone zone-b is down, which affects shop-0001-002';
+    return {
+      ...withCondition(silent, 'NodesDown', 'True', 'ZoneDown', message),
+      shards: before.shards.map((shard) => ({
+        ...shard,
+        members: shard.members.map((member) =>
+          unreachable.includes(member.name) ? { ...member, state: 'unreachable' as const } : member,
+        ),
+      })),
+    };
+  });
+}
+
+async function problemReasons(): Promise<readonly string[]> {
+  const { stdout } = await kube.run(status, ['shop'], { output: 'json' });
+  const { problems } = JSON.parse(stdout) as { problems: { reason: string }[] };
+  return problems.map(({ reason }) => reason);
+}
+
+test('a zone that is down is the only problem, unless another member is unreachable too', async () => {
+  putOutage(['shop-0001-002']);
+  expect((await kube.run(status, ['shop'])).stdout).toMatch(
+    /^shop is available, but zone zone-b is down, which affects shop-0001-002\n/,
+  );
+  expect(await problemReasons()).toEqual(['ZoneDown']);
+  putOutage(['shop-0001-002', 'shop-0001-l01']);
+  expect(await problemReasons()).toEqual(['ZoneDown', 'VoterMissing', 'Unreachable']);
+});
+
+test('the first line reports an operator that is not running or does not watch the namespace', async () => {
+  kube.putCluster();
+  const { context } = plan(serving(), NOW);
+  if (context === null) throw new Error('the spec cannot be read');
+  kube.server.put(pathOf('NetworkPolicy', 'app'), networkPolicy(context));
+  const withOperator = async (podStatus: object, watched = ''): Promise<string> => {
+    const metadata = { name: 'operator-1', namespace: 'holdfast-system' };
+    const spec = { containers: [{ args: [`--watch-namespaces=${watched}`] }] };
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec, status: podStatus };
+    for (const scope of ['', metadata.namespace]) kube.server.put(pathOf('Pod', scope), pod);
+    return (await kube.run(status, ['shop'])).stdout.split('\n')[0];
+  };
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout).toMatch(/^shop is not managed.*: the operator is not running: it has no pod\n/);
+  expect(exitCode).toBe(1);
+  const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
+  expect(await withOperator(ready)).toBe('shop is healthy');
+  expect(await withOperator(ready, 'web,app')).toBe('shop is healthy');
+  expect(await withOperator(ready, 'web')).toContain('does not watch namespace app');
+  expect(await withOperator({})).toContain('the operator is not running: its pod is not ready');
+  kube.refuse = ({ path }) => (path.includes('holdfast-system') ? { status: 403, body: {} } : null);
+  expect(await problemReasons()).toEqual([]);
 });

@@ -7,6 +7,7 @@ import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status
 import { connectionSecretName } from '#api/names.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
+import { withOutageFirst } from './causes.ts';
 import type { MemberMetrics } from './metrics.ts';
 import type { PodView } from './pods.ts';
 
@@ -37,6 +38,8 @@ export interface ObservedCluster {
   readonly metrics: ReadonlyMap<string, MemberMetrics>;
   /** Newest first. */
   readonly events: readonly EventView[];
+  /** The reason that no operator manages the cluster; null if one does, or if that is unknown. */
+  readonly operator: Finding | null;
   /** The data that could not be read, each with the reason. */
   readonly hidden: readonly string[];
 }
@@ -132,15 +135,18 @@ const WAIT_DESCRIPTIONS: Readonly<Record<string, string>> = {
 };
 
 export function clusterView(observed: ObservedCluster): ClusterView {
-  const { object, events, hidden } = observed;
+  const { object, events, hidden, operator } = observed;
   const { metadata, status = {} } = object;
   const { conditions = [] } = status;
   const isSuspended = conditions.some(({ reason }) => reason === 'Suspended');
   const shown = isSuspended ? { ...observed, pods: null } : observed;
   const shards = (status.shards ?? []).map((shard) => shardView(shard, shown));
   const members = shards.flatMap((shard) => shard.members);
+  const outage = conditions.filter(({ type }) => type === 'NodesDown').map(findingOf);
+  const reported = withoutSymptomRemedies(problemsOf(conditions), members);
   const problems = [
-    ...withoutSymptomRemedies(problemsOf(conditions), members),
+    ...(operator === null ? [] : [operator]),
+    ...withOutageFirst(outage.at(0), reported, members),
     ...slowDisks(observed),
   ];
   const unhealthy = members
@@ -150,7 +156,10 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     healthy: conditions.length > 0 && problems.length === 0 && unhealthy.length === 0,
-    summary: summaryOf(object, conditions, problems, unhealthy),
+    summary:
+      operator !== null
+        ? `is not managed, so its status may be outdated: ${operator.message}`
+        : summaryOf(object, conditions, problems, unhealthy),
     phase: status.phase ?? '',
     endpoint: addressOf(status.endpoint),
     primaryEndpoint: addressOf(status.primaryEndpoint),

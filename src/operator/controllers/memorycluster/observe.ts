@@ -37,6 +37,7 @@ import { isEgressRestricted } from './security/egress.ts';
 import { observeAcl } from './security/observe-acl.ts';
 import { serviceAddresses } from './security/service-addresses.ts';
 import { readSettings } from './security/settings-secret.ts';
+import { areNodesOutdated, outagesOf, silentPods } from './status/outages.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';
 
@@ -109,6 +110,8 @@ export async function observe(
     return new Map((await Promise.all(asked)).map((member) => [member.name, member]));
   };
   const members = await pollPastSwitchover(poll, previous);
+  const silent = silentPods(members.values(), pods);
+  const outages = outagesOf(silent, await tools.nodes.read(areNodesOutdated(silent, nodes)));
   const settings = await readSettings(env, namespace, name, uid);
   const policies = env.caches.ForeignPolicy.by(INDEX.namespace, namespace);
   const suspended = cluster.ok && cluster.value.spec.suspend;
@@ -136,6 +139,7 @@ export async function observe(
     podFailures: suspended
       ? []
       : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
+    outages,
     applyErrors,
   };
 }

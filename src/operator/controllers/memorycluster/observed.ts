@@ -182,6 +182,8 @@ export interface Observed {
   readonly settings: Settings | null;
   /** Pod failures of the first few members that are not running. */
   readonly podFailures: readonly PodFailure[];
+  /** The members that do not respond and whose node is down. */
+  readonly outages: readonly Outage[];
   /** True if no other cluster of this operator is unhealthy or updating. */
   readonly othersCalm: boolean;
   /** The objects that act() could not write. */
@@ -193,6 +195,13 @@ export interface PodFailure {
   readonly member: string;
   readonly reason: 'ImageUnavailable' | 'ContainerFailing' | 'PodRefused' | 'VolumeUnavailable';
   readonly message: string;
+}
+
+/** A member whose node is down. `kind` is `zone` if all nodes of that zone are down. */
+export interface Outage {
+  readonly member: string;
+  readonly kind: 'zone' | 'node';
+  readonly name: string;
 }
 
 /** An object that cannot be written. */

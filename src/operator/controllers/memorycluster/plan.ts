@@ -196,6 +196,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   TLSReady: 'True',
   BackupHealthy: 'True',
   Stalled: 'False',
+  NodesDown: 'False',
   ProtectionIncomplete: 'False',
 };
 
@@ -213,7 +214,12 @@ const QUIET: ReadonlySet<string> = new Set([
 
 function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly EventInput[] {
   const before = observed.previous?.conditions ?? [];
+  const stalled = status.conditions.find(({ type }) => type === 'Stalled');
   const events = status.conditions.flatMap((condition) => {
+    // `Stalled` repeats the reason and the message of some other conditions.
+    const { reason, message } = condition;
+    if (condition !== stalled && stalled?.reason === reason && stalled.message === message)
+      return [];
     const event = eventOf(
       condition,
       before.find(({ type }) => type === condition.type),

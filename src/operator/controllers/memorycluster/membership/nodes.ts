@@ -26,12 +26,12 @@ export class NodeReader {
   }
 
   /**
-   * Returns the nodes by name, at most a minute old. If the caller `chooses` zones, the list is at most a second old,
-   * so that it includes new nodes.
+   * Returns the nodes by name, at most a minute old. With `fresh`, the list is at most a second old, so that it
+   * includes new nodes and nodes that have just gone down.
    */
-  async read(chooses = false): Promise<ReadonlyMap<string, ObservedNode>> {
+  async read(fresh = false): Promise<ReadonlyMap<string, ObservedNode>> {
     const ageMs = performance.now() - this.#readAtMs;
-    if (ageMs < (chooses ? JUST_NOW_MS : FRESH_MS)) return this.#nodes;
+    if (ageMs < (fresh ? JUST_NOW_MS : FRESH_MS)) return this.#nodes;
     this.#reading ??= this.#list().finally(() => {
       this.#reading = null;
     });

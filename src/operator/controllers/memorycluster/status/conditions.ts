@@ -40,6 +40,7 @@ import {
 } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
 import { backupHealth } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/upgrade.ts';
+import { nodesDown } from './outages.ts';
 import { hasMajority, isBootstrapped, quorum } from './quorum.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
@@ -82,6 +83,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     paused(findings),
     withHeldSlots(reconciling(findings), findings),
     stalled(findings, quorumHealthy),
+    nodesDown(view.observed.outages),
     cpuLimited(findings),
     protectionIncomplete(view),
   ];

@@ -91,6 +91,7 @@ export function created(input: ClusterInput = {}): Observed {
     settings: null,
     othersCalm: true,
     podFailures: [],
+    outages: [],
     applyErrors: [],
   };
 }
