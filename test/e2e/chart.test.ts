@@ -69,7 +69,7 @@ test('the admission policy is installed by default, and left out if the chart ma
     const text = await helm('template', OTHER, CHART, '--set', `crds.create=false,${set}`);
     return text.match(/^kind: ValidatingAdmissionPolicy|--admission-policy/gm)?.length ?? 0;
   };
-  expect(await parts('watchNamespaces={shop}')).toBe(7);
+  expect(await parts('watchNamespaces={shop}')).toBe(9);
   expect(await parts('admissionPolicy=null')).toBe(7);
   expect(await parts('admissionPolicy.create=false')).toBe(0);
   expect(await parts('rbac.create=false')).toBe(0);

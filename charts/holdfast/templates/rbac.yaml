@@ -17,6 +17,18 @@ rules:
   verbs: [get, list]
 {{- if not .Values.watchNamespaces }}
 {{ include "holdfast.namespacedRules" . }}
+{{- else }}
+# Kubernetes deletes the operator's Role with its namespace, but the operator must still remove its finalizers there.
+- apiGroups: [""]
+  resources: [namespaces]
+  resourceNames: {{ toJson .Values.watchNamespaces }}
+  verbs: [get]
+{{- if include "holdfast.admissionPolicy" . }}
+# RBAC cannot limit this rule to namespaces. The admission policy {{ $clusterName }}-scope does.
+- apiGroups: [holdfast.dev]
+  resources: [memoryclusters, snapshots]
+  verbs: [get, list, watch, patch]
+{{- end }}
 {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -34,6 +46,7 @@ subjects:
   name: {{ include "holdfast.serviceAccountName" . }}
   namespace: {{ .Release.Namespace }}
 {{- range .Values.watchNamespaces }}
+{{- if not (include "holdfast.namespaceIsGone" (list $ .)) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -60,6 +73,7 @@ subjects:
 - kind: ServiceAccount
   name: {{ include "holdfast.serviceAccountName" $ }}
   namespace: {{ $.Release.Namespace }}
+{{- end }}
 {{- end }}
 ---
 # For leader election among the operator's replicas.
