@@ -114,6 +114,18 @@ admissionPolicy:
   # rbac.create is true and Kubernetes has the API. Without them, protected clusters report ProtectionIncomplete.
   create: auto
 
+# NetworkPolicies for namespaces that deny traffic by default. docs/reference/network.md lists all flows.
+networkPolicy:
+  # Whether to create policies for the operator and the chart's Jobs: true, false or auto. auto creates them if Helm
+  # finds a policy for all pods of their namespace, which needs a connection to Kubernetes.
+  create: auto
+  # The egress rules by which the operator and the chart's Jobs reach the API server. If empty, they may connect to the
+  # ports 443, 6443 and 8443 of any address. DNS and the members are always allowed.
+  operatorEgress: []
+  # The egress rules by which backup jobs reach object stores. If empty, a job that uses a bucket may connect anywhere.
+  # DNS and the members are always allowed. This value does not depend on create.
+  backupEgress: []
+
 # Monitoring with Prometheus and Grafana.
 metrics:
   # The Service for the operator's metrics.

@@ -51,6 +51,9 @@ spec:
         {{- with .Values.backups }}
         - {{ printf "--backups=%s" (toJson .) | quote }}
         {{- end }}
+        {{- with dig "backupEgress" list (default dict .Values.networkPolicy) }}
+        - {{ printf "--backup-egress=%s" (toJson .) | quote }}
+        {{- end }}
         {{- if include "holdfast.admissionPolicy" . }}
         - --admission-policy
         {{- end }}

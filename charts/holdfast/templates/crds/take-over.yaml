@@ -59,6 +59,23 @@ subjects:
 - kind: ServiceAccount
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
+{{- if contains "Egress" (include "holdfast.policyTypes" (list . .Release.Namespace "holdfast-crds")) }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}.job
+  namespace: {{ .Release.Namespace }}
+  {{- include "holdfast.takeOverHook" . | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: holdfast-crds
+      app.kubernetes.io/instance: {{ .Release.Name | quote }}
+  policyTypes: [Egress]
+  egress:
+  {{- include "holdfast.apiServerEgress" . | nindent 2 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job

@@ -80,6 +80,33 @@ subjects:
 - kind: ServiceAccount
   name: {{ $name }}
   namespace: {{ $namespace }}
+{{- if contains "Egress" (include "holdfast.policyTypes" (list . $namespace "holdfast-smoke")) }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}.job
+  namespace: {{ $namespace }}
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: holdfast-smoke
+      app.kubernetes.io/instance: {{ .Release.Name | quote }}
+  policyTypes: [Egress]
+  egress:
+  {{- include "holdfast.apiServerEgress" . | nindent 2 }}
+  - ports: [{port: 6379}]
+    to:
+    - podSelector:
+        matchLabels:
+          holdfast.dev/cluster: {{ $cluster | quote }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
