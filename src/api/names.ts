@@ -20,6 +20,9 @@ export const SENTINEL_PORT = 26379;
 export const METRICS_PORT = 9121;
 export const ADMIN_PORT = 9443;
 
+/** The names of Holdfast's containers. Admission may add others to a pod, at any position. */
+export const CONTAINERS = { member: 'holdfast', backupJob: 'courier' } as const;
+
 export const LABELS = {
   name: 'app.kubernetes.io/name',
   instance: 'app.kubernetes.io/instance',
@@ -53,6 +56,8 @@ export const ANNOTATIONS = {
   clusterUid: 'holdfast.dev/cluster-uid',
   /** On backup jobs: the object that the job runs for, as `Kind/name`. */
   sentBy: 'holdfast.dev/sent-by',
+  /** On pods: the container that `kubectl logs` and `kubectl exec` select. */
+  defaultContainer: 'kubectl.kubernetes.io/default-container',
 } as const;
 
 /** MemoryCluster annotations that request an operation. The value is `<argument>@<token>`; each token runs once. */

@@ -186,9 +186,9 @@ export class KubeClient {
     }
   }
 
-  /** Returns the last `lines` lines of a pod's log. */
-  async log(namespace: string, pod: string, lines: number): Promise<string> {
-    const query = { tailLines: String(lines) };
+  /** Returns the last `lines` lines of a container's log. */
+  async log(namespace: string, pod: string, container: string, lines: number): Promise<string> {
+    const query = { container, tailLines: String(lines) };
     const path = pathOf('Pod', namespace, pod, 'log');
     return this.text({ method: 'GET', path, query, accept: '*/*' });
   }

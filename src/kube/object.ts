@@ -96,3 +96,8 @@ export function controllerOf(object: {
 }): OwnerReference | undefined {
   return object.metadata.ownerReferences?.find((owner) => owner.controller === true);
 }
+
+/** Returns the item of the list under `path` that has this name, such as a container, or undefined. */
+export function itemNamed(name: string, value: unknown, ...path: readonly string[]): unknown {
+  return listAt(value, ...path).find((item) => stringAt(item, 'name') === name);
+}

@@ -1,4 +1,5 @@
 /** Reads and follows the logs of a cluster's members, merged by time. */
+import { CONTAINERS } from '#api/names.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -41,7 +42,7 @@ export async function readLogs(
   const found = await Promise.all(
     [...pods].map(async ([member, { metadata }]) => {
       const text = await tryRead(member, hidden, () =>
-        kube.client.log(kube.namespace, metadata.name, lines),
+        kube.client.log(kube.namespace, metadata.name, CONTAINERS.member, lines),
       );
       return linesIn(text ?? '', member);
     }),
@@ -93,7 +94,7 @@ export async function followLogs(
       try {
         await kube.client.stream({
           path: pathOf('Pod', kube.namespace, pod, 'log'),
-          query: { follow: 'true', ...from },
+          query: { container: CONTAINERS.member, follow: 'true', ...from },
           silenceMs: MAX_TIMER_MS,
           signal,
           onLine: (text) => {

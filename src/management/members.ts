@@ -1,7 +1,7 @@
 /** Reads the pods of a cluster's members and their Prometheus metrics through the Kubernetes API. */
-import { APP_NAME, LABELS, METRICS_PORT } from '#api/names.ts';
+import { APP_NAME, CONTAINERS, LABELS, METRICS_PORT } from '#api/names.ts';
 import { pathOf } from '#kube/kinds.ts';
-import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, itemNamed, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { type MemberMetrics, parseMemberMetrics } from '#management/model/metrics.ts';
 import { type Kube, tryRead } from './kube.ts';
 
@@ -51,7 +51,7 @@ export async function scrapeMembers(
 
 /** Returns false if the pod is unscheduled, waiting or terminating, so that a request cannot succeed. */
 export function mayRespond(pod: KubeObject): boolean {
-  const [container] = listAt(pod, 'status', 'containerStatuses');
+  const container = itemNamed(CONTAINERS.member, pod, 'status', 'containerStatuses');
   const isUnschedulable = listAt(pod, 'status', 'conditions').some(
     (one) => stringAt(one, 'type') === 'PodScheduled' && stringAt(one, 'status') === 'False',
   );

@@ -1,5 +1,5 @@
 /** Collects the objects, events, logs and metrics of a cluster for a support report, with secrets redacted. */
-import { connectionSecretName, LABELS } from '#api/names.ts';
+import { connectionSecretName, CONTAINERS, LABELS } from '#api/names.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ClusterView } from '#management/model/cluster.ts';
@@ -68,7 +68,7 @@ export async function collectReport(
   );
   for (const [member, pod] of (await listMemberPods(kube, namespace, name, hidden)) ?? []) {
     const log = await tryRead(`log of ${member}`, hidden, () =>
-      client.log(namespace, pod.metadata.name, LOG_LINES),
+      client.log(namespace, pod.metadata.name, CONTAINERS.member, LOG_LINES),
     );
     if (log !== null) add(`logs/${member}.log`, log);
     const metrics = await tryRead(`metrics of ${member}`, hidden, () =>

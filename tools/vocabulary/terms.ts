@@ -92,7 +92,7 @@ export const RELEASED_NAMES: readonly string[] = [
   'holdfast.dev/courier',
   'holdfast-courier',
   // The container, volume and mount path in the pods of backup Jobs. The pod template of a Job is immutable.
-  "name: 'courier'",
+  "backupJob: 'courier'",
   "name: 'errand'",
   "mount('errand'",
   "secretVolume('errand'",

@@ -99,7 +99,12 @@ test('redis-cli prompts for the password if the Secret cannot be read', async ()
 test('connect falls back to a member that is not ready, and fails if none is running', async () => {
   kube.putCluster();
   const members = ['shop-0001-001', 'shop-0001-002'];
-  const waiting = { containerStatuses: [{ state: { waiting: { reason: 'ImagePullBackOff' } } }] };
+  const waiting = {
+    containerStatuses: [
+      { name: 'a-proxy' },
+      { name: 'holdfast', state: { waiting: { reason: 'ImagePullBackOff' } } },
+    ],
+  };
   for (const member of members) kube.putPod(member, waiting);
   await expect(kube.run(connect, ['shop'])).rejects.toThrow('no member of shop is running');
   kube.putPod(members[1], {});

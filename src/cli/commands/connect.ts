@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { LABELS, PATHS } from '#api/names.ts';
+import { CONTAINERS, LABELS, PATHS } from '#api/names.ts';
 import { type Login, redisCliArguments } from '#cli/format/redis-cli-arguments.ts';
 import { KUBE_OPTIONS, withKube } from '#cli/kube.ts';
 import {
@@ -68,8 +68,6 @@ interface Target {
   readonly pod: string;
   readonly flags: readonly string[];
 }
-
-const CONTAINER = 'holdfast';
 
 function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: ParsedFlags): string[] {
   return [
@@ -155,7 +153,7 @@ async function exec(target: Target, command: readonly string[]): Promise<number>
   const ignore = (): void => undefined;
   process.on('SIGINT', ignore);
   try {
-    const where = ['-i', ...terminal, target.pod, '-c', CONTAINER, '--'];
+    const where = ['-i', ...terminal, target.pod, '-c', CONTAINERS.member, '--'];
     return await ended(kubectl(target, [...where, ...command], 'inherit'));
   } finally {
     process.off('SIGINT', ignore);
@@ -180,7 +178,7 @@ async function execWithPassword(
     '-i',
     target.pod,
     '-c',
-    CONTAINER,
+    CONTAINERS.member,
     '--',
     'timeout',
     '30',

@@ -107,7 +107,10 @@ test('an unschedulable pod shows its memory request, without advice to enlarge t
     return withCondition(small, 'Stalled', 'True', 'Unschedulable', 'Insufficient memory');
   });
   const scheduled = { type: 'PodScheduled', status: 'False', message: 'Insufficient memory' };
-  const containers = [{ resources: { requests: { memory: '200Gi' } } }];
+  const containers = [
+    { name: 'a-proxy' },
+    { name: 'holdfast', resources: { requests: { memory: '200Gi' } } },
+  ];
   kube.putPod('shop-0001-002', { conditions: [scheduled] }, { containers });
   const { stdout } = await kube.run(status, ['shop']);
   expect(stdout).toMatch(/^shop cannot be created: Insufficient memory\n/);
@@ -147,7 +150,9 @@ test('a failing pod is reported even if the operator has not noticed it', async 
   kube.putCluster();
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 5m0s' };
   const lastState = { terminated: { reason: 'OOMKilled', exitCode: 137 } };
-  kube.putPod('shop-0001-002', { containerStatuses: [{ state: { waiting }, lastState }] });
+  kube.putPod('shop-0001-002', {
+    containerStatuses: [{ name: 'a-proxy' }, { name: 'holdfast', state: { waiting }, lastState }],
+  });
   const { stdout, exitCode } = await kube.run(status, ['shop']);
   expect(stdout).toMatch(
     /^shop is available, but a member is unhealthy: shop-0001-002: CrashLoopBackOff: back-off 5m0s; last terminated with OOMKilled \(exit code 137\)\n/,

@@ -59,6 +59,12 @@ export class Kubernetes {
     const [, pod = '', what] =
       /\/pods\/([^/]+?)(:9121\/proxy\/metrics|\/log)$/.exec(request.path) ?? [];
     if (pod === '') return null;
+    // The API server requires the container name if a pod has a sidecar.
+    if (what === '/log' && request.query.get('container') !== 'holdfast') {
+      response.writeHead(400, { 'content-type': 'text/plain' });
+      response.end(`a container name must be specified for pod ${pod}`);
+      return 'handled';
+    }
     const text = what === '/log' ? (this.logs.get(pod) ?? '') : this.metrics.get(pod);
     response.writeHead(text === undefined ? 503 : 200, { 'content-type': 'text/plain' });
     response.end(text ?? 'no endpoints available');

@@ -1,5 +1,14 @@
 /** Summarizes the state of a member's pod. */
-import { fieldAt, isRecord, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { CONTAINERS } from '#api/names.ts';
+import {
+  fieldAt,
+  isRecord,
+  itemNamed,
+  type KubeObject,
+  listAt,
+  numberAt,
+  stringAt,
+} from '#kube/object.ts';
 
 export interface PodView {
   readonly name: string;
@@ -10,7 +19,7 @@ export interface PodView {
 }
 
 export function podView(pod: KubeObject): PodView {
-  const [container] = listAt(pod, 'status', 'containerStatuses');
+  const container = itemNamed(CONTAINERS.member, pod, 'status', 'containerStatuses');
   const ready = conditionOf(pod, 'Ready');
   const isReady = stringAt(ready, 'status') === 'True';
   return {
@@ -29,8 +38,8 @@ function podProblem(pod: KubeObject, container: unknown, message: string): strin
   if (pod.metadata.deletionTimestamp !== undefined) return 'its pod is terminating';
   const scheduled = conditionOf(pod, 'PodScheduled');
   if (stringAt(scheduled, 'status') === 'False') {
-    const [first] = listAt(pod, 'spec', 'containers');
-    const memory = stringAt(first, 'resources', 'requests', 'memory');
+    const member = itemNamed(CONTAINERS.member, pod, 'spec', 'containers');
+    const memory = stringAt(member, 'resources', 'requests', 'memory');
     const asked = memory === '' ? '' : `, which requests ${memory} of memory,`;
     return `its pod${asked} cannot be scheduled: ${stringAt(scheduled, 'message')}`;
   }

@@ -7,7 +7,15 @@
 import type { BackupLocation } from '#api/backups.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { ADMIN_PORT, ANNOTATIONS, LABELS, memberHost, OPERATOR_NAME, PATHS } from '#api/names.ts';
+import {
+  ADMIN_PORT,
+  ANNOTATIONS,
+  CONTAINERS,
+  LABELS,
+  memberHost,
+  OPERATOR_NAME,
+  PATHS,
+} from '#api/names.ts';
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
 import { locationParts } from './backup-location.ts';
@@ -190,7 +198,10 @@ function job(request: BackupJobRequest): Manifest {
             [LABELS.backupJob]: name,
             ...(visits === null ? {} : { [LABELS.backupJobOf]: visits.cluster }),
           },
-          annotations: { [ANNOTATIONS.sentBy]: `${sender.kind}/${sender.name}` },
+          annotations: {
+            [ANNOTATIONS.defaultContainer]: CONTAINERS.backupJob,
+            [ANNOTATIONS.sentBy]: `${sender.kind}/${sender.name}`,
+          },
         },
         spec: podSpec(request),
       },
@@ -219,7 +230,7 @@ function podSpec(request: BackupJobRequest): object {
     }),
     containers: [
       {
-        name: 'courier',
+        name: CONTAINERS.backupJob,
         image,
         imagePullPolicy: 'IfNotPresent',
         args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],

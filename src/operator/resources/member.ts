@@ -12,6 +12,7 @@ import {
   ADMIN_PORT,
   ANNOTATIONS,
   claimName,
+  CONTAINERS,
   LABELS,
   memberHost,
   METRICS_PORT,
@@ -183,6 +184,7 @@ export function memberStatefulSet(
         metadata: {
           labels: { ...inputs.podMetadata.labels, ...labels },
           annotations: {
+            [ANNOTATIONS.defaultContainer]: CONTAINERS.member,
             ...inputs.podMetadata.annotations,
             [ANNOTATIONS.specHash]: inputsHash(inputs),
           },
@@ -225,7 +227,7 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
 
 function container(inputs: MemberInputs): object {
   return {
-    name: 'holdfast',
+    name: CONTAINERS.member,
     image: inputs.image,
     imagePullPolicy: 'IfNotPresent',
     // The image's entry point is node itself, so that signals reach it and nothing else runs.

@@ -2,7 +2,7 @@
  * Creates, observes and deletes the Kubernetes objects of backup jobs. Every object is looked up by name, so the
  * operator can resume after a crash at any point.
  */
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { ANNOTATIONS, CONTAINERS, LABELS } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { isConflict, isNotFound } from '#kube/errors.ts';
 import { stringAt } from '#kube/object.ts';
@@ -123,7 +123,7 @@ export class BackupJobs {
   }
 
   async #pendingReason(pod: KubeObject): Promise<string> {
-    const refused = containerFailure(pod)?.message ?? '';
+    const refused = containerFailure(pod, CONTAINERS.backupJob)?.message ?? '';
     if (refused !== '') return refused;
     const sinceMs = Date.parse(pod.metadata.creationTimestamp ?? '');
     if (!(Date.now() - sinceMs >= SETTLED_MS)) return '';
@@ -144,7 +144,12 @@ export class BackupJobs {
   /** Returns the tail of the pod's log, or '' if it cannot be read: the pod or its node may be gone. */
   async #log({ metadata }: KubeObject, lines: number): Promise<string> {
     try {
-      return await this.#env.client.log(metadata.namespace ?? '', metadata.name, lines);
+      return await this.#env.client.log(
+        metadata.namespace ?? '',
+        metadata.name,
+        CONTAINERS.backupJob,
+        lines,
+      );
     } catch (error) {
       const { log } = this.#env;
       log.debug({ pod: metadata.name, error: String(error) }, 'cannot read pod log');

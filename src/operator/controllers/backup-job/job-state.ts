@@ -1,6 +1,7 @@
 /** Derives the state of a backup job from its Job, its pods and the JSON reports that it prints. Pure. */
+import { CONTAINERS } from '#api/names.ts';
 import type { Report } from '#backup/catalog/task.ts';
-import { fieldAt, isRecord, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { fieldAt, isRecord, itemNamed, listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 
 /** The final report of a successful task. */
@@ -96,7 +97,7 @@ export function failureOf(pod: KubeObject): string {
 }
 
 function terminated(pod: KubeObject): unknown {
-  const [container] = listAt(pod, 'status', 'containerStatuses');
+  const container = itemNamed(CONTAINERS.backupJob, pod, 'status', 'containerStatuses');
   return fieldAt(container, 'state', 'terminated');
 }
 

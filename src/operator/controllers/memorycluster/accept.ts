@@ -7,10 +7,10 @@
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
 import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { LABELS } from '#api/names.ts';
+import { CONTAINERS, LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, isRecord, itemNamed, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { splitNames } from '#operator/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#operator/resources/member.ts';
@@ -379,5 +379,5 @@ function liveResources(
 }
 
 function containerOf(set: KubeObject | undefined): unknown {
-  return listAt(set, 'spec', 'template', 'spec', 'containers')[0];
+  return itemNamed(CONTAINERS.member, set, 'spec', 'template', 'spec', 'containers');
 }

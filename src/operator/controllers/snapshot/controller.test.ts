@@ -1,6 +1,7 @@
 /** Tests the life cycle of a Snapshot against a fake API server, including an operator that crashes midway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseDefaultLocation } from '#api/default-location.ts';
+import { CONTAINERS } from '#api/names.ts';
 import { KubeClient } from '#kube/client.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KindName } from '#kube/kinds.ts';
@@ -105,7 +106,10 @@ function pod(name: string, status: object): void {
 
 function ended(exitCode: number, reason: string, message: string): object {
   const state = { terminated: { exitCode, reason, message } };
-  return { phase: exitCode === 0 ? 'Succeeded' : 'Failed', containerStatuses: [{ state }] };
+  return {
+    phase: exitCode === 0 ? 'Succeeded' : 'Failed',
+    containerStatuses: [{ name: CONTAINERS.backupJob, state }],
+  };
 }
 
 function endJob(type: string): void {
@@ -224,7 +228,7 @@ test("the status reports why the job's pod cannot start", async () => {
   await reconcile();
   const message = 'secret "bucket-keys" not found';
   const state = { waiting: { reason: 'CreateContainerConfigError', message } };
-  pod('pod-1', { phase: 'Pending', containerStatuses: [{ state }] });
+  pod('pod-1', { phase: 'Pending', containerStatuses: [{ name: CONTAINERS.backupJob, state }] });
   await reconcile();
   expect(ready()).toBe(`Retrying: ${message}`);
 });

@@ -3,8 +3,8 @@
  * only database 0. The switch waits until the others are empty, because clients could no longer access their keys.
  * Pure.
  */
-import { LABELS } from '#api/names.ts';
-import { listAt } from '#kube/object.ts';
+import { CONTAINERS, LABELS } from '#api/names.ts';
+import { itemNamed, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { optionName } from '#node/config/arguments.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -33,6 +33,6 @@ export function whyStillStandalone(
 
 /** Returns true in standalone mode. The option is rendered only in that mode. */
 export function isStandalone(set: KubeObject): boolean {
-  const [container] = listAt(set, 'spec', 'template', 'spec', 'containers');
+  const container = itemNamed(CONTAINERS.member, set, 'spec', 'template', 'spec', 'containers');
   return listAt(container, 'args').includes(`--${optionName('clusterMode')}`);
 }

@@ -38,7 +38,11 @@ afterEach(async () => {
 
 function waiting(reason: string, message: string): KubeObject {
   const terminated = { reason: 'Error', exitCode: 1 };
-  const status = { state: { waiting: { reason, message } }, lastState: { terminated } };
+  const status = {
+    name: 'holdfast',
+    state: { waiting: { reason, message } },
+    lastState: { terminated },
+  };
   return {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -73,6 +77,23 @@ test.each([
 test('a container that is being created is not a pod failure', () => {
   expect(containerFailure(waiting('ContainerCreating', ''))).toBeNull();
 });
+
+test.each(['initContainerStatuses', 'containerStatuses'])(
+  'an injected container in %s is named, unless the member container fails too',
+  (field) => {
+    const state = { waiting: { reason: 'ErrImagePull', message: 'no proxy image' } };
+    const withProxy = (pod: KubeObject): KubeObject => {
+      const status = pod['status'] as Record<string, readonly object[] | undefined>;
+      const containers = [{ name: 'a-proxy', state }, ...(status[field] ?? [])];
+      return { ...pod, status: { ...status, [field]: containers } };
+    };
+    expect(containerFailure(withProxy(waiting('PodInitializing', '')))).toEqual({
+      reason: 'ImageUnavailable',
+      message: 'container a-proxy: no proxy image',
+    });
+    expect(containerFailure(withProxy(waiting('RunContainerError', 'ours')))?.message).toBe('ours');
+  },
+);
 
 /** Stores an Event in the fake API server. */
 function warn(name: string, note: string, eventTime: string): void {

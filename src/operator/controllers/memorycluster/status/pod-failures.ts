@@ -2,7 +2,7 @@
  * Finds Kubernetes' reason why a member is not running: in the pod's status if it is there, otherwise in the Events of
  * the StatefulSet, the claim or the pod.
  */
-import { podName } from '#api/names.ts';
+import { CONTAINERS, podName } from '#api/names.ts';
 import { fieldAt, listAt, numberAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Warnings } from '#kube/warnings.ts';
@@ -99,23 +99,39 @@ export function claimsOf(pod: KubeObject): readonly string[] {
     .filter((name) => name !== '');
 }
 
-/** Returns the kubelet's reason why it cannot start a container, or null. */
-export function containerFailure(pod: KubeObject | undefined): Omit<PodFailure, 'member'> | null {
-  for (const container of listAt(pod, 'status', 'containerStatuses')) {
-    const reason = stringAt(container, 'state', 'waiting', 'reason');
-    const message = stringAt(container, 'state', 'waiting', 'message');
-    if (/Image|Registry|Signature/.test(reason)) {
-      return { reason: 'ImageUnavailable', message: message || reason };
-    }
-    if (reason === 'CrashLoopBackOff') {
-      // The kubelet's message contains the backoff time, which keeps changing, so it is not quoted.
-      const ended = fieldAt(container, 'lastState', 'terminated');
-      const how = `${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
-      return { reason: 'ContainerFailing', message: `the container keeps crashing: ${how}` };
-    }
-    if (reason.endsWith('Error')) {
-      return { reason: 'ContainerFailing', message: message || reason };
-    }
+/**
+ * Returns the kubelet's reason why it cannot start a container, or null. The container `own` takes precedence. An
+ * injected container is reported with its name, because it can keep `own` from starting or from using the network.
+ */
+export function containerFailure(
+  pod: KubeObject | undefined,
+  own: string = CONTAINERS.member,
+): Omit<PodFailure, 'member'> | null {
+  const failures = ['initContainerStatuses', 'containerStatuses']
+    .flatMap((field) => listAt(pod, 'status', field))
+    .flatMap((container) => {
+      const failure = startFailure(container);
+      return failure === null ? [] : [{ name: stringAt(container, 'name'), ...failure }];
+    });
+  const found = failures.find(({ name }) => name === own) ?? failures.at(0);
+  if (found === undefined) return null;
+  const { name, reason, message } = found;
+  return { reason, message: name === own ? message : `container ${name}: ${message}` };
+}
+
+function startFailure(container: unknown): Omit<PodFailure, 'member'> | null {
+  const reason = stringAt(container, 'state', 'waiting', 'reason');
+  const message = stringAt(container, 'state', 'waiting', 'message');
+  if (/Image|Registry|Signature/.test(reason)) {
+    return { reason: 'ImageUnavailable', message: message || reason };
   }
-  return null;
+  if (reason === 'CrashLoopBackOff') {
+    // The kubelet's message contains the backoff time, which keeps changing, so it is not quoted.
+    const ended = fieldAt(container, 'lastState', 'terminated');
+    const how = `${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
+    return { reason: 'ContainerFailing', message: `the container keeps crashing: ${how}` };
+  }
+  return reason.endsWith('Error')
+    ? { reason: 'ContainerFailing', message: message || reason }
+    : null;
 }
