@@ -56,6 +56,8 @@ export const ANNOTATIONS = {
   clusterUid: 'holdfast.dev/cluster-uid',
   /** On backup jobs: the object that the job runs for, as `Kind/name`. */
   sentBy: 'holdfast.dev/sent-by',
+  /** On a backup job's pod that the operator stopped: the error of that attempt. */
+  stopped: 'holdfast.dev/stopped',
   /** On pods: the container that `kubectl logs` and `kubectl exec` select. */
   defaultContainer: 'kubectl.kubernetes.io/default-container',
 } as const;

@@ -4,8 +4,9 @@
  */
 import { ANNOTATIONS, CONTAINERS, LABELS } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { isConflict, isNotFound } from '#kube/errors.ts';
-import { stringAt } from '#kube/object.ts';
+import { PATCH } from '#kube/client.ts';
+import { isConflict, isNotFound, isRefusal } from '#kube/errors.ts';
+import { pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { INDEX } from '#operator/controllers/context.ts';
@@ -16,13 +17,16 @@ import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import {
   endOf,
   failureOf,
+  hasSucceeded,
+  isRunning,
   lastReport,
   terminationMessage,
   percentageOf,
   podsOf,
+  stopping,
   unscheduled,
 } from './job-state.ts';
-import type { BackupJobState, ObservedBackupJob, Result } from './job-state.ts';
+import type { ObservedBackupJob, Repair, Result } from './job-state.ts';
 
 /** A pod that is pending for longer than this is checked for a cause. */
 const SETTLED_MS = 10_000;
@@ -30,6 +34,8 @@ const SETTLED_MS = 10_000;
 const TAIL_LINES = 200;
 
 export const NO_BACKUP_JOB: ObservedBackupJob = { job: { state: 'absent' }, taskHash: '' };
+
+type Finding = Pick<ObservedBackupJob, 'job' | 'repair'>;
 
 export class BackupJobs {
   readonly #env: ControllerEnv;
@@ -44,20 +50,20 @@ export class BackupJobs {
     const job = await this.#find(namespace, name);
     if (job === null || job.metadata.deletionTimestamp !== undefined) return NO_BACKUP_JOB;
     const taskHash = job.metadata.annotations?.[ANNOTATIONS.specHash] ?? '';
-    return { job: await this.#stateOf(job, namespace, name), taskHash };
+    return { ...(await this.#stateOf(job, namespace, name)), taskHash };
   }
 
-  async #stateOf(job: KubeObject, namespace: string, name: string): Promise<BackupJobState> {
+  async #stateOf(job: KubeObject, namespace: string, name: string): Promise<Finding> {
     const named = this.#env.caches.Pod.by(INDEX.backupJob, `${namespace}/${name}`);
     const pods = podsOf(job, named);
     const end = endOf(job);
-    if (end === null) return this.#runningState(pods);
-    if (end.well) {
+    if (end?.well === true || pods.some(hasSucceeded)) {
       const result = await this.#resultOf(pods);
-      return result === null ? { state: 'speechless' } : { state: 'done', result };
+      return { job: result === null ? { state: 'speechless' } : { state: 'done', result } };
     }
+    if (end === null) return this.#runningState(pods);
     const [failure = end.message] = pods.map(failureOf).filter((message) => message !== '');
-    return { state: 'failed', message: failure, endedAt: end.at };
+    return { job: { state: 'failed', message: failure, endedAt: end.at } };
   }
 
   /** Creates the job's missing objects. Rejects with the API server's error if an object is refused. */
@@ -76,6 +82,31 @@ export class BackupJobs {
         const { object: written } = await applier.apply(object, undefined, ours);
         if (object.kind === 'Secret') secrets.wrote(written);
       }
+    }
+  }
+
+  async repair(namespace: string, repair: Repair): Promise<void> {
+    try {
+      await this.#stopPod(namespace, repair);
+    } catch (error) {
+      if (!isNotFound(error)) throw error;
+    }
+  }
+
+  /** An expired deadline stops every container and, unlike a deletion, keeps the pod's status and log. */
+  async #stopPod(namespace: string, { pod, uid, reason }: Repair): Promise<void> {
+    const { client } = this.#env;
+    const metadata = { uid, annotations: { [ANNOTATIONS.stopped]: reason } };
+    try {
+      await client.request({
+        method: 'PATCH',
+        path: pathOf('Pod', namespace, pod),
+        contentType: PATCH.merge,
+        body: { metadata, spec: { activeDeadlineSeconds: 1 } },
+      });
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      await client.delete('Pod', namespace, pod, uid);
     }
   }
 
@@ -109,17 +140,18 @@ export class BackupJobs {
     }
   }
 
-  async #runningState(pods: readonly KubeObject[]): Promise<BackupJobState> {
+  async #runningState(pods: readonly KubeObject[]): Promise<Finding> {
     const [pod, before] = pods;
-    if (pod === undefined) return { state: 'busy', percentage: null, problem: '' };
-    const phase = stringAt(pod, 'status', 'phase');
-    if (phase === 'Running') {
+    if (pod === undefined) return waiting('');
+    if (isRunning(pod)) {
       const percentage = percentageOf(lastReport(await this.#log(pod, 1)));
-      return { state: 'busy', percentage, problem: '' };
+      return { job: { state: 'busy', percentage, problem: '' } };
     }
-    const problem = phase === 'Pending' ? await this.#pendingReason(pod) : failureOf(pod);
-    const earlier = before === undefined ? '' : failureOf(before);
-    return { state: 'busy', percentage: null, problem: problem || earlier };
+    const failure = failureOf(pod);
+    if (failure !== '') return { ...waiting(failure), ...stopping(pod, failure) };
+    return waiting(
+      (await this.#pendingReason(pod)) || (before === undefined ? '' : failureOf(before)),
+    );
   }
 
   async #pendingReason(pod: KubeObject): Promise<string> {
@@ -156,4 +188,8 @@ export class BackupJobs {
       return '';
     }
   }
+}
+
+function waiting(problem: string): Finding {
+  return { job: { state: 'busy', percentage: null, problem } };
 }

@@ -1,5 +1,8 @@
-/** Derives the state of a backup job from its Job, its pods and the JSON reports that it prints. Pure. */
-import { CONTAINERS } from '#api/names.ts';
+/**
+ * Derives the state of a backup job from its Job, its pods and the JSON reports that it prints. The job's own container
+ * decides the result, because an injected sidecar can keep the pod and the Job running or make them fail. Pure.
+ */
+import { ANNOTATIONS, CONTAINERS } from '#api/names.ts';
 import type { Report } from '#backup/catalog/task.ts';
 import { fieldAt, isRecord, itemNamed, listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -31,7 +34,18 @@ export interface ObservedBackupJob {
   readonly job: BackupJobState;
   /** The `taskHash` of the job's task; '' if there is no job. */
   readonly taskHash: string;
+  /** Present if Kubernetes would not continue the job by itself. */
+  readonly repair?: Repair;
 }
+
+export type Repair =
+  /** End the pod as a failed attempt, so that the Job retries. `reason` is the attempt's error. */
+  {
+    readonly type: 'stop-pod';
+    readonly pod: string;
+    readonly uid: string;
+    readonly reason: string;
+  };
 
 /** Returns how a Job ended, or null while it is running. */
 export function endOf(
@@ -85,6 +99,8 @@ export function terminationMessage(pod: KubeObject): string {
 
 /** Describes why the container of `pod` failed; '' if it did not fail. */
 export function failureOf(pod: KubeObject): string {
+  const stopped = pod.metadata.annotations?.[ANNOTATIONS.stopped];
+  if (stopped !== undefined) return stopped;
   const ended = terminated(pod);
   if (ended === undefined) return stringAt(pod, 'status', 'message');
   if (numberAt(ended, 'exitCode') === 0) return '';
@@ -96,9 +112,35 @@ export function failureOf(pod: KubeObject): string {
   return last === '' ? how : `${how}: ${last}`;
 }
 
+export function hasSucceeded(pod: KubeObject): boolean {
+  return fieldAt(terminated(pod), 'exitCode') === 0;
+}
+
+/** Returns true if the job's container is running. The pod's phase also depends on its other containers. */
+export function isRunning(pod: KubeObject): boolean {
+  return !hasEnded(pod) && fieldAt(containerState(pod), 'running') !== undefined;
+}
+
+/** Returns true if all containers of the pod have ended. */
+export function hasEnded(pod: KubeObject): boolean {
+  return ['Succeeded', 'Failed'].includes(stringAt(pod, 'status', 'phase'));
+}
+
+/** Returns the repair that stops `pod`, unless it has ended or is already stopping. */
+export function stopping(pod: KubeObject, reason: string): Pick<ObservedBackupJob, 'repair'> {
+  const { name, uid = '', annotations, deletionTimestamp } = pod.metadata;
+  const isStopping = (annotations?.[ANNOTATIONS.stopped] ?? deletionTimestamp) !== undefined;
+  return isStopping || hasEnded(pod)
+    ? {}
+    : { repair: { type: 'stop-pod', pod: name, uid, reason } };
+}
+
 function terminated(pod: KubeObject): unknown {
-  const container = itemNamed(CONTAINERS.backupJob, pod, 'status', 'containerStatuses');
-  return fieldAt(container, 'state', 'terminated');
+  return fieldAt(containerState(pod), 'terminated');
+}
+
+function containerState(pod: KubeObject): unknown {
+  return fieldAt(itemNamed(CONTAINERS.backupJob, pod, 'status', 'containerStatuses'), 'state');
 }
 
 /** Returns why a pending pod is not scheduled; '' if it is scheduled. */

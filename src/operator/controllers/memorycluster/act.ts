@@ -219,6 +219,9 @@ class Run implements Outcome {
       case 'start-backup-job':
         await this.#startBackupJob(action.jobRequest);
         return;
+      case 'repair-backup-job':
+        await this.#tools.backupJobs.repair(namespace, action.repair);
+        return;
       case 'delete-backup-job':
         await this.#tools.backupJobs.delete(namespace, restoreJobName(this.#context));
         return;

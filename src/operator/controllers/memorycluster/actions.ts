@@ -11,6 +11,7 @@ import type {
   ArchiveDataRequest,
   Settings,
 } from '#admin-client/wire.ts';
+import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import type { Owner } from '#operator/topology/balance.ts';
@@ -114,6 +115,7 @@ export type Action =
       readonly type: 'start-backup-job';
       readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups' | 'heldBytes'>;
     }
+  | { readonly type: 'repair-backup-job'; readonly repair: Repair }
   | { readonly type: 'delete-backup-job' }
   | { readonly type: 'delete-snapshot'; readonly name: string; readonly uid: string }
   /** Request verification of the backup. */
@@ -159,6 +161,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   join: 4,
   'label-pod': 4,
   'start-backup-job': 4,
+  'repair-backup-job': 4,
   'delete-backup-job': 4,
   'delete-snapshot': 4,
   'verify-snapshot': 4,

@@ -129,6 +129,21 @@ function writeLog(text: string): void {
   };
 }
 
+const RUNNING = {
+  phase: 'Running',
+  containerStatuses: [{ name: CONTAINERS.backupJob, state: { running: {} } }],
+};
+
+/** Returns the status of a pod whose sidecar keeps running after the job's container has ended. */
+function endedWithSidecar(field: string, exitCode: number, report: object): object {
+  const proxy = { name: 'a-proxy', state: { running: {} } };
+  const state = { terminated: { exitCode, message: JSON.stringify(report) } };
+  const own = { name: CONTAINERS.backupJob, state };
+  return field === 'containerStatuses'
+    ? { phase: 'Running', containerStatuses: [proxy, own] }
+    : { phase: 'Running', containerStatuses: [own], [field]: [proxy] };
+}
+
 const REPORT = {
   type: 'backup',
   object: 'shop/id/monday-12345678.json',
@@ -168,7 +183,7 @@ test("a cluster without a backup location uses the operator's default", async ()
 
 test("the job's progress is reported, and its objects are deleted after the result is in the status", async () => {
   await reconcile();
-  pod('pod-1', { phase: 'Running' });
+  pod('pod-1', RUNNING);
   writeLog('{"type":"progress","doneBytes":5,"totalBytes":10}\n');
   await reconcile();
   expect(at('Snapshot', 'monday')?.['status']).toMatchObject({ progressPercentage: 50 });
@@ -222,6 +237,38 @@ test('the status reports the error of the last attempt, however it ended', async
   await reconcile();
   expect(at('Job', BACKUP_JOB)).toBeUndefined();
   expect(ready()).toBe(`Failed: ${failure.message}`);
+});
+
+test.each(['containerStatuses', 'initContainerStatuses'])(
+  'a backup completes and its Job is deleted while a sidecar in %s is running',
+  async (field) => {
+    await reconcile();
+    pod('pod-1', endedWithSidecar(field, 0, REPORT));
+    await reconcile();
+    expect(ready()).toContain('Complete');
+    await reconcile();
+    expect(at('Job', BACKUP_JOB)).toBeUndefined();
+  },
+);
+
+test('a sidecar that makes the Job fail does not fail a complete backup', async () => {
+  await reconcile();
+  pod('pod-1', { ...endedWithSidecar('containerStatuses', 0, REPORT), phase: 'Failed' });
+  endJob('Failed');
+  await reconcile();
+  expect(ready()).toContain('Complete');
+});
+
+test('the pod of a failed attempt is stopped once if a sidecar keeps it running', async () => {
+  await reconcile();
+  const failure = { type: 'failed', code: 'Denied', message: 'access denied' };
+  pod('pod-1', endedWithSidecar('containerStatuses', 1, failure));
+  await reconcile();
+  see('Pod', 'pod-1');
+  await reconcile();
+  expect(ready()).toBe('Retrying: access denied');
+  expect(at('Pod', 'pod-1')?.['spec']).toEqual({ activeDeadlineSeconds: 1 });
+  expect(server.requests.filter(({ path }) => path.endsWith('/pod-1'))).toHaveLength(1);
 });
 
 test("the status reports why the job's pod cannot start", async () => {

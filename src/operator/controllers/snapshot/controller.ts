@@ -8,7 +8,8 @@ import { backupJobName } from '#api/names.ts';
 import { isRefusal } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
-import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { BackupJobs, NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
@@ -39,9 +40,14 @@ export class SnapshotController {
   async reconcile(key: string): Promise<number | null> {
     const object = this.#env.caches.Snapshot.get(key);
     if (object === undefined) return null;
-    const observed = await this.#observe(object);
-    const { snapshot } = observed;
+    const { namespace = '' } = object.metadata;
+    const snapshot = parsed('Snapshot', object);
     const task = snapshot.ok ? nextTask(snapshot.value) : null;
+    const { job, repair } =
+      task === null
+        ? NO_BACKUP_JOB
+        : await this.#backupJobs.observe(namespace, nameOf(object, task));
+    const observed = this.#observe(object, snapshot, job);
     const now = new Date().toISOString();
     let plan = planSnapshot(observed, now);
     if (plan.send !== null && task !== null) {
@@ -54,19 +60,22 @@ export class SnapshotController {
     const { applier, recorder } = this.#env;
     await applier.patchStatus(object, plan.status);
     for (const event of plan.events) await recorder.record(object, event);
+    if (repair !== undefined) await this.#backupJobs.repair(namespace, repair);
     await this.#deleteFinishedJobs(object, plan.dismiss ? null : task);
     return plan.requeueAfterMs;
   }
 
-  async #observe(object: KubeObject): Promise<ObservedSnapshot> {
+  #observe(
+    object: KubeObject,
+    snapshot: ObservedSnapshot['snapshot'],
+    backupJob: BackupJobState,
+  ): ObservedSnapshot {
     const { caches } = this.#env;
     const { namespace = '', generation = 0 } = object.metadata;
-    const snapshot = parsed('Snapshot', object);
     const original = caches.Snapshot.get(`${namespace}/${stringAt(object, 'spec', 'copyOf')}`);
     const source = original === undefined ? null : parsed('Snapshot', original);
     const clusterName = snapshot.ok ? clusterNameOf(snapshot.value, source) : '';
     const cluster = caches.MemoryCluster.get(`${namespace}/${clusterName}`);
-    const task = snapshot.ok ? nextTask(snapshot.value) : null;
     return {
       generation,
       snapshot,
@@ -76,10 +85,7 @@ export class SnapshotController {
           : withDefaultLocation(parsed('MemoryCluster', cluster), this.#operator.backups),
       source,
       clusterDomain: this.#operator.clusterDomain,
-      backupJob:
-        task === null
-          ? { state: 'absent' }
-          : (await this.#backupJobs.observe(namespace, nameOf(object, task))).job,
+      backupJob,
       refusal: '',
     };
   }

@@ -158,6 +158,19 @@ test('no member is created until the RDB files have passed their check', () => {
   expect(next).toMatchObject({ task: { task: 'restore' }, heldBytes: expect.any(Number) });
 });
 
+test('the job that checked the RDB files is deleted as soon as members exist', () => {
+  const passed = unchecked({ state: 'done', result: { type: 'checked' } });
+  expect(plannedChanges(plan(passed, NOW))).not.toContain('delete-backup-job');
+  const starting = { ...passed, live: waiting().live };
+  expect(plannedChanges(plan(starting, NOW))).toContain('delete-backup-job');
+});
+
+test('a restore job that Kubernetes would not continue is repaired', () => {
+  const repair = { type: 'stop-pod', pod: 'pod-1', uid: 'u', reason: 'denied' } as const;
+  const stuck = { ...backupJob({ state: 'busy', percentage: null, problem: 'denied' }), repair };
+  expect(plan(waiting(stuck), NOW).actions).toContainEqual({ type: 'repair-backup-job', repair });
+});
+
 test('an image that cannot check RDB files restores them without the check', () => {
   const old = unchecked({ state: 'busy', percentage: null, problem: 'unknown task check' });
   expect(createsMembers(plan(old, NOW))).toBe(true);

@@ -195,7 +195,7 @@ function jobRequestOf(
 
 /** @param now RFC 3339 */
 export function restoreActions(
-  { restore }: Observed,
+  { restore, live }: Observed,
   restoration: Restoration | null,
   now: string,
 ): readonly Action[] {
@@ -204,8 +204,15 @@ export function restoreActions(
   // All shards are formed.
   if (restoration === null) return restore.hasBackupJob ? [dismiss] : [];
   const { jobRequest } = restoration;
-  if (jobRequest === null) return [];
-  const { job, taskHash: runningHash } = restore.backupJob;
+  const { job, taskHash: runningHash, repair } = restore.backupJob;
+  if (repair !== undefined) return [{ type: 'repair-backup-job', repair }];
+  if (jobRequest === null) {
+    // The members record that the check has passed. A sidecar in its pod would otherwise keep using their quota.
+    const isChecked = job.state === 'done' && job.result.type === 'checked';
+    return isChecked && [...live.keys()].some((key) => key.startsWith('StatefulSet/'))
+      ? [dismiss]
+      : [];
+  }
   if (job.state === 'absent') return [{ type: 'start-backup-job', jobRequest }];
   const isOver = job.state === 'failed' && Date.parse(now) - Date.parse(job.endedAt) >= RETRY_MS;
   const isOther = runningHash !== taskHash(jobRequest.task);

@@ -345,6 +345,7 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'remove-object':
         return `${action.type} ${action.name}`;
       case 'start-backup-job':
+      case 'repair-backup-job':
       case 'delete-backup-job':
       case 'divide-slots':
         return action.type;
