@@ -48,6 +48,22 @@ to connect:
   expect(exitCode).toBe(0);
 });
 
+test('the first line reports that resharding waits for a backup', async () => {
+  const paused = 'slot migration is paused until Snapshot monday has captured every shard';
+  kube.putCluster({}, (before) =>
+    withCondition(
+      before,
+      'Reconciling',
+      'True',
+      'Resharding',
+      `shard 0002 is being emptied; ${paused}`,
+    ),
+  );
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout.split('\n')[0]).toBe(`shop is available, but ${paused}`);
+  expect(exitCode).toBe(0);
+});
+
 test('the first line states the problem, followed by remedies and recent events', async () => {
   kube.putCluster({}, (before) =>
     withCondition(

@@ -127,6 +127,9 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
 const NEARLY_FULL_FRACTION = 0.1;
 const DISK_FULL = 'its disk is full: increase storage.size or delete keys';
 
+/** A part of the message of the condition `Reconciling`. */
+const WAITS_FOR_BACKUP = /slot migration is paused until Snapshot [^;]*/;
+
 const WAIT_DESCRIPTIONS: Readonly<Record<string, string>> = {
   MaintenanceWindow: 'the maintenance window',
   MembersHealthy: 'all members to be healthy',
@@ -305,6 +308,8 @@ function summaryOf(
   const [first, second] = problems;
   if (first === undefined) {
     if (unhealthy.length > 0) return `is available, but a member is unhealthy: ${unhealthy[0]}`;
+    const waiting = WAITS_FOR_BACKUP.exec(conditions.map(({ message }) => message).join(';'));
+    if (waiting !== null) return `is available, but ${waiting[0]}`;
     return status?.phase === 'updating' ? 'is healthy and being updated' : 'is healthy';
   }
   const cause = second !== undefined && isStalled(second) ? second.message : '';
