@@ -25,7 +25,7 @@ import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
 import { ShardSource, type SourceClient, type SourceFile } from './shard-source.ts';
-import { findManifest, putManifest, sweep } from './stored-backups.ts';
+import { completeBackup, findManifest, sweep } from './stored-backups.ts';
 
 /** The number of shards that are transferred concurrently. */
 const CONCURRENT_SHARDS = 3;
@@ -64,8 +64,7 @@ export async function backUp(
   try {
     const transferred = await transferShards(sources, store, object, emit);
     const manifest = manifestOf(task, transferred, startedAt, store.keyId);
-    await putManifest(store, object, manifest);
-    emit({ type: 'backup', object, manifest });
+    emit({ type: 'backup', object, manifest: await completeBackup(store, object, manifest) });
     // A failed cleanup of other runs' leftovers must not fail this backup.
     await sweep(store, object, Date.now()).catch(() => undefined);
   } finally {

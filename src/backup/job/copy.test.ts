@@ -7,7 +7,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Manifest } from '#backup/catalog/manifest.ts';
 import type { Access, CopyTask } from '#backup/catalog/task.ts';
+import { openStore } from '#backup/store/open.ts';
 import { HEAD } from '#node/snapshot/testing/file.ts';
+import { completeBackup, readManifest } from './stored-backups.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const COPY = 'shop/id/far-away.json';
@@ -42,6 +44,22 @@ test('a copy has the same cluster and time as the original, and does not depend 
   expect(await verified(task)).toMatchObject({ type: 'verified', records: 6 });
   // A job that repeats the task reports the same result.
   expect(await lastReport(task)).toEqual(report);
+});
+
+test('two runs of one task at the same time report the same intact backup', async () => {
+  const [one, other] = await Promise.all([lastReport(task), lastReport(task)]);
+  expect(one).toMatchObject({ type: 'backup' });
+  expect(other).toEqual(one);
+  expect(await verified(task)).toMatchObject({ type: 'verified', records: 6 });
+});
+
+test('a late run writes no manifest for a backup that was deleted meanwhile', async () => {
+  await lastReport(task);
+  const store = await openStore(task);
+  const manifest = await readManifest(store, COPY);
+  await lastReport({ ...folderAt(join(root, 'there')), task: 'remove', manifest: COPY });
+  await expect(completeBackup(store, COPY, manifest)).rejects.toThrow('was deleted before');
+  await expect(readManifest(store, COPY)).rejects.toMatchObject({ code: 'Missing' });
 });
 
 test('a copy can be encrypted with a different key', async () => {

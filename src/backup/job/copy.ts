@@ -9,9 +9,9 @@ import { SnapshotCorruptError } from '#node/snapshot/format.ts';
 import { Progress, type Reporter } from './progress.ts';
 import {
   checked,
+  completeBackup,
   damaged,
   findManifest,
-  putManifest,
   readManifest,
   sweep,
 } from './stored-backups.ts';
@@ -44,8 +44,7 @@ export async function copyBackup(
     }
   }
   const manifest = { ...original, backup: task.backup, keyId: store.keyId, parts };
-  await putManifest(store, object, manifest);
-  emit({ type: 'backup', object, manifest });
+  emit({ type: 'backup', object, manifest: await completeBackup(store, object, manifest) });
   // A failed cleanup of other runs' leftovers must not fail this copy.
   await sweep(store, object, Date.now()).catch(() => undefined);
 }

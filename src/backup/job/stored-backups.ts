@@ -65,6 +65,31 @@ export async function putManifest(store: Store, object: string, manifest: Manife
   await store.create(object, bytes.length, whole());
 }
 
+/**
+ * Completes a backup and returns its manifest. A job that was presumed lost may run at the same time as its
+ * replacement. The first manifest is then the result of both, and none is written after the backup was deleted.
+ */
+export async function completeBackup(
+  store: Store,
+  object: string,
+  manifest: Manifest,
+): Promise<Manifest> {
+  const missing = new Set(manifest.parts.map((part) => part.object));
+  for await (const { name } of store.list(folderOf(object))) missing.delete(name);
+  const [part] = missing;
+  if (part !== undefined) {
+    const message = `${part} in ${store.location} was deleted before the backup was complete`;
+    throw new StoreError('Missing', message);
+  }
+  try {
+    await putManifest(store, object, manifest);
+    return manifest;
+  } catch (error) {
+    if (!(error instanceof StoreError) || error.code !== 'Exists') throw error;
+    return await readManifest(store, object);
+  }
+}
+
 /** Reads an object, and awaits `after` for each consumed chunk before it reads the next one. */
 export async function* paced(
   store: Store,

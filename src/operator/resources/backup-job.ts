@@ -1,8 +1,7 @@
 /**
  * Builds the objects of a backup job: the Job that transfers files between a cluster's members and a backup location,
  * the Secret with its task and certificate, and the NetworkPolicy that allows those connections and denies all ingress.
- * If the pod fails or its node is lost, Kubernetes retries it a few times with backoff. Its pods pass Pod Security
- * `restricted`.
+ * If the pod fails, Kubernetes retries it a few times with backoff. Its pods pass Pod Security `restricted`.
  */
 import type { BackupLocation } from '#api/backups.ts';
 import { API_VERSION } from '#api/kinds.ts';

@@ -26,7 +26,8 @@ import {
   stopping,
   unscheduled,
 } from './job-state.ts';
-import type { ObservedBackupJob, Repair, Result } from './job-state.ts';
+import type { ObservedBackupJob, Repair, Result, StopPod } from './job-state.ts';
+import { whyLost } from './lost-pod.ts';
 
 /** A pod that is pending for longer than this is checked for a cause. */
 const SETTLED_MS = 10_000;
@@ -40,10 +41,12 @@ type Finding = Pick<ObservedBackupJob, 'job' | 'repair'>;
 export class BackupJobs {
   readonly #env: ControllerEnv;
   readonly #warnings: Warnings;
+  readonly #nowMs: () => number;
 
-  constructor(env: ControllerEnv) {
+  constructor(env: ControllerEnv, nowMs: () => number = Date.now) {
     this.#env = env;
-    this.#warnings = new Warnings(env.client);
+    this.#nowMs = nowMs;
+    this.#warnings = new Warnings(env.client, nowMs);
   }
 
   async observe(namespace: string, name: string): Promise<ObservedBackupJob> {
@@ -61,7 +64,7 @@ export class BackupJobs {
       const result = await this.#resultOf(pods);
       return { job: result === null ? { state: 'speechless' } : { state: 'done', result } };
     }
-    if (end === null) return this.#runningState(pods);
+    if (end === null) return this.#runningState(job, pods);
     const [failure = end.message] = pods.map(failureOf).filter((message) => message !== '');
     return { job: { state: 'failed', message: failure, endedAt: end.at } };
   }
@@ -87,14 +90,15 @@ export class BackupJobs {
 
   async repair(namespace: string, repair: Repair): Promise<void> {
     try {
-      await this.#stopPod(namespace, repair);
+      if (repair.type === 'stop-pod') await this.#stopPod(namespace, repair);
+      else await this.#env.client.delete('Job', namespace, repair.job, repair.uid);
     } catch (error) {
       if (!isNotFound(error)) throw error;
     }
   }
 
   /** An expired deadline stops every container and, unlike a deletion, keeps the pod's status and log. */
-  async #stopPod(namespace: string, { pod, uid, reason }: Repair): Promise<void> {
+  async #stopPod(namespace: string, { pod, uid, reason }: StopPod): Promise<void> {
     const { client } = this.#env;
     const metadata = { uid, annotations: { [ANNOTATIONS.stopped]: reason } };
     try {
@@ -140,9 +144,14 @@ export class BackupJobs {
     }
   }
 
-  async #runningState(pods: readonly KubeObject[]): Promise<Finding> {
+  async #runningState(job: KubeObject, pods: readonly KubeObject[]): Promise<Finding> {
     const [pod, before] = pods;
     if (pod === undefined) return waiting('');
+    const lost = await whyLost(this.#env.client, pod, this.#nowMs());
+    if (lost !== '') {
+      const { name, uid = '' } = job.metadata;
+      return { ...waiting(lost), repair: { type: 'replace-job', job: name, uid } };
+    }
     if (isRunning(pod)) {
       const percentage = percentageOf(lastReport(await this.#log(pod, 1)));
       return { job: { state: 'busy', percentage, problem: '' } };
@@ -158,7 +167,7 @@ export class BackupJobs {
     const refused = containerFailure(pod, CONTAINERS.backupJob)?.message ?? '';
     if (refused !== '') return refused;
     const sinceMs = Date.parse(pod.metadata.creationTimestamp ?? '');
-    if (!(Date.now() - sinceMs >= SETTLED_MS)) return '';
+    if (!(this.#nowMs() - sinceMs >= SETTLED_MS)) return '';
     const { namespace = '', name } = pod.metadata;
     return unscheduled(pod) || (await this.#warnings.about('Pod', namespace, name));
   }

@@ -38,14 +38,23 @@ export interface ObservedBackupJob {
   readonly repair?: Repair;
 }
 
-export type Repair =
-  /** End the pod as a failed attempt, so that the Job retries. `reason` is the attempt's error. */
-  {
-    readonly type: 'stop-pod';
-    readonly pod: string;
-    readonly uid: string;
-    readonly reason: string;
-  };
+/** Ends the pod as a failed attempt, so that the Job retries. */
+export interface StopPod {
+  readonly type: 'stop-pod';
+  readonly pod: string;
+  readonly uid: string;
+  /** The error of the attempt. */
+  readonly reason: string;
+}
+
+/** Deletes only the Job, so that its owner creates it again. The NetworkPolicy keeps applying to the old pod. */
+export interface ReplaceJob {
+  readonly type: 'replace-job';
+  readonly job: string;
+  readonly uid: string;
+}
+
+export type Repair = StopPod | ReplaceJob;
 
 /** Returns how a Job ended, or null while it is running. */
 export function endOf(

@@ -1,0 +1,105 @@
+/** Tests how the operator observes a backup job that does not advance, against a fake API server and a fake clock. */
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { CONTAINERS, LABELS } from '#api/names.ts';
+import { KubeClient } from '#kube/client.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { emptyCaches } from '#operator/controllers/caches.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
+import { BackupJobs } from './backup-jobs.ts';
+import type { ObservedBackupJob } from './job-state.ts';
+import { LOST_AFTER_MS } from './lost-pod.ts';
+
+const START = '2026-01-01T00:00:00Z';
+const REPLACE = { type: 'replace-job', job: 'job', uid: 'job-uid' };
+
+let server: FakeApiServer;
+let env: ControllerEnv;
+let jobs: BackupJobs;
+let elapsedMs: number;
+
+beforeEach(async () => {
+  server = new FakeApiServer();
+  await server.start();
+  env = { ...envWithClient(new KubeClient({ config: server.config() })), caches: emptyCaches() };
+  jobs = new BackupJobs(env, () => Date.parse(START) + elapsedMs);
+  const metadata = { name: 'job', namespace: 'app', uid: 'job-uid', creationTimestamp: START };
+  server.put(pathOf('Job', 'app'), { apiVersion: 'batch/v1', kind: 'Job', metadata });
+  putNode('True');
+});
+
+afterEach(async () => {
+  env.client.close();
+  await server.stop();
+});
+
+function observeAt(ms: number): Promise<ObservedBackupJob> {
+  elapsedMs = ms;
+  return jobs.observe('app', 'job');
+}
+
+function putNode(status: string): void {
+  const conditions = [{ type: 'Ready', status, lastTransitionTime: START }];
+  const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'a' }, status: { conditions } };
+  server.put(pathOf('Node'), node);
+}
+
+function putPod(phase: string, state: object, metadata: object = {}): void {
+  env.caches.Pod.set({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      name: 'pod',
+      namespace: 'app',
+      uid: 'pod-uid',
+      creationTimestamp: START,
+      labels: { [LABELS.backupJob]: 'job' },
+      ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name: 'job', uid: 'job-uid' }],
+      ...metadata,
+    },
+    spec: { nodeName: 'a' },
+    status: { phase, containerStatuses: [{ name: CONTAINERS.backupJob, state }] },
+  });
+}
+
+test.each([
+  ['Running', { running: {} }],
+  ['Pending', { waiting: { reason: 'ContainerCreating' } }],
+])('a Job whose pod is %s on a failed node is replaced', async (phase, state) => {
+  putPod(phase, state);
+  expect((await observeAt(LOST_AFTER_MS)).repair).toBeUndefined();
+  putNode('Unknown');
+  expect((await observeAt(LOST_AFTER_MS - 1)).repair).toBeUndefined();
+  const { job, repair } = await observeAt(LOST_AFTER_MS);
+  expect(job).toMatchObject({ problem: 'pod pod is being replaced: its node a is not ready' });
+  expect(repair).toEqual(REPLACE);
+  if (repair !== undefined) await jobs.repair('app', repair);
+  const deleted = server.requests.filter(({ method }) => method === 'DELETE');
+  expect(deleted.map(({ path }) => path)).toEqual([pathOf('Job', 'app', 'job')]);
+});
+
+test('a Job whose node was deleted is replaced', async () => {
+  putPod('Running', { running: {} });
+  server.remove(pathOf('Node'), 'a');
+  expect((await observeAt(LOST_AFTER_MS)).repair).toEqual(REPLACE);
+});
+
+test('without permission to read nodes, a Job is replaced when its pod does not terminate', async () => {
+  server.fault = ({ path }, response) => {
+    if (!path.includes('/nodes/')) return null;
+    fail(response, 403, 'Forbidden');
+    return 'handled';
+  };
+  putPod('Running', { running: {} });
+  expect((await observeAt(LOST_AFTER_MS)).repair).toBeUndefined();
+  putPod('Running', { running: {} }, { deletionTimestamp: START });
+  expect((await observeAt(LOST_AFTER_MS)).repair).toEqual(REPLACE);
+});
+
+test('a result counts even if the node fails afterwards', async () => {
+  putPod('Running', { terminated: { exitCode: 0, message: '{"type":"removed"}' } });
+  putNode('Unknown');
+  const { job, repair } = await observeAt(LOST_AFTER_MS);
+  expect([job.state, repair]).toEqual(['done', undefined]);
+});
