@@ -6,6 +6,11 @@ const BACKUP_JOB_RETRYING = [
   'Fix the error in the message, such as a missing Secret or claim, missing permissions or a full store.',
 ] as const;
 
+const NO_PROGRESS = [
+  'The backup job has made no progress for five minutes, and does not pause resharding. A running attempt fails after 30 minutes without progress.',
+  'Check the pod in the message with `kubectl describe` and `kubectl logs`, and check that it can reach the members and the backup location.',
+] as const;
+
 export const SNAPSHOT_CONDITIONS = {
   Accepted: {
     meaning: 'The snapshot is valid.',
@@ -41,6 +46,7 @@ export const SNAPSHOT_CONDITIONS = {
       ],
       Creating: 'The backup is being created.',
       Retrying: BACKUP_JOB_RETRYING,
+      NoProgress: NO_PROGRESS,
       Refused: [
         'The API server rejects an object that the backup needs.',
         'Fix the quota, policy or operator permission named in the message. The operator retries within 30 s.',
@@ -64,6 +70,7 @@ export const SNAPSHOT_CONDITIONS = {
       NotComplete: 'The backup is not complete yet.',
       Verifying: 'The backup is being verified.',
       Retrying: BACKUP_JOB_RETRYING,
+      NoProgress: NO_PROGRESS,
       NotWhole: [
         'The backup is damaged or could not be read.',
         'Do not rely on the backup until you have resolved the error in the message. To retry, set `verify` to false ' +
@@ -79,6 +86,7 @@ export const SNAPSHOT_CONDITIONS = {
       NotYet: 'The backup is not complete yet, or is being verified first.',
       Writing: 'The file is being written.',
       Retrying: BACKUP_JOB_RETRYING,
+      NoProgress: NO_PROGRESS,
       Encrypted: [
         'This backup location is encrypted, and Redis cannot read an encrypted RDB file.',
         'Create a Snapshot with `copyOf`, `rdb: true` and a backup location without `encryption`.',

@@ -159,9 +159,15 @@ export interface InitialSnapshotResult {
 export type Report =
   /**
    * During a backup, `totalBytes` above 0 means that every shard has its checkpoint. Slots must not migrate before that
-   * report, or after a report with 0.
+   * report, or after a report with 0. `storeBytes` counts the traffic of the stores, so that a report differs from the
+   * previous one in phases without a known total.
    */
-  | { readonly type: 'progress'; readonly doneBytes: number; readonly totalBytes: number }
+  | {
+      readonly type: 'progress';
+      readonly doneBytes: number;
+      readonly totalBytes: number;
+      readonly storeBytes?: number;
+    }
   /** The manifest and its object name. */
   | { readonly type: 'backup'; readonly object: string; readonly manifest: Manifest }
   | {

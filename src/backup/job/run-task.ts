@@ -4,6 +4,7 @@ import type { Report, Task } from '#backup/catalog/task.ts';
 import { openStore } from '#backup/store/open.ts';
 import type { Store } from '#backup/store/store.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { Activity } from './activity.ts';
 import { backUp } from './backup.ts';
 import { copyBackup } from './copy.ts';
 import { exportRdb } from './export.ts';
@@ -16,7 +17,8 @@ export async function run(task: Task, emit: Reporter): Promise<boolean> {
   let store: Store | null = null;
   try {
     store = await openStore(task);
-    await execute(task, store, emit);
+    const activity = new Activity(emit);
+    await execute(task, activity.watch(store), activity.emit);
     return true;
   } catch (error) {
     emit(failure(error));

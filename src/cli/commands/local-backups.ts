@@ -249,7 +249,7 @@ async function runTask<T extends Report['type']>(
 }
 
 function showProgress(doneBytes: number, totalBytes: number): void {
-  if (!process.stderr.isTTY) return;
+  if (!process.stderr.isTTY || totalBytes === 0) return;
   process.stderr.write(`\r${size(doneBytes)} of ${size(totalBytes)} `);
   if (doneBytes >= totalBytes) process.stderr.write('\n');
 }

@@ -38,7 +38,10 @@ export function backupProgress(snapshot: KubeObject): Progress {
   const { isTrue, reason, message } = conditionOf(snapshot, 'Verified');
   if (isTrue) return { state: 'done', text: `${text}; verified` };
   if (reason === 'NotWhole') return { state: 'failed', text: `verification failed: ${message}` };
-  return busy(reason === 'Retrying' ? message : 'verifying the backup', status);
+  return busy(
+    ['Retrying', 'NoProgress', 'Refused'].includes(reason) ? message : 'verifying the backup',
+    status,
+  );
 }
 
 export function restoreProgress(cluster: KubeObject): Progress {

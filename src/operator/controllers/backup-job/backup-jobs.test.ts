@@ -10,6 +10,7 @@ import { envWithClient } from '#operator/controllers/memorycluster/testing/conte
 import { BackupJobs } from './backup-jobs.ts';
 import type { ObservedBackupJob } from './job-state.ts';
 import { LOST_AFTER_MS } from './lost-pod.ts';
+import { NO_PROGRESS_MS, STOP_AFTER_MS } from './progress-tracker.ts';
 
 const START = '2026-01-01T00:00:00Z';
 const REPLACE = { type: 'replace-job', job: 'job', uid: 'job-uid' };
@@ -102,4 +103,44 @@ test('a result counts even if the node fails afterwards', async () => {
   putNode('Unknown');
   const { job, repair } = await observeAt(LOST_AFTER_MS);
   expect([job.state, repair]).toEqual(['done', undefined]);
+});
+
+/** Sets the last line of the pod's log. Until then, the log cannot be read. */
+function reportProgress(doneBytes: number): void {
+  server.fault = ({ path }, response) => {
+    if (!path.endsWith('/log')) return null;
+    response.end(JSON.stringify({ type: 'progress', doneBytes, totalBytes: 100 }));
+    return 'handled';
+  };
+}
+
+test('a running job is reported and later stopped if its log does not change', async () => {
+  putPod('Running', { running: {} });
+  reportProgress(1);
+  await observeAt(0);
+  expect((await observeAt(NO_PROGRESS_MS - 1)).job).toMatchObject({ problem: '' });
+  const silent = await observeAt(NO_PROGRESS_MS);
+  expect(silent.job).toMatchObject({ reason: 'NoProgress', percentage: 1 });
+  expect(silent.repair).toBeUndefined();
+  reportProgress(2);
+  expect((await observeAt(STOP_AFTER_MS)).job).toEqual({
+    state: 'busy',
+    percentage: 2,
+    problem: '',
+  });
+  expect((await observeAt(2 * STOP_AFTER_MS)).repair).toMatchObject({
+    type: 'stop-pod',
+    reason: 'pod pod has reported no progress for 30 minutes',
+  });
+});
+
+test('a job whose log cannot be read is reported but never stopped', async () => {
+  putPod('Running', { running: {} });
+  await observeAt(0);
+  const { job, repair } = await observeAt(STOP_AFTER_MS);
+  expect(job).toMatchObject({
+    reason: 'NoProgress',
+    problem: expect.stringContaining('cannot be read'),
+  });
+  expect(repair).toBeUndefined();
 });

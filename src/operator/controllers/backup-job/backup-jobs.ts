@@ -21,13 +21,13 @@ import {
   isRunning,
   lastReport,
   terminationMessage,
-  percentageOf,
   podsOf,
   stopping,
   unscheduled,
 } from './job-state.ts';
 import type { ObservedBackupJob, Repair, Result, StopPod } from './job-state.ts';
 import { whyLost } from './lost-pod.ts';
+import { NO_PROGRESS_MS, ProgressTracker, STOP_AFTER_MS } from './progress-tracker.ts';
 
 /** A pod that is pending for longer than this is checked for a cause. */
 const SETTLED_MS = 10_000;
@@ -41,11 +41,13 @@ type Finding = Pick<ObservedBackupJob, 'job' | 'repair'>;
 export class BackupJobs {
   readonly #env: ControllerEnv;
   readonly #warnings: Warnings;
+  readonly #progress: ProgressTracker;
   readonly #nowMs: () => number;
 
   constructor(env: ControllerEnv, nowMs: () => number = Date.now) {
     this.#env = env;
     this.#nowMs = nowMs;
+    this.#progress = new ProgressTracker((key) => env.caches.Pod.get(key) !== undefined);
     this.#warnings = new Warnings(env.client, nowMs);
   }
 
@@ -152,15 +154,27 @@ export class BackupJobs {
       const { name, uid = '' } = job.metadata;
       return { ...waiting(lost), repair: { type: 'replace-job', job: name, uid } };
     }
-    if (isRunning(pod)) {
-      const percentage = percentageOf(lastReport(await this.#log(pod, 1)));
-      return { job: { state: 'busy', percentage, problem: '' } };
-    }
+    if (isRunning(pod)) return this.#progressOf(pod);
     const failure = failureOf(pod);
     if (failure !== '') return { ...waiting(failure), ...stopping(pod, failure) };
     return waiting(
       (await this.#pendingReason(pod)) || (before === undefined ? '' : failureOf(before)),
     );
+  }
+
+  async #progressOf(pod: KubeObject): Promise<Finding> {
+    const line = await this.#log(pod, 1);
+    const { idleMs, percentage } = this.#progress.record(pod, line ?? '', this.#nowMs());
+    if (idleMs < NO_PROGRESS_MS) return { job: { state: 'busy', percentage, problem: '' } };
+    const silent = (ms: number): string =>
+      `pod ${pod.metadata.name} has reported no progress for ${ms / 60_000} minutes`;
+    const problem = `${silent(NO_PROGRESS_MS)}${line === null ? ': its log cannot be read' : ''}`;
+    // A job whose log cannot be read may be making progress.
+    const isStuck = line !== null && idleMs >= STOP_AFTER_MS;
+    return {
+      job: { state: 'busy', percentage, problem, reason: 'NoProgress' },
+      ...(isStuck ? stopping(pod, silent(STOP_AFTER_MS)) : {}),
+    };
   }
 
   async #pendingReason(pod: KubeObject): Promise<string> {
@@ -176,14 +190,14 @@ export class BackupJobs {
     for (const pod of pods) {
       // Kubernetes keeps only 4 KiB of a termination message, and the manifest of a large cluster is longer.
       const report =
-        lastReport(terminationMessage(pod)) ?? lastReport(await this.#log(pod, TAIL_LINES));
+        lastReport(terminationMessage(pod)) ?? lastReport((await this.#log(pod, TAIL_LINES)) ?? '');
       if (report !== null && report.type !== 'progress' && report.type !== 'failed') return report;
     }
     return null;
   }
 
-  /** Returns the tail of the pod's log, or '' if it cannot be read: the pod or its node may be gone. */
-  async #log({ metadata }: KubeObject, lines: number): Promise<string> {
+  /** Returns the tail of the pod's log, or null if it cannot be read: the pod or its node may be gone. */
+  async #log({ metadata }: KubeObject, lines: number): Promise<string | null> {
     try {
       return await this.#env.client.log(
         metadata.namespace ?? '',
@@ -194,7 +208,7 @@ export class BackupJobs {
     } catch (error) {
       const { log } = this.#env;
       log.debug({ pod: metadata.name, error: String(error) }, 'cannot read pod log');
-      return '';
+      return null;
     }
   }
 }

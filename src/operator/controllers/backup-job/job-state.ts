@@ -18,6 +18,8 @@ export type BackupJobState =
       readonly percentage: number | null;
       /** Why the job does not start, or the error of its last attempt; '' if there is no problem. */
       readonly problem: string;
+      /** The kind of problem. Absent for a pod that cannot start and for a failed attempt. */
+      readonly reason?: 'NoProgress';
     }
   | { readonly state: 'done'; readonly result: Result }
   /** The job succeeded, but its final report was lost with its pod. */

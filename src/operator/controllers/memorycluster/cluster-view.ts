@@ -167,8 +167,8 @@ function hasNoSlots(
 
 /**
  * Returns why a backup pauses slot migration, or ''. Each shard is captured at a different moment, so a key that
- * migrates in between could be in neither part. A backup job that is retrying does not pause migration: it may take
- * long, and it detects inconsistent parts itself.
+ * migrates in between could be in neither part. A backup job that is refused, retrying or without progress does not
+ * pause migration: it may take long, and it detects inconsistent parts itself.
  */
 function pauseOf({ snapshots }: Observed): string {
   const making = snapshots.find(

@@ -29,10 +29,10 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
       return { ready: CREATING, fields, send: jobInput, requeueAfterMs: BUSY_MS };
     }
     case 'busy': {
-      const { percentage, problem } = backupJob;
+      const { percentage, problem, reason } = backupJob;
       const fields = percentage === null ? {} : { progressPercentage: percentage };
       return {
-        ready: problem === '' ? CREATING : retrying(problem),
+        ready: problem === '' ? CREATING : retrying(problem, reason),
         fields,
         requeueAfterMs: BUSY_MS,
       };

@@ -18,9 +18,9 @@ export function exportRdb({ backupJob, refusal }: ObservedSnapshot, snapshot: Sn
         ? { ...going, send: existingBackupJobInput(snapshot, 'export') }
         : { ...going, exported: retrying(refusal), requeueAfterMs: REFUSED_MS };
     case 'busy': {
-      const { percentage, problem } = backupJob;
+      const { percentage, problem, reason } = backupJob;
       const fields = percentage === null ? {} : { progressPercentage: percentage };
-      return { ...going, fields, exported: problem === '' ? WRITING : retrying(problem) };
+      return { ...going, fields, exported: problem === '' ? WRITING : retrying(problem, reason) };
     }
     case 'done': {
       if (backupJob.result.type !== 'exported') return { ...going, dismiss: true };

@@ -156,6 +156,7 @@ const EVENT_REASONS: ReadonlySet<string> = new Set([
   'Failed',
   'Refused',
   'Retrying',
+  'NoProgress',
   'RemovalFailed',
   'Whole',
   'NotWhole',

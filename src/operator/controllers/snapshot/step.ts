@@ -53,10 +53,10 @@ export const COMPLETE: ConditionOf<'Ready'> = {
   message: 'the backup is complete',
 };
 
-export function retrying(message: string): {
-  status: 'False';
-  reason: 'Retrying';
-  message: string;
-} {
-  return { status: 'False', reason: 'Retrying', message };
+/** Returns the condition for a backup job that has a problem. */
+export function retrying(
+  message: string,
+  reason: 'Retrying' | 'NoProgress' = 'Retrying',
+): { status: 'False'; reason: 'Retrying' | 'NoProgress'; message: string } {
+  return { status: 'False', reason, message };
 }

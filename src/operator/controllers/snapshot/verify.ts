@@ -22,9 +22,9 @@ export function verify(
       return { ...going, verified, send: existingBackupJobInput(snapshot, 'verify') };
     }
     case 'busy': {
-      const { percentage, problem } = backupJob;
+      const { percentage, problem, reason } = backupJob;
       const fields = percentage === null ? {} : { progressPercentage: percentage };
-      return { ...going, fields, verified: problem === '' ? verifying : retrying(problem) };
+      return { ...going, fields, verified: problem === '' ? verifying : retrying(problem, reason) };
     }
     case 'done': {
       const message = 'all parts of the backup are intact';

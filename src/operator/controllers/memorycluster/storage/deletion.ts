@@ -28,7 +28,14 @@ export interface DeletionPlan {
 
 const NOTHING: DeletionPlan = { finalizers: null, actions: [], heldBy: null, stalled: null };
 /** Reasons of a Snapshot's condition Ready that may not clear by themselves. */
-const SNAPSHOT_FAULTS = ['Failed', 'Retrying', 'Refused', 'NoPlace', 'ClusterNotReady'];
+const SNAPSHOT_FAULTS = [
+  'Failed',
+  'Retrying',
+  'NoProgress',
+  'Refused',
+  'NoPlace',
+  'ClusterNotReady',
+];
 
 /** @param view null if the spec cannot be parsed */
 export function planDeletion(observed: Observed, view: ClusterView | null): DeletionPlan {
