@@ -11,6 +11,11 @@ const NO_PROGRESS = [
   'Check the pod in the message with `kubectl describe` and `kubectl logs`, and check that it can reach the members and the backup location.',
 ] as const;
 
+const REFUSED = [
+  'The API server rejects the pod of the backup job, or another object that the job needs.',
+  'Fix the quota, policy, ServiceAccount or operator permission named in the message. The job is retried within a minute.',
+] as const;
+
 export const SNAPSHOT_CONDITIONS = {
   Accepted: {
     meaning: 'The snapshot is valid.',
@@ -47,10 +52,7 @@ export const SNAPSHOT_CONDITIONS = {
       Creating: 'The backup is being created.',
       Retrying: BACKUP_JOB_RETRYING,
       NoProgress: NO_PROGRESS,
-      Refused: [
-        'The API server rejects an object that the backup needs.',
-        'Fix the quota, policy or operator permission named in the message. The operator retries within 30 s.',
-      ],
+      Refused: REFUSED,
       Failed: [
         'The backup failed.',
         'Fix the error in the message, then delete the Snapshot and create it again.',
@@ -71,6 +73,7 @@ export const SNAPSHOT_CONDITIONS = {
       Verifying: 'The backup is being verified.',
       Retrying: BACKUP_JOB_RETRYING,
       NoProgress: NO_PROGRESS,
+      Refused: REFUSED,
       NotWhole: [
         'The backup is damaged or could not be read.',
         'Do not rely on the backup until you have resolved the error in the message. To retry, set `verify` to false ' +
@@ -87,6 +90,7 @@ export const SNAPSHOT_CONDITIONS = {
       Writing: 'The file is being written.',
       Retrying: BACKUP_JOB_RETRYING,
       NoProgress: NO_PROGRESS,
+      Refused: REFUSED,
       Encrypted: [
         'This backup location is encrypted, and Redis cannot read an encrypted RDB file.',
         'Create a Snapshot with `copyOf`, `rdb: true` and a backup location without `encryption`.',

@@ -144,3 +144,44 @@ test('a job whose log cannot be read is reported but never stopped', async () =>
   });
   expect(repair).toBeUndefined();
 });
+
+function warn(note: string): void {
+  const event = { apiVersion: 'events.k8s.io/v1', kind: 'Event', metadata: { name: 'e' }, note };
+  server.put(pathOf('Event', 'app'), event);
+}
+
+const QUOTA = 'Error creating: pods "job-x" is forbidden: failed quota: must specify limits.cpu';
+
+test("a refused pod is explained by the Job's last Warning", async () => {
+  warn(QUOTA);
+  expect((await observeAt(0)).job).toMatchObject({ problem: '' });
+  expect((await observeAt(10_000)).job).toMatchObject({ reason: 'Refused', problem: QUOTA });
+  expect(server.requests.at(-1)?.query.get('fieldSelector')).toContain('regarding.kind=Job');
+});
+
+test('a refused retry is reported once it is overdue', async () => {
+  warn(QUOTA);
+  const message = '{"type":"failed","code":"Denied","message":"denied"}';
+  putPod('Failed', { terminated: { exitCode: 1, message, finishedAt: START } });
+  expect((await observeAt(80_000)).job).toMatchObject({ problem: 'denied' });
+  expect((await observeAt(120_000)).job).toMatchObject({ reason: 'Refused', problem: QUOTA });
+});
+
+test("a missing Secret is explained by the pod's last Warning", async () => {
+  const problem = 'MountVolume.SetUp failed for volume "encryption" : secret "key" not found';
+  warn(problem);
+  putPod('Pending', { waiting: { reason: 'ContainerCreating' } });
+  expect((await observeAt(10_000)).job).toMatchObject({ problem: '' });
+  expect((await observeAt(30_000)).job).toMatchObject({ problem });
+});
+
+test('a Job or pod that does not start for no known reason has made no progress', async () => {
+  expect((await observeAt(NO_PROGRESS_MS - 1)).job).toMatchObject({ problem: '' });
+  const of = (what: string) => ({
+    reason: 'NoProgress',
+    problem: `${what} has not started within 5 minutes`,
+  });
+  expect((await observeAt(NO_PROGRESS_MS)).job).toMatchObject(of('Job job'));
+  putPod('Pending', { waiting: { reason: 'ContainerCreating' } });
+  expect((await observeAt(NO_PROGRESS_MS)).job).toMatchObject(of('Pod pod'));
+});

@@ -11,14 +11,21 @@ import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { INDEX } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { containerFailure } from '#operator/controllers/memorycluster/status/pod-failures.ts';
+import {
+  containerFailure,
+  MOUNTED_MS,
+  SETTLED_MS,
+} from '#operator/controllers/memorycluster/status/pod-failures.ts';
 import { backupJobObjects } from '#operator/resources/backup-job.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import {
   endOf,
+  failureCode,
   failureOf,
+  hasEnded,
   hasSucceeded,
   isRunning,
+  lastActivity,
   lastReport,
   terminationMessage,
   podsOf,
@@ -29,8 +36,8 @@ import type { ObservedBackupJob, Repair, Result, StopPod } from './job-state.ts'
 import { whyLost } from './lost-pod.ts';
 import { NO_PROGRESS_MS, ProgressTracker, STOP_AFTER_MS } from './progress-tracker.ts';
 
-/** A pod that is pending for longer than this is checked for a cause. */
-const SETTLED_MS = 10_000;
+/** Longer than the Job waits between two attempts. */
+const BACKOFF_MS = 120_000;
 /** Number of log lines to fetch. A long last line is stored in pieces, and each piece counts as one line. */
 const TAIL_LINES = 200;
 
@@ -67,8 +74,12 @@ export class BackupJobs {
       return { job: result === null ? { state: 'speechless' } : { state: 'done', result } };
     }
     if (end === null) return this.#runningState(job, pods);
-    const [failure = end.message] = pods.map(failureOf).filter((message) => message !== '');
-    return { job: { state: 'failed', message: failure, endedAt: end.at } };
+    const pod = pods.find((one) => failureOf(one) !== '');
+    const error =
+      pod === undefined
+        ? { message: end.message }
+        : { message: failureOf(pod), code: failureCode(pod) };
+    return { job: { state: 'failed', ...error, endedAt: end.at } };
   }
 
   /** Creates the job's missing objects. Rejects with the API server's error if an object is refused. */
@@ -148,7 +159,7 @@ export class BackupJobs {
 
   async #runningState(job: KubeObject, pods: readonly KubeObject[]): Promise<Finding> {
     const [pod, before] = pods;
-    if (pod === undefined) return waiting('');
+    if (pod === undefined || hasEnded(pod)) return this.#withoutPod(job, pod);
     const lost = await whyLost(this.#env.client, pod, this.#nowMs());
     if (lost !== '') {
       const { name, uid = '' } = job.metadata;
@@ -157,9 +168,37 @@ export class BackupJobs {
     if (isRunning(pod)) return this.#progressOf(pod);
     const failure = failureOf(pod);
     if (failure !== '') return { ...waiting(failure), ...stopping(pod, failure) };
-    return waiting(
-      (await this.#pendingReason(pod)) || (before === undefined ? '' : failureOf(before)),
-    );
+    const problem =
+      (await this.#pendingReason(pod)) || (before === undefined ? '' : failureOf(before));
+    return problem === '' ? this.#starting(pod) : waiting(problem);
+  }
+
+  /**
+   * Only the Job's Events explain why the API server refuses its pod.
+   *
+   * @param last the pod of the last attempt, which has ended
+   */
+  async #withoutPod(job: KubeObject, last: KubeObject | undefined): Promise<Finding> {
+    const { namespace = '', name, creationTimestamp } = job.metadata;
+    const isOverdue =
+      last === undefined
+        ? this.#ageMs(creationTimestamp) >= SETTLED_MS
+        : this.#ageMs(lastActivity(last)) >= BACKOFF_MS;
+    const refusal = isOverdue ? await this.#warnings.about('Job', namespace, name) : '';
+    if (refusal !== '') return waiting(refusal, 'Refused');
+    const failure = last === undefined ? '' : failureOf(last);
+    return failure === '' ? this.#starting(job) : waiting(failure);
+  }
+
+  /** Returns the state of a Job or pod that has not started, for no known reason. */
+  #starting({ kind, metadata }: KubeObject): Finding {
+    if (this.#ageMs(metadata.creationTimestamp) < NO_PROGRESS_MS) return waiting('');
+    const problem = `${kind} ${metadata.name} has not started within ${NO_PROGRESS_MS / 60_000} minutes`;
+    return waiting(problem, 'NoProgress');
+  }
+
+  #ageMs(since: string | undefined): number {
+    return since === undefined ? 0 : this.#nowMs() - Date.parse(since);
   }
 
   async #progressOf(pod: KubeObject): Promise<Finding> {
@@ -180,10 +219,12 @@ export class BackupJobs {
   async #pendingReason(pod: KubeObject): Promise<string> {
     const refused = containerFailure(pod, CONTAINERS.backupJob)?.message ?? '';
     if (refused !== '') return refused;
-    const sinceMs = Date.parse(pod.metadata.creationTimestamp ?? '');
-    if (!(this.#nowMs() - sinceMs >= SETTLED_MS)) return '';
-    const { namespace = '', name } = pod.metadata;
-    return unscheduled(pod) || (await this.#warnings.about('Pod', namespace, name));
+    const { namespace = '', name, creationTimestamp } = pod.metadata;
+    const ageMs = this.#ageMs(creationTimestamp);
+    if (ageMs < SETTLED_MS) return '';
+    const noNode = unscheduled(pod);
+    if (noNode !== '') return `pod ${name} cannot be scheduled: ${noNode}`;
+    return ageMs < MOUNTED_MS ? '' : this.#warnings.about('Pod', namespace, name);
   }
 
   async #resultOf(pods: readonly KubeObject[]): Promise<Result | null> {
@@ -213,6 +254,6 @@ export class BackupJobs {
   }
 }
 
-function waiting(problem: string): Finding {
-  return { job: { state: 'busy', percentage: null, problem } };
+function waiting(problem: string, reason?: 'NoProgress' | 'Refused'): Finding {
+  return { job: { state: 'busy', percentage: null, problem, ...(reason && { reason }) } };
 }

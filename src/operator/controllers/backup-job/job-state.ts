@@ -19,7 +19,7 @@ export type BackupJobState =
       /** Why the job does not start, or the error of its last attempt; '' if there is no problem. */
       readonly problem: string;
       /** The kind of problem. Absent for a pod that cannot start and for a failed attempt. */
-      readonly reason?: 'NoProgress';
+      readonly reason?: 'NoProgress' | 'Refused';
     }
   | { readonly state: 'done'; readonly result: Result }
   /** The job succeeded, but its final report was lost with its pod. */
@@ -28,6 +28,8 @@ export type BackupJobState =
       readonly state: 'failed';
       /** The job's own error message, if it reported one. */
       readonly message: string;
+      /** The code of that error; absent if the job reported none. */
+      readonly code?: string | undefined;
       /** RFC 3339. */
       readonly endedAt: string;
     };
@@ -121,6 +123,17 @@ export function failureOf(pod: KubeObject): string {
   const how = `container terminated with ${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
   const [last = ''] = output.trim().split('\n').slice(-1);
   return last === '' ? how : `${how}: ${last}`;
+}
+
+/** Returns the code of the error that the job's container reported, if any. */
+export function failureCode(pod: KubeObject): string | undefined {
+  const report = lastReport(terminationMessage(pod));
+  return report?.type === 'failed' ? report.code : undefined;
+}
+
+/** Returns when the job's container ended, or else when the pod was created. RFC 3339. */
+export function lastActivity(pod: KubeObject): string {
+  return stringAt(terminated(pod), 'finishedAt') || (pod.metadata.creationTimestamp ?? '');
 }
 
 export function hasSucceeded(pod: KubeObject): boolean {

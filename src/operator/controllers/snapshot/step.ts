@@ -53,10 +53,12 @@ export const COMPLETE: ConditionOf<'Ready'> = {
   message: 'the backup is complete',
 };
 
+type ProblemReason = 'Retrying' | 'NoProgress' | 'Refused';
+
 /** Returns the condition for a backup job that has a problem. */
 export function retrying(
   message: string,
-  reason: 'Retrying' | 'NoProgress' = 'Retrying',
-): { status: 'False'; reason: 'Retrying' | 'NoProgress'; message: string } {
+  reason: ProblemReason = 'Retrying',
+): { status: 'False'; reason: ProblemReason; message: string } {
   return { status: 'False', reason, message };
 }
