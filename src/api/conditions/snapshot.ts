@@ -74,8 +74,12 @@ export const SNAPSHOT_CONDITIONS = {
       Retrying: BACKUP_JOB_RETRYING,
       NoProgress: NO_PROGRESS,
       Refused: REFUSED,
+      Unreadable: [
+        'The backup could not be read, so it is not known whether it is intact.',
+        'Fix the error in the message. To retry, set `verify` to false and then to true.',
+      ],
       NotWhole: [
-        'The backup is damaged or could not be read.',
+        'The backup is damaged, or a part of it is missing.',
         'Do not rely on the backup until you have resolved the error in the message. To retry, set `verify` to false ' +
           'and then to true.',
       ],

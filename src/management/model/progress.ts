@@ -37,7 +37,8 @@ export function backupProgress(snapshot: KubeObject): Progress {
   if (fieldAt(snapshot, 'spec', 'verify') !== true) return { state: 'done', text };
   const { isTrue, reason, message } = conditionOf(snapshot, 'Verified');
   if (isTrue) return { state: 'done', text: `${text}; verified` };
-  if (reason === 'NotWhole') return { state: 'failed', text: `verification failed: ${message}` };
+  if (reason === 'NotWhole' || reason === 'Unreadable')
+    return { state: 'failed', text: `verification failed: ${message}` };
   return busy(
     ['Retrying', 'NoProgress', 'Refused'].includes(reason) ? message : 'verifying the backup',
     status,

@@ -14,6 +14,9 @@ export function verifiedCondition(
   if (spec.verify && before?.reason === 'NotWhole') {
     return { status: 'False', reason: 'NotWhole', message: before.message };
   }
+  if (spec.verify && before?.reason === 'Unreadable') {
+    return { status: 'Unknown', reason: 'Unreadable', message: before.message };
+  }
   return isComplete
     ? { status: 'Unknown', reason: 'NotAsked', message: 'verification was not requested' }
     : { status: 'Unknown', reason: 'NotComplete', message: 'the backup is not complete yet' };

@@ -226,16 +226,22 @@ test('a backup is verified once, on request', () => {
   expect(planSnapshot(observed({ ...asked, status: whole.status }), LATER).send).toBeNull();
 });
 
-test('a failed verification keeps its message until verification is requested again', () => {
+test.each([
+  ['Damaged', 'False NotWhole'],
+  ['Missing', 'False NotWhole'],
+  ['Denied', 'Unknown Unreadable'],
+  [undefined, 'Unknown Unreadable'],
+])('a verification that fails with %s stays %s until it is requested again', (code, result) => {
   const backupJob: BackupJobState = {
     state: 'failed',
     message: 'block 7 is damaged',
+    code,
     endedAt: NOW,
   };
   const spec = { verify: true };
   const { status } = planSnapshot(observed({ spec, status: complete(), backupJob }), LATER);
   const after = planSnapshot(observed({ spec, status }), LATER);
-  expect(condition(after, 'Verified')).toBe('False NotWhole: block 7 is damaged');
+  expect(condition(after, 'Verified')).toBe(`${result}: block 7 is damaged`);
   expect(after.send).toBeNull();
   const off = planSnapshot(observed({ status }), LATER);
   expect(condition(off, 'Verified')).toContain('Unknown NotAsked');

@@ -160,5 +160,6 @@ const EVENT_REASONS: ReadonlySet<string> = new Set([
   'RemovalFailed',
   'Whole',
   'NotWhole',
+  'Unreadable',
   'Written',
 ]);

@@ -34,7 +34,11 @@ export function verify(
     case 'speechless':
       return { ...going, verified: verifying, dismiss: true };
     case 'failed': {
-      const verified = { status: 'False', reason: 'NotWhole', message: backupJob.message } as const;
+      const { code, message } = backupJob;
+      const verified: ConditionOf<'Verified'> =
+        code === 'Damaged' || code === 'Missing'
+          ? { status: 'False', reason: 'NotWhole', message }
+          : { status: 'Unknown', reason: 'Unreadable', message };
       return { ready: COMPLETE, verified, requeueAfterMs: SOON_MS };
     }
     default:

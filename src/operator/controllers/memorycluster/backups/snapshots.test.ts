@@ -180,6 +180,12 @@ test.each([
     'shop-auto-20260110 failed verification: block 7 is damaged',
   ],
   [
+    'could not be read',
+    [{ ...GOOD, verification: { reason: 'Unreadable', message: 'access denied' } }],
+    'NotWhole',
+    'shop-auto-20260110 failed verification: access denied',
+  ],
+  [
     'could not be copied',
     [GOOD, copy('2026-01-10T03:05:00Z', 'failed')],
     'CopyFailed',

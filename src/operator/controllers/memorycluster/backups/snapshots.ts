@@ -14,6 +14,8 @@ import type { SnapshotSummary } from '#operator/controllers/memorycluster/observ
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
 
+/** The reasons of a verification that has failed. */
+const UNVERIFIED: readonly string[] = ['NotWhole', 'Unreadable'];
 const DAY_MS = 86_400_000;
 /** Maximum number of attempts in one window. */
 const MAX_TRIES = 3;
@@ -121,7 +123,7 @@ function automatic({ observed, clusterId }: ClusterView): {
 }
 
 function isGood({ phase, verification: check }: SnapshotSummary): boolean {
-  return phase === 'available' && check.reason !== 'NotWhole';
+  return phase === 'available' && !UNVERIFIED.includes(check.reason);
 }
 
 function expired(
@@ -190,9 +192,9 @@ export function backupHealth(view: ClusterView, now: string): Health {
     return { status: 'False', reason: 'Overdue', message };
   }
   const read = originals.find(({ verification: check }) =>
-    ['Whole', 'NotWhole'].includes(check.reason),
+    ['Whole', ...UNVERIFIED].includes(check.reason),
   );
-  if (read?.verification.reason === 'NotWhole') {
+  if (read !== undefined && read.verification.reason !== 'Whole') {
     const message = `${read.name} failed verification: ${read.verification.message}`;
     return { status: 'False', reason: 'NotWhole', message };
   }
