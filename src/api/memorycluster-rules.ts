@@ -140,6 +140,22 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
       Object.keys(self.podMetadata.annotations).every(isUnreservedKey),
   }),
   rule({
+    id: 'S7',
+    name: 'ReservedBackupMetadata',
+    field: 'backupPods.podMetadata',
+    cel:
+      '!has(self.backupPods) || !has(self.backupPods.podMetadata) || ' +
+      `(${unreservedKeysCel('self.backupPods.podMetadata.labels')} && ` +
+      `${unreservedKeysCel('self.backupPods.podMetadata.annotations')})`,
+    message:
+      'keys of backupPods.podMetadata must not begin with holdfast.dev/ or app.kubernetes.io/',
+    check: ({ backupPods }) =>
+      Object.keys({
+        ...backupPods?.podMetadata.labels,
+        ...backupPods?.podMetadata.annotations,
+      }).every(isUnreservedKey),
+  }),
+  rule({
     id: 'S8',
     name: 'OneSource',
     field: 'tls',

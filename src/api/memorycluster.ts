@@ -2,6 +2,7 @@
  * Declares every field of the MemoryCluster spec. A field with the same meaning as in the MemoryDB API uses that API's
  * name in camelCase. The validation rules are in memorycluster-rules.ts, and the status is in memorycluster-status.ts.
  */
+import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
 import {
   annotations,
@@ -240,6 +241,9 @@ const backupFields = {
   ),
   backupCopies: backupLocation(
     'A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.',
+  ),
+  backupPods: backupPods(
+    'Settings for the pods that create, copy, verify, export, delete and restore backups. A change restarts no member.',
   ),
   snapshotVerifyDays: defaulted(
     integer(

@@ -48,6 +48,8 @@ export const LABELS = {
 export const ANNOTATIONS = {
   /** On pods: a hash of the inputs of their template. */
   specHash: 'holdfast.dev/spec-hash',
+  /** On the Jobs of backup jobs: a hash of the settings of their pod. */
+  podHash: 'holdfast.dev/pod-hash',
   /** On claims: the cluster and member that own the data, and the zone of the volume. */
   clusterId: 'holdfast.dev/cluster-id',
   memberId: 'holdfast.dev/member-id',

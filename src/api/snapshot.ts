@@ -1,4 +1,5 @@
 /** Declares the Snapshot resource, which describes a backup of a whole cluster that is stored outside the cluster. */
+import { backupPods } from './backup-pods.ts';
 import { backupLocation, hasLocation, oneLocationRule, optionalBackupLocation } from './backups.ts';
 import {
   conditions,
@@ -83,6 +84,9 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
   ]),
   clusterName: text('The cluster that was backed up.', { maxLength: USER_NAME.maxLength }),
   backups: optionalBackupLocation,
+  backupPods: backupPods(
+    'A copy of spec.backupPods of the cluster. It applies after the cluster is deleted.',
+  ),
   place: text('The location of the backup in human-readable form.', { maxLength: 1024 }),
   manifest: text(
     'The path of the manifest, which lists all files of the backup. Use it in restoreFrom.manifest to restore anywhere.',

@@ -13,6 +13,7 @@ const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
   ['([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]', 'Kubernetes label value'],
   ['[-._a-zA-Z0-9]+', 'letters, digits, `-`, `_` and `.`'],
   ['[a-zA-Z0-9][-._a-zA-Z0-9]*', 'a letter or digit followed by letters, digits, `-`, `_` and `.`'],
+  ['[_a-zA-Z][_a-zA-Z0-9]*', 'a letter or `_` followed by letters, digits and `_`'],
   ['[-a-zA-Z0-9]*', 'letters, digits and `-`'],
   ['[-*a-zA-Z0-9.:]+', 'letters, digits, `-`, `.`, `:` and `*`'],
   ['[^ ]*', 'no spaces'],

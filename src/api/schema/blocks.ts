@@ -60,7 +60,7 @@ export function annotations(description: string) {
   return present(map(description, text('The value of the annotation.', { maxLength: 4096 }), 50));
 }
 
-const computeAmounts = {
+export const computeAmounts = {
   cpu: quantity('CPU cores as a Kubernetes quantity, such as 500m.'),
   memory: quantity('Memory as a Kubernetes quantity, such as 2Gi.'),
 };

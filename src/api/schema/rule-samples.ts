@@ -98,6 +98,12 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.podMetadata',
   ),
   cluster(
+    'a reserved label on backup pods',
+    { backupPods: { podMetadata: { labels: { 'holdfast.dev/cluster': 'other' } } } },
+    'S7 ReservedBackupMetadata',
+    'spec.backupPods.podMetadata',
+  ),
+  cluster(
     'a reserved annotation',
     { podMetadata: { annotations: { 'app.kubernetes.io/name': 'other' } } },
     'S7 ReservedMetadata',

@@ -182,3 +182,53 @@ test("the job's name fits in a label and differs for another object with the sam
   expect(backupJobName('monday', 'backup', '12345678-9abc')).toBe('monday-backup-12345678');
   expect(backupJobName('monday', 'backup', '87654321-9abc')).not.toContain('12345678');
 });
+
+/** Returns the request for a bucket with credentials, in a cluster with this spec. */
+function requestIn(spec: object): BackupJobRequest {
+  const kind = 'MemoryCluster';
+  const metadata = { name: 'shop' };
+  const cluster = parseManifest(kind, {
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind,
+    metadata,
+    spec,
+  });
+  if (!cluster.ok) throw new Error(JSON.stringify(cluster.errors));
+  const made = request(location({ s3: { bucket: 'b', secretName: 'keys' } }));
+  return { ...made, surroundings: cluster.value.spec, settings: cluster.value.spec.backupPods };
+}
+
+test('backupPods adds metadata and variables, and overrides scheduling field by field', () => {
+  const proxy = { name: 'HTTPS_PROXY', valueFrom: { secretKeyRef: { name: 'proxy', key: 'url' } } };
+  const made = requestIn({
+    scheduling: {
+      nodeSelector: { pool: 'db' },
+      tolerations: [{ key: 'db' }],
+      priorityClassName: 'high',
+    },
+    backupPods: {
+      podMetadata: { labels: { team: 'shop' }, annotations: { note: 'x' } },
+      scheduling: { nodeSelector: { pool: 'batch' } },
+      env: [proxy, { name: 'AWS_ACCESS_KEY_ID', value: 'other' }],
+    },
+  });
+  const metadata = { labels: { team: 'shop' }, annotations: { note: 'x' } };
+  expect(backupJobObjects(made)[2]).toMatchObject({ spec: { template: { metadata } } });
+  const pod = podOf(made);
+  expect(pod).toMatchObject({ nodeSelector: { pool: 'batch' }, tolerations: [{ key: 'db' }] });
+  expect(pod).not.toHaveProperty('priorityClassName');
+  expect(pod.containers[0].env?.slice(3)).toEqual([proxy]);
+});
+
+test.each([
+  [{ limits: { cpu: 1 } }, { cpu: '50m', memory: '128Mi' }, { cpu: '1', memory: '384Mi' }],
+  [
+    { limits: { cpu: '20m', memory: '100Mi' } },
+    { cpu: '20m', memory: '100Mi' },
+    { cpu: '20m', memory: '100Mi' },
+  ],
+  [{ requests: { memory: '1Gi' } }, { cpu: '50m', memory: '1Gi' }, { memory: '1Gi' }],
+])('the defaults adapt to backupPods.resources %j', (resources, requests, limits) => {
+  const { containers } = podOf(requestIn({ backupPods: { resources } }));
+  expect(containers[0].resources).toEqual({ requests, limits });
+});

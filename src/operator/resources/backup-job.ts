@@ -3,6 +3,7 @@
  * the Secret with its task and certificate, and the NetworkPolicy that allows those connections and denies all ingress.
  * If the pod fails, Kubernetes retries it a few times with backoff. Its pods pass Pod Security `restricted`.
  */
+import type { BackupPods } from '#api/backup-pods.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -16,6 +17,7 @@ import {
   PATHS,
 } from '#api/names.ts';
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
 import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
 import { locationParts } from './backup-location.ts';
 import { contentHash } from './content-hash.ts';
@@ -63,12 +65,24 @@ export interface BackupJobRequest {
   readonly storeEgress?: readonly object[] | undefined;
   readonly image: string;
   readonly surroundings: PodPlacement | null;
+  readonly settings?: BackupPods | undefined;
   readonly userId: number | null;
 }
 
 /** Hashes a task without its time, to detect whether an existing job has the same task. */
 export function taskHash(task: Task): string {
   return contentHash('nowMs' in task ? { ...task, nowMs: 0 } : task);
+}
+
+export type PodInputs = Pick<
+  BackupJobRequest,
+  'backups' | 'source' | 'image' | 'surroundings' | 'settings'
+>;
+
+/** Hashes the settings of the job's pod. A Job is immutable, so it must be replaced before a correction applies. */
+export function podHash({ backups, source, image, surroundings, settings }: PodInputs): string {
+  const { imagePullSecrets, scheduling } = surroundings ?? {};
+  return contentHash({ backups, source, image, imagePullSecrets, scheduling, settings });
 }
 
 /** Returns the owner reference by which the job's objects are deleted with their owner. */
@@ -175,12 +189,16 @@ function backupJobPolicy(request: BackupJobRequest): Manifest {
 }
 
 function job(request: BackupJobRequest): Manifest {
-  const { name, visits, sender } = request;
+  const { name, visits, sender, settings } = request;
   const { labels, ...rest } = metadata(request);
+  const annotations = {
+    [ANNOTATIONS.specHash]: taskHash(request.task),
+    [ANNOTATIONS.podHash]: podHash(request),
+  };
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { labels, ...rest, annotations: { [ANNOTATIONS.specHash]: taskHash(request.task) } },
+    metadata: { labels, ...rest, annotations },
     spec: {
       backoffLimit: MAX_RETRIES,
       activeDeadlineSeconds: DEADLINE_SECONDS,
@@ -193,12 +211,14 @@ function job(request: BackupJobRequest): Manifest {
       template: {
         metadata: {
           labels: {
+            ...settings?.podMetadata.labels,
             ...labels,
             [LABELS.backupJob]: name,
             ...(visits === null ? {} : { [LABELS.backupJobOf]: visits.cluster }),
           },
           annotations: {
             [ANNOTATIONS.defaultContainer]: CONTAINERS.backupJob,
+            ...settings?.podMetadata.annotations,
             [ANNOTATIONS.sentBy]: `${sender.kind}/${sender.name}`,
           },
         },
@@ -209,8 +229,12 @@ function job(request: BackupJobRequest): Manifest {
 }
 
 function podSpec(request: BackupJobRequest): object {
-  const { name, backups, source, image, surroundings, userId } = request;
-  const scheduling = surroundings?.scheduling;
+  const { name, backups, source, image, surroundings, settings, userId } = request;
+  const scheduling = {
+    ...surroundings?.scheduling,
+    priorityClassName: '',
+    ...withoutEmpty(settings?.scheduling ?? {}),
+  };
   const locations =
     source === undefined
       ? [locationParts(backups, 'only')]
@@ -224,8 +248,9 @@ function podSpec(request: BackupJobRequest): object {
     securityContext: podSecurity(userId),
     ...withoutEmpty({
       imagePullSecrets: surroundings?.imagePullSecrets.filter((secret) => secret.name !== ''),
-      nodeSelector: scheduling?.nodeSelector,
-      tolerations: scheduling?.tolerations.map(withoutEmpty),
+      nodeSelector: scheduling.nodeSelector,
+      tolerations: scheduling.tolerations?.map(withoutEmpty),
+      priorityClassName: scheduling.priorityClassName,
     }),
     containers: [
       {
@@ -233,7 +258,12 @@ function podSpec(request: BackupJobRequest): object {
         image,
         imagePullPolicy: 'IfNotPresent',
         args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],
-        ...withoutEmpty({ env: locations.flatMap(({ environment }) => environment) }),
+        ...withoutEmpty({
+          env: withUserVariables(
+            locations.flatMap(({ environment }) => environment),
+            settings,
+          ),
+        }),
         resources: resourcesFor(request),
         securityContext: CONTAINER_SECURITY,
         // Captures the output of a job that exits before it writes a report.
@@ -270,10 +300,35 @@ export function identitiesOf({
   return [...new Set(names)];
 }
 
-function resourcesFor({ task, source, heldBytes = 0 }: BackupJobRequest): object {
+/** Adds the variables of `settings` that the locations do not set. */
+function withUserVariables(
+  own: readonly object[],
+  settings: BackupPods | undefined,
+): readonly object[] {
+  const taken = new Set(own.map((variable) => ('name' in variable ? variable.name : '')));
+  return [
+    ...own,
+    ...(settings?.env ?? []).filter(({ name }) => !taken.has(name)).map(withoutEmpty),
+  ];
+}
+
+/** A default is adjusted so that no request exceeds its limit. */
+function resourcesFor({ task, source, settings, heldBytes = 0 }: BackupJobRequest): object {
   const shards = task.task === 'restore' ? task.cluster.shards.length : 0;
   const heldMib = Math.min(MAX_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
   const secondMib = source === undefined ? 0 : SECOND_STORE_MIB;
   const limit = `${BASE_MIB + secondMib + shards * SHARD_MIB + heldMib}Mi`;
-  return { requests: { cpu: '50m', memory: '128Mi' }, limits: { memory: limit } };
+  const { requests = {}, limits = {} } = settings?.resources ?? {};
+  return {
+    requests: {
+      cpu: requests.cpu ?? ascending('50m', limits.cpu)[0],
+      memory: requests.memory ?? ascending('128Mi', limits.memory)[0],
+    },
+    limits: { ...limits, memory: limits.memory ?? ascending(limit, requests.memory)[1] },
+  };
+}
+
+function ascending(quantity: string, other = quantity): readonly [string, string] {
+  const isLess = (parseQuantity(other) ?? 0) < (parseQuantity(quantity) ?? 0);
+  return isLess ? [other, quantity] : [quantity, other];
 }

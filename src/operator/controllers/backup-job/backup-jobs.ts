@@ -61,8 +61,9 @@ export class BackupJobs {
   async observe(namespace: string, name: string): Promise<ObservedBackupJob> {
     const job = await this.#find(namespace, name);
     if (job === null || job.metadata.deletionTimestamp !== undefined) return NO_BACKUP_JOB;
-    const taskHash = job.metadata.annotations?.[ANNOTATIONS.specHash] ?? '';
-    return { ...(await this.#stateOf(job, namespace, name)), taskHash };
+    const { [ANNOTATIONS.specHash]: taskHash = '', [ANNOTATIONS.podHash]: podHash } =
+      job.metadata.annotations ?? {};
+    return { ...(await this.#stateOf(job, namespace, name)), taskHash, podHash };
   }
 
   async #stateOf(job: KubeObject, namespace: string, name: string): Promise<Finding> {

@@ -38,6 +38,8 @@ export interface ObservedBackupJob {
   readonly job: BackupJobState;
   /** The `taskHash` of the job's task; '' if there is no job. */
   readonly taskHash: string;
+  /** The `podHash` of the job; absent if it has none. */
+  readonly podHash?: string | undefined;
   /** Present if Kubernetes would not continue the job by itself. */
   readonly repair?: Repair;
 }
@@ -59,6 +61,15 @@ export interface ReplaceJob {
 }
 
 export type Repair = StopPod | ReplaceJob;
+
+/** Returns true if the job has a problem that other pod settings, with the hash `wanted`, may solve. */
+export function needsOtherPod(
+  { job, podHash }: ObservedBackupJob,
+  wanted: () => string | undefined,
+): boolean {
+  const hasProblem = job.state === 'failed' || (job.state === 'busy' && job.problem !== '');
+  return hasProblem && podHash !== undefined && podHash !== (wanted() ?? podHash);
+}
 
 /** Returns how a Job ended, or null while it is running. */
 export function endOf(

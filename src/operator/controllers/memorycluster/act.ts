@@ -380,6 +380,7 @@ class Run implements Outcome {
       visits: { cluster: name, identity },
       image: spec.image || this.#observed.operator.image,
       surroundings: spec,
+      settings: spec.backupPods,
       userId,
     });
   }

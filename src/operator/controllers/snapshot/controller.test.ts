@@ -323,3 +323,45 @@ test("deleting a backup job keeps another owner's object of the same name", asyn
   await new BackupJobs(env).delete('app', BACKUP_JOB);
   expect(at('Secret', BACKUP_JOB)).toBeDefined();
 });
+
+function setBackupPods(backupPods: object): void {
+  const observed = serving({ spec: { backups: { volumeClaim: { name: 'backups' } }, backupPods } });
+  put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
+}
+
+function podTemplate(job: string): unknown {
+  return fieldAt(at('Job', job), 'spec', 'template');
+}
+
+const LIMITED = { resources: { limits: { cpu: '1' } } };
+const HAS_LIMIT = { spec: { containers: [{ resources: { limits: { cpu: '1' } } }] } };
+
+test('changed pod settings replace a job only if it has a problem', async () => {
+  await reconcile();
+  const uid = at('Job', BACKUP_JOB)?.metadata.uid;
+  const state = { waiting: { reason: 'ErrImagePull' } };
+  const stuck = { phase: 'Pending', containerStatuses: [{ name: CONTAINERS.backupJob, state }] };
+  pod('pod-1', stuck);
+  await reconcile();
+  pod('pod-1', RUNNING);
+  setBackupPods(LIMITED);
+  await reconcile();
+  expect(at('Job', BACKUP_JOB)?.metadata.uid).toBe(uid);
+  pod('pod-1', stuck);
+  await reconcile();
+  await reconcile();
+  expect(podTemplate(BACKUP_JOB)).toMatchObject(HAS_LIMIT);
+});
+
+test("a Snapshot keeps the cluster's pod settings after the cluster is deleted", async () => {
+  setBackupPods(LIMITED);
+  await reconcile();
+  pod('pod-1', ended(0, 'Completed', JSON.stringify(REPORT)));
+  await reconcile();
+  env.caches.MemoryCluster.remove('app/shop');
+  const monday = at('Snapshot', 'monday');
+  if (monday === undefined) throw new Error('there is no Snapshot');
+  put('Snapshot', { ...monday, spec: { clusterName: 'shop', verify: true } });
+  await reconcile();
+  expect(podTemplate('monday-verify-12345678')).toMatchObject(HAS_LIMIT);
+});

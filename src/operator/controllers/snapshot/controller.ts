@@ -9,17 +9,18 @@ import { isRefusal } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
 import { BackupJobs, NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
-import { senderReference } from '#operator/resources/backup-job.ts';
-import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
+import { podHash, senderReference } from '#operator/resources/backup-job.ts';
+import type { BackupJobRequest, PodInputs } from '#operator/resources/backup-job.ts';
 import { planSnapshot } from './plan.ts';
 import type { SnapshotPlan } from './plan.ts';
 import type { ObservedSnapshot, JobInput } from './step.ts';
-import { clusterNameOf, nextTask } from './task.ts';
+import { clusterNameOf, nextTask, podSettingsOf } from './task.ts';
 import type { SnapshotTask } from './task.ts';
 
 const TASKS: readonly SnapshotTask[] = ['backup', 'copy', 'verify', 'export', 'remove'];
@@ -43,10 +44,11 @@ export class SnapshotController {
     const { namespace = '' } = object.metadata;
     const snapshot = parsed('Snapshot', object);
     const task = snapshot.ok ? nextTask(snapshot.value) : null;
-    const { job, repair } =
+    const found =
       task === null
         ? NO_BACKUP_JOB
         : await this.#backupJobs.observe(namespace, nameOf(object, task));
+    const { job, repair } = found;
     const observed = this.#observe(object, snapshot, job);
     const now = new Date().toISOString();
     let plan = planSnapshot(observed, now);
@@ -61,7 +63,11 @@ export class SnapshotController {
     await applier.patchStatus(object, plan.status);
     for (const event of plan.events) await recorder.record(object, event);
     if (repair !== undefined) await this.#backupJobs.repair(namespace, repair);
-    await this.#deleteFinishedJobs(object, plan.dismiss ? null : task);
+    const isOutdated = needsOtherPod(found, () => {
+      const { send } = planSnapshot({ ...observed, backupJob: NO_BACKUP_JOB.job }, now);
+      return send === null ? undefined : podHash(this.#podInputs(observed, send));
+    });
+    await this.#deleteFinishedJobs(object, plan.dismiss || isOutdated ? null : task);
     return plan.requeueAfterMs;
   }
 
@@ -108,21 +114,20 @@ export class SnapshotController {
   /** Creates the backup job. Returns the API server's rejection message, or '' on success. */
   async #startJob(
     object: KubeObject,
-    { cluster }: ObservedSnapshot,
+    observed: ObservedSnapshot,
     task: SnapshotTask,
     jobInput: JobInput,
   ): Promise<string> {
     const { namespace = '' } = object.metadata;
-    const of = cluster?.ok === true ? cluster.value : null;
+    const of = observed.cluster?.ok === true ? observed.cluster.value : null;
     const visits = task === 'backup' && of !== null ? await this.#clusterAccess(of) : null;
     const request: BackupJobRequest = {
       name: nameOf(object, task),
       namespace,
       sender: senderReference('Snapshot', object.metadata),
       ...jobInput,
+      ...this.#podInputs(observed, jobInput),
       visits,
-      image: of?.spec.image || this.#operator.image || (of?.status?.effective?.image ?? ''),
-      surroundings: of?.spec ?? null,
       userId: this.#operator.userId,
     };
     try {
@@ -132,6 +137,16 @@ export class SnapshotController {
       if (isRefusal(error)) return error.message;
       throw error;
     }
+  }
+
+  #podInputs(observed: ObservedSnapshot, jobInput: JobInput): PodInputs {
+    const of = observed.cluster?.ok === true ? observed.cluster.value : null;
+    return {
+      ...jobInput,
+      image: of?.spec.image || this.#operator.image || (of?.status?.effective?.image ?? ''),
+      surroundings: of?.spec ?? null,
+      settings: podSettingsOf(observed),
+    };
   }
 
   async #clusterAccess({ metadata }: MemoryCluster): Promise<BackupJobRequest['visits']> {

@@ -16,7 +16,7 @@ import { remove } from './delete.ts';
 import { exportRdb } from './export.ts';
 import { COMPLETE } from './step.ts';
 import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
-import { clusterNameOf, nextTask } from './task.ts';
+import { clusterNameOf, nextTask, podSettingsOf } from './task.ts';
 import { verify } from './verify.ts';
 
 export interface SnapshotPlan {
@@ -47,7 +47,8 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
     { type: 'Verified', ...(step.verified ?? verifiedCondition(snapshot.value, isComplete)) },
     { type: 'Exported', ...(step.exported ?? exportedCondition(snapshot.value, isComplete)) },
   ];
-  const { progressPercentage: _, ...lasting } = fields;
+  const { progressPercentage: _, backupPods: _pods, ...lasting } = fields;
+  const backupPods = podSettingsOf(observed);
   const progress = step.fields?.progressPercentage;
   const clusterName = clusterNameOf(snapshot.value, observed.source);
   const status: SnapshotStatus = {
@@ -56,6 +57,7 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
     phase: phaseOf(snapshot.value, step, isComplete),
     source: sourceOf(metadata.labels),
     ...(clusterName === '' ? {} : { clusterName }),
+    ...(backupPods === undefined ? {} : { backupPods }),
     shards: fields.shards ?? [],
     ...(progress === undefined ? {} : { progressPercentage: progress }),
     conditions: mergeConditions<typeof SNAPSHOT_CONDITIONS>(

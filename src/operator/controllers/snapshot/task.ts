@@ -2,6 +2,7 @@
  * Chooses a Snapshot's next task (backup, copy, verify, export or remove) and builds the backup job's input for it.
  * Pure.
  */
+import type { BackupPods } from '#api/backup-pods.ts';
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { BackupTaskKind } from '#api/names.ts';
@@ -12,7 +13,7 @@ import { clusterAccess, identitiesOf } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import { parseSlotRange } from '#operator/topology/slots.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
-import type { JobInput } from './step.ts';
+import type { JobInput, ObservedSnapshot } from './step.ts';
 
 /** The oldest RDB version that supports functions. Redis 7.0 and later and Valkey can read it. */
 const RDB_VERSION = 10;
@@ -138,6 +139,18 @@ export function clusterNameOf(
 ): string {
   if (spec.clusterName !== '') return spec.clusterName;
   return status?.clusterName ?? (source?.ok === true ? clusterNameOf(source.value) : '');
+}
+
+/** Returns the cluster's pod settings. After its deletion, returns those that the Snapshot or its source recorded. */
+export function podSettingsOf({
+  cluster,
+  snapshot,
+  source,
+}: ObservedSnapshot): BackupPods | undefined {
+  if (cluster?.ok === true) return cluster.value.spec.backupPods;
+  const recorded = (of: Parsed<Snapshot> | null) =>
+    of?.ok === true ? of.value.status?.backupPods : undefined;
+  return recorded(snapshot) ?? recorded(source);
 }
 
 /** Builds the job input for a task that operates on a complete backup. */

@@ -23,7 +23,7 @@ import {
   running,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { taskHash } from '#operator/resources/backup-job.ts';
+import { podHash, taskHash } from '#operator/resources/backup-job.ts';
 
 const LATER = '2026-01-01T00:10:00.000Z';
 const SPEC = { numShards: 2, snapshotName: 'monday' };
@@ -169,6 +169,28 @@ test('a restore job that Kubernetes would not continue is repaired', () => {
   const repair = { type: 'stop-pod', pod: 'pod-1', uid: 'u', reason: 'denied' } as const;
   const stuck = { ...backupJob({ state: 'busy', percentage: null, problem: 'denied' }), repair };
   expect(plan(waiting(stuck), NOW).actions).toContainEqual({ type: 'repair-backup-job', repair });
+});
+
+test('a restore job with a problem is replaced when its pod settings change', () => {
+  const observed = waiting();
+  const surroundings = observed.cluster.ok ? observed.cluster.value.spec : null;
+  const inputs = { ...requestedJob(observed), image: observed.operator.image, surroundings };
+  const changes = (problem: string, spec: object): readonly string[] => {
+    const job = {
+      ...backupJob({ state: 'busy', percentage: null, problem }),
+      podHash: podHash(inputs),
+    };
+    return plannedChanges(
+      plan(
+        waiting(job, () => null, spec),
+        NOW,
+      ),
+    );
+  };
+  const limited = { ...SPEC, backupPods: { resources: { limits: { cpu: '1' } } } };
+  expect(changes('failed quota', SPEC)).not.toContain('delete-backup-job');
+  expect(changes('', limited)).not.toContain('delete-backup-job');
+  expect(changes('failed quota', limited)).toContain('delete-backup-job');
 });
 
 test('an image that cannot check RDB files restores them without the check', () => {

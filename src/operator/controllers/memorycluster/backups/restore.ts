@@ -8,9 +8,10 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { hasManifestEnding } from '#backup/catalog/names.ts';
 import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
+import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
-import { clusterAccess, taskHash } from '#operator/resources/backup-job.ts';
+import { clusterAccess, podHash, taskHash } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { commonInitialSnapshot } from '#operator/topology/formation.ts';
@@ -195,7 +196,7 @@ function jobRequestOf(
 
 /** @param now RFC 3339 */
 export function restoreActions(
-  { restore, live }: Observed,
+  { restore, live, cluster, operator }: Observed,
   restoration: Restoration | null,
   now: string,
 ): readonly Action[] {
@@ -215,7 +216,14 @@ export function restoreActions(
   }
   if (job.state === 'absent') return [{ type: 'start-backup-job', jobRequest }];
   const isOver = job.state === 'failed' && Date.parse(now) - Date.parse(job.endedAt) >= RETRY_MS;
-  const isOther = runningHash !== taskHash(jobRequest.task);
+  const wantedPod = (): string | undefined => {
+    if (!cluster.ok) return undefined;
+    const { spec } = cluster.value;
+    const image = spec.image || operator.image;
+    return podHash({ ...jobRequest, image, surroundings: spec, settings: spec.backupPods });
+  };
+  const isOther =
+    runningHash !== taskHash(jobRequest.task) || needsOtherPod(restore.backupJob, wantedPod);
   return isOver || isOther || job.state === 'speechless' ? [dismiss] : [];
 }
 
