@@ -94,7 +94,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredStat
     ...evaluateRestoreSource(observed, isNew),
     ...evaluateParameters(observed, spec, patch),
     ...evaluateNames(spec),
-    ...evaluateWindows(spec),
+    ...evaluateWindows(built, spec, patch),
   ];
   const adoptionError = adoptionProblem(observed, spec, isNew);
   if (adoptionError !== null) {
@@ -317,7 +317,11 @@ function evaluateNames({ tls }: MemoryClusterSpec): readonly Refusal[] {
 }
 
 /** Checks that the daily window (such as 03:00-04:00) and the weekly window each last at least an hour. */
-function evaluateWindows(spec: MemoryClusterSpec): readonly Refusal[] {
+function evaluateWindows(
+  { effective }: ExistingCluster,
+  spec: MemoryClusterSpec,
+  patch: Patch,
+): readonly Refusal[] {
   const refusals: Refusal[] = [];
   const check = (field: string, window: string, periodMinutes: number): void => {
     if (window === '' || windowMinutes(window, periodMinutes) >= 60) return;
@@ -327,6 +331,7 @@ function evaluateWindows(spec: MemoryClusterSpec): readonly Refusal[] {
     });
   };
   check('snapshotWindow', spec.snapshotWindow, 1440);
+  if (refusals.length > 0) patch.snapshotWindow = effective?.snapshotWindow ?? '';
   check('maintenanceWindow', spec.maintenanceWindow, 10_080);
   return refusals;
 }

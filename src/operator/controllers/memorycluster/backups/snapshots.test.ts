@@ -35,6 +35,12 @@ function at(now: string, snapshots: readonly SnapshotSummary[], spec: object = {
   return plan({ ...serving({ spec: { ...SPEC, ...spec } }), snapshots }, now);
 }
 
+/** Returns a running cluster with the fields `before`, which are then changed to `after`. */
+function edited(before: object, after: object): Observed {
+  const { object, cluster } = running({ spec: { ...SPEC, ...after } });
+  return { ...serving({ spec: { ...SPEC, ...before } }), object, cluster };
+}
+
 function health({ status }: Plan): string {
   const found = status.conditions.find(({ type }) => type === 'BackupHealthy');
   return `${found?.status} ${found?.reason}`;
@@ -59,6 +65,13 @@ test('a cluster creates one Snapshot in its window, without an owner reference',
 test('a nightly snapshot gets another name if an earlier cluster has used its name', () => {
   const earlier = snapshot(NIGHT, 'available', { name: 'shop-auto-20260110', clusterId: 'other' });
   expect(plannedChanges(at(NIGHT, [earlier]))).toEqual(['create Snapshot shop-auto-20260110-2']);
+});
+
+test('a window that is too short is not used, and the last accepted one stays', () => {
+  const short = edited({}, { snapshotWindow: '12:00-12:30' });
+  expect(plannedChanges(plan(short, DAY))).toEqual([]);
+  expect(plannedChanges(plan(short, NIGHT))).toEqual(['create Snapshot shop-auto-20260110']);
+  expect(plan(short, DAY).status.effective?.snapshotWindow).toBe('03:00-04:00');
 });
 
 test('a failed Snapshot is retried after a delay, with three attempts per window', () => {

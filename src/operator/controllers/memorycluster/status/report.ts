@@ -16,7 +16,7 @@ import { endedRecoveries } from '#operator/controllers/memorycluster/membership/
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
-import { replicaSelector, selectorText } from '#operator/resources/manifest.ts';
+import { replicaSelector, selectorText, withoutEmpty } from '#operator/resources/manifest.ts';
 import { reachableFrom } from '#operator/resources/policies.ts';
 import { primaryHost } from '#operator/resources/services.ts';
 import { type Member, shardName } from '#operator/topology/members.ts';
@@ -116,11 +116,13 @@ function effective({
 }: Findings): NonNullable<MemoryClusterStatus['effective']> {
   const { context, intent, memory } = view;
   const { spec } = context;
+  const { snapshotWindow } = spec;
   const accepted = {
     numShards: spec.numShards,
     numReplicasPerShard: spec.numReplicasPerShard,
     image: upgrade.image,
     maintenanceWindow: intent.maintenanceWindow,
+    ...withoutEmpty({ snapshotWindow }),
     engineVersion: spec.engineVersion,
     resources: intent.resources.data,
     maxmemoryBytes: memory.maxmemoryBytes,
