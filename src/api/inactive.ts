@@ -10,7 +10,10 @@ import type { MemoryClusterSpec } from './memorycluster.ts';
 const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> = {
   parameterGroupName: (spec) => spec.parameterGroupName !== '',
   snapshotRetentionLimit: (spec) => spec.snapshotRetentionLimit > 0 && !hasLocation(spec.backups),
-  snapshotWindow: (spec) => spec.snapshotWindow !== '' && !hasLocation(spec.backups),
+  snapshotWindow: (spec) =>
+    spec.snapshotWindow !== '' && (!hasLocation(spec.backups) || spec.snapshotSchedule !== ''),
+  snapshotSchedule: (spec) => spec.snapshotSchedule !== '' && !makesSnapshots(spec),
+  snapshotTimeZone: (spec) => spec.snapshotTimeZone !== '' && spec.snapshotSchedule === '',
   backupCopies: (spec) => hasLocation(spec.backupCopies) && !makesSnapshots(spec),
   snapshotVerifyDays: (spec) => spec.snapshotVerifyDays > 0 && !makesSnapshots(spec),
   finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !hasLocation(spec.backups),

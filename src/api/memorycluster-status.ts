@@ -79,6 +79,10 @@ const effective = object(
     image: text('The image of the members.', { maxLength: 1024 }),
     maintenanceWindow: text('The weekly window (UTC) for deferred changes.', word),
     snapshotWindow: text('The daily window (UTC) for automatic snapshots, if one is set.', word),
+    snapshotSchedule: text('The cron expression for automatic snapshots, if one is set.', {
+      maxLength: 255,
+    }),
+    snapshotTimeZone: text('The time zone of snapshotSchedule, if one is set.', word),
     engineVersion: text('The Redis version that the cluster is compatible with.', word),
     resources: resources('Requests and limits of data members.'),
     maxmemoryBytes: integer('The memory for keys and values on each data member, in bytes.', {

@@ -245,6 +245,21 @@ const backupFields = {
   backupPods: backupPods(
     'Settings for the pods that create, copy, verify, export, delete and restore backups. A change restarts no member.',
   ),
+  snapshotSchedule: defaulted(
+    text(
+      'When automatic snapshots start, as a cron expression with five fields, such as "0 */6 * * *". Replaces ' +
+        'snapshotWindow. Requires snapshotRetentionLimit above 0.',
+      { maxLength: 255 },
+    ),
+    '',
+  ),
+  snapshotTimeZone: defaulted(
+    text('The IANA time zone of snapshotSchedule, such as Europe/Berlin. Defaults to UTC.', {
+      maxLength: 63,
+      pattern: '^[-+_/a-zA-Z0-9]*$',
+    }),
+    '',
+  ),
   snapshotVerifyDays: defaulted(
     integer(
       'The number of days between verifications. A verification reads the newest automatic snapshot in full. 0 disables verification.',

@@ -109,6 +109,8 @@ function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
     snapshotName: spec.snapshotName !== '',
     snapshotRetentionLimit: spec.snapshotRetentionLimit > 0,
     snapshotWindow: spec.snapshotWindow !== '',
+    snapshotSchedule: spec.snapshotSchedule !== '',
+    backupPods: spec.backupPods !== undefined,
     finalSnapshotName: spec.finalSnapshotName !== '',
     deletionProtection: spec.deletionProtection,
   };

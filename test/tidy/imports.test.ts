@@ -133,6 +133,7 @@ const MODULES: Record<string, Module> = {
       ...PURE_NODE_FOR_OPERATOR,
       '#backup/catalog',
       'node:',
+      'croner',
       'pino',
       'prom-client',
     ],

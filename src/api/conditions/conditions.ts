@@ -120,6 +120,10 @@ export const CLUSTER_CONDITIONS = {
         '`tls.extraNames` contains an invalid IP address. The certificate is issued without it.',
         'Correct or remove the address.',
       ],
+      ScheduleInvalid: [
+        '`snapshotSchedule` or `snapshotTimeZone` is invalid, or the schedule would keep too many snapshots.',
+        'Correct the field that the message names.',
+      ],
       WindowTooShort: [
         'A maintenance or snapshot window is shorter than one hour.',
         'Make the window at least one hour long.',
@@ -296,12 +300,16 @@ export const CLUSTER_CONDITIONS = {
       Succeeding: 'The last automatic snapshot is complete.',
       NoPlace: ['No backup location is configured.', 'Set `spec.backups`.'],
       LastFailed: [
-        'The last automatic snapshot failed. The operator makes three attempts in each window.',
+        'The last automatic snapshot failed. The operator makes three attempts for each scheduled backup.',
+        'Fix the error in the message. Run `kubectl describe snapshot` for details.',
+      ],
+      Blocked: [
+        'The current automatic snapshot reports a problem after ten minutes. No further one starts until it has ended.',
         'Fix the error in the message. Run `kubectl describe snapshot` for details.',
       ],
       Overdue: [
-        'No automatic snapshot was created in the last two days.',
-        'Check that the operator is running and that the cluster is available during its `snapshotWindow`.',
+        'No automatic snapshot was created in the last two days or, with `snapshotSchedule`, for two runs and an hour.',
+        'Check that the operator is running and that the cluster is available at the scheduled times.',
       ],
       NotWhole: [
         'The last verified snapshot is damaged or could not be read.',

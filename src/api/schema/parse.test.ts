@@ -102,6 +102,8 @@ test('a minimal cluster gets every documented default', () => {
       "serviceAccountName": "",
       "snapshotName": "",
       "snapshotRetentionLimit": 0,
+      "snapshotSchedule": "",
+      "snapshotTimeZone": "",
       "snapshotVerifyDays": 0,
       "snapshotWindow": "",
       "storage": {

@@ -29,6 +29,7 @@ import type { PlannedShard } from '#operator/topology/shards.ts';
 import { windowFor, windowMinutes } from '#operator/topology/windows.ts';
 import { decideZoneSpread, usableZones } from '#operator/topology/zones.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
+import { scheduleError } from './backups/schedule.ts';
 import { setsOf } from './membership/member-list.ts';
 import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
@@ -95,6 +96,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredStat
     ...evaluateParameters(observed, spec, patch),
     ...evaluateNames(spec),
     ...evaluateWindows(built, spec, patch),
+    ...evaluateSchedule(built, spec, patch),
   ];
   const adoptionError = adoptionProblem(observed, spec, isNew);
   if (adoptionError !== null) {
@@ -334,6 +336,23 @@ function evaluateWindows(
   if (refusals.length > 0) patch.snapshotWindow = effective?.snapshotWindow ?? '';
   check('maintenanceWindow', spec.maintenanceWindow, 10_080);
   return refusals;
+}
+
+/** Backups continue on the last accepted schedule, or else in the daily window. The retention is never shortened. */
+function evaluateSchedule(
+  { effective }: ExistingCluster,
+  spec: MemoryClusterSpec,
+  patch: Patch,
+): readonly Refusal[] {
+  const error = scheduleError(spec);
+  if (error === '') return [];
+  const { snapshotSchedule = '', snapshotTimeZone = '' } = effective ?? {};
+  const isUsable = scheduleError({ ...spec, snapshotSchedule, snapshotTimeZone }) === '';
+  patch.snapshotSchedule = isUsable ? snapshotSchedule : '';
+  patch.snapshotTimeZone = isUsable ? snapshotTimeZone : '';
+  const used = patch.snapshotSchedule === '' ? 'the daily window' : `"${snapshotSchedule}"`;
+  const message = effective === undefined ? error : `${error}; ${used} applies meanwhile`;
+  return [{ reason: 'ScheduleInvalid', message }];
 }
 
 /** A rejected window keeps its previous value. A cluster that sets no window gets one derived from its UID. */

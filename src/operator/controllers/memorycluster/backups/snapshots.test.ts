@@ -332,3 +332,82 @@ test('deletion protection without the admission policy is reported', () => {
   expect(reasonOf(status, 'ProtectionIncomplete')).toBe('NoAdmissionPolicy');
   expect(events).toContainEqual(expect.objectContaining({ reason: 'NoAdmissionPolicy' }));
 });
+
+const SIX_HOURLY = { snapshotWindow: '', snapshotSchedule: '15 */6 * * *' };
+
+test.each([
+  ['15 */6 * * *', '', '2026-01-10T06:15:00.000Z', '20260110-0615'],
+  ['15 */6 * * *', '', '2026-01-10T06:14:59.999Z', '20260110-0015'],
+  ['@weekly', '', DAY, '20260104-0000'],
+  ['0 3 1 * MON', '', DAY, '20260105-0300'],
+  ['0 3 * * *', 'Europe/Berlin', DAY, '20260110-0200'],
+  // 02:30 does not exist on the first of these days, and occurs twice on the second.
+  ['30 2 * * *', 'Europe/Berlin', '2026-03-29T12:00:00.000Z', '20260329-0100'],
+  ['30 2 * * *', 'Europe/Berlin', '2026-10-25T01:40:00.000Z', '20261025-0030'],
+])(
+  'the schedule %s %s at %s starts only its latest run, %s',
+  (snapshotSchedule, snapshotTimeZone, now, stamp) => {
+    const planned = at(now, [], { snapshotSchedule, snapshotTimeZone });
+    expect(plannedChanges(planned)).toEqual([`create Snapshot shop-auto-${stamp}`]);
+    expect(planned.status.inactiveFields).toEqual(['snapshotWindow']);
+  },
+);
+
+test('a run starts once, and waits while an earlier backup is unfinished', () => {
+  const changes = (...snapshots: SnapshotSummary[]) =>
+    plannedChanges(at(DAY, snapshots, SIX_HOURLY));
+  const name = 'shop-auto-20260110-0615';
+  expect(changes(snapshot('2026-01-10T06:15:01Z', 'available'))).toEqual([]);
+  expect(changes(snapshot('2026-01-10T06:14:58Z', 'available', { name }))).toEqual([]);
+  expect(changes(snapshot('2026-01-10T00:15:01Z', 'creating'))).toEqual([]);
+  expect(changes(snapshot('2026-01-10T00:15:01Z', 'available'))).toEqual([
+    `create Snapshot ${name}`,
+  ]);
+  expect(changes(snapshot('2026-01-10T06:15:01Z', 'failed'))).toEqual([
+    `create Snapshot ${name}-2`,
+  ]);
+});
+
+test('a run from before the cluster was created is not made up', () => {
+  const observed = serving({ spec: { ...SPEC, ...SIX_HOURLY } });
+  const metadata = { ...observed.object.metadata, creationTimestamp: '2026-01-10T07:00:00Z' };
+  expect(
+    plannedChanges(plan({ ...observed, object: { ...observed.object, metadata } }, DAY)),
+  ).toEqual([]);
+});
+
+test.each([
+  ['15 */6 * * *', snapshot('2026-01-10T00:15:00Z', 'available'), 'True Succeeding'],
+  ['15 */6 * * *', snapshot('2026-01-09T18:15:00Z', 'available'), 'False Overdue'],
+  ['@weekly', snapshot('2026-01-04T00:00:01Z', 'available'), 'True Succeeding'],
+  ['@hourly', snapshot('2026-01-10T11:00:00Z', 'pending', { reason: 'Refused' }), 'False Blocked'],
+  [
+    '@hourly',
+    snapshot('2026-01-10T11:00:00Z', 'creating', { reason: 'Creating' }),
+    'Unknown NotYet',
+  ],
+])('BackupHealthy follows the schedule %s: %#', (snapshotSchedule, last, expected) => {
+  expect(health(at(DAY, [last], { snapshotSchedule }))).toBe(expected);
+});
+
+test.each([
+  [{ snapshotSchedule: '0 0 3 * * *' }, 'must have five fields'],
+  [{ snapshotSchedule: '@every 1h' }, 'must have five fields'],
+  [{ snapshotSchedule: ' ' }, 'must have five fields'],
+  [{ snapshotSchedule: '@reboot' }, 'is invalid'],
+  [{ snapshotSchedule: '61 * * * *' }, 'is invalid: Invalid value for minute: 61'],
+  [{ snapshotSchedule: '0 0 30 2 *' }, 'matches no date'],
+  [{ snapshotSchedule: 'CRON_TZ=UTC 0 3 * * *' }, 'set snapshotTimeZone'],
+  [{ snapshotSchedule: '@daily', snapshotTimeZone: 'Mars/Base' }, 'Mars/Base is unknown'],
+  [
+    { snapshotSchedule: '* * * * *' },
+    'runs 1440 times a day, which exceeds 1500 snapshots in 3 days',
+  ],
+])('%j is rejected, and the last accepted schedule continues', (spec, error) => {
+  const planned = plan(edited(SIX_HOURLY, spec), DAY);
+  expect(planned.status.conditions.find(({ type }) => type === 'Accepted')).toMatchObject({
+    reason: 'ScheduleInvalid',
+    message: expect.stringContaining(error),
+  });
+  expect(plannedChanges(planned)).toEqual(['create Snapshot shop-auto-20260110-0615']);
+});

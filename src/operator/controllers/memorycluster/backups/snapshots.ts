@@ -1,8 +1,8 @@
 /**
- * Plans a cluster's automatic Snapshots: one in each daily `snapshotWindow`, kept for `snapshotRetentionLimit` days. If
- * the spec requests it, they are also copied to a second backup location and verified. Retention never deletes a manual
- * Snapshot, a Snapshot of an earlier cluster with the same name, or the newest Snapshot that is complete and has not
- * failed verification. Pure.
+ * Plans a cluster's automatic Snapshots: one for each run of its schedule, kept for `snapshotRetentionLimit` days. If
+ * the spec requests it, they are also copied to a second backup location and verified. At most one backup, one copy and
+ * one verification are in progress. Retention never deletes a manual Snapshot, a Snapshot of an earlier cluster with
+ * the same name, or the newest Snapshot that is complete and has not failed verification. Pure.
  */
 import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
@@ -11,17 +11,20 @@ import { OPERATOR_NAME, ANNOTATIONS, LABELS } from '#api/names.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
+import type { Manifest } from '#operator/resources/manifest.ts';
+import { scheduleOf } from './schedule.ts';
+import type { Schedule } from './schedule.ts';
 
 /** The reasons of a verification that has failed. */
 const UNVERIFIED: readonly string[] = ['NotWhole', 'Unreadable'];
 const DAY_MS = 86_400_000;
-/** Maximum number of attempts in one window. */
+/** Maximum number of attempts for one run. */
 const MAX_TRIES = 3;
 const BETWEEN_TRIES_MS = 600_000;
-/** Age at which the newest Snapshot is overdue: a whole window has passed without one. */
-const OVERDUE_MS = 2 * DAY_MS;
+/** The API server's clock, which dates a Snapshot, may be this far behind the operator's. */
+const CLOCK_SKEW_MS = 300_000;
+/** Age at which the problem of an unfinished Snapshot is reported on the cluster. */
+const BLOCKED_MS = 600_000;
 
 /** @param now RFC 3339 */
 export function automaticSnapshots(view: ClusterView, now: string): readonly Action[] {
@@ -42,29 +45,32 @@ export function automaticSnapshots(view: ClusterView, now: string): readonly Act
   ];
 }
 
-/** Creates the Snapshot of the current window, if the window is open and one is due. */
+/** Creates the Snapshot of the current run, if one is due. */
 function scheduledSnapshot(
   view: ClusterView,
   own: readonly SnapshotSummary[],
   now: string,
 ): readonly Action[] {
   const { context, shards } = view;
-  const { openedAtMs, isOpen } = lastOpening(windowOf(context), now);
-  if (!isOpen || !shards.every(({ serves }) => serves)) return [];
-  const tries = own.filter(({ createdAt }) => Date.parse(createdAt) >= openedAtMs);
+  if (!shards.every(({ serves }) => serves) || own.some(isUnfinished)) return [];
+  const run = scheduleFor(view).currentRun(Date.parse(now));
+  if (run === null) return [];
+  const base = `${context.name}-auto-${run.stamp}`;
+  const tries = own.filter(
+    (one) => Date.parse(one.createdAt) >= run.dueMs - (one.name === base ? CLOCK_SKEW_MS : 0),
+  );
   if (!isDue(tries, now)) return [];
-  const day = new Date(openedAtMs).toISOString().slice(0, 10).replaceAll('-', '');
-  const name = freeName(view, `${context.name}-auto-${day}`, tries);
+  const name = freeName(view, base, tries);
   const spec = { clusterName: context.name, deletionPolicy: 'Delete' };
   return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
 }
 
-/** Copies the newest good backup if `backupCopies` is set, so each daily backup is copied once it is complete. */
+/** Copies the newest good backup if `backupCopies` is set, once it is complete. */
 function copying(view: ClusterView, now: string): readonly Action[] {
   const { backupCopies: backups } = view.context.spec;
   const { originals, copies } = automatic(view);
   const newest = originals.find(isGood);
-  if (!hasLocation(backups) || newest === undefined) return [];
+  if (!hasLocation(backups) || newest === undefined || copies.some(isUnfinished)) return [];
   const tries = copies.filter(({ copyOf }) => copyOf === newest.name);
   if (!isDue(tries, now)) return [];
   const name = freeName(view, `${newest.name}-copy`, tries);
@@ -81,7 +87,10 @@ function verification(view: ClusterView, now: string): readonly Action[] {
   const isRecent = originals.some(
     ({ verifiedAt }) => Date.parse(now) - Date.parse(verifiedAt) <= days * DAY_MS,
   );
-  return isRecent ? [] : [{ type: 'verify-snapshot', name: newest.name, uid: newest.uid }];
+  const isBusy = originals.some(({ verification: check }) => check.reason === 'Verifying');
+  return isRecent || isBusy
+    ? []
+    : [{ type: 'verify-snapshot', name: newest.name, uid: newest.uid }];
 }
 
 /** @param tries the earlier attempts at the same Snapshot, newest first */
@@ -104,8 +113,13 @@ function freeName(
   }
 }
 
-function windowOf({ spec, uid }: ClusterContext): string {
-  return spec.snapshotWindow || dailyWindowFor(uid);
+function scheduleFor({ context, observed }: ClusterView): Schedule {
+  const createdMs = Date.parse(observed.object.metadata.creationTimestamp ?? '');
+  return scheduleOf(context.spec, { uid: context.uid, createdMs });
+}
+
+function isUnfinished({ phase }: SnapshotSummary): boolean {
+  return ['', 'pending', 'creating'].includes(phase);
 }
 
 /** Returns the automatic Snapshots that have this cluster's ID, newest first. */
@@ -179,15 +193,24 @@ export function backupHealth(view: ClusterView, now: string): Health {
   const { originals, copies } = automatic(view);
   const isOver = ({ phase }: SnapshotSummary): boolean =>
     phase === 'available' || phase === 'failed';
+  const blocked = originals.find(
+    (one) =>
+      isUnfinished(one) &&
+      one.reason !== 'Creating' &&
+      Date.parse(now) - Date.parse(one.createdAt) >= BLOCKED_MS,
+  );
+  if (blocked !== undefined) {
+    return { status: 'False', reason: 'Blocked', message: `${blocked.name}: ${blocked.message}` };
+  }
   const last = originals.find(isOver);
   if (last === undefined) {
-    const message = `the first automatic snapshot will be taken in the window ${windowOf(view.context)}`;
+    const message = `the first automatic snapshot will be taken ${scheduleFor(view).description}`;
     return { status: 'Unknown', reason: 'NotYet', message };
   }
   if (last.phase === 'failed') {
     return { status: 'False', reason: 'LastFailed', message: `${last.name}: ${last.message}` };
   }
-  if (Date.parse(now) - Date.parse(last.createdAt) > OVERDUE_MS) {
+  if (scheduleFor(view).isOverdue(Date.parse(last.createdAt), Date.parse(now))) {
     const message = `automatic snapshots are overdue: the last one is ${last.name}`;
     return { status: 'False', reason: 'Overdue', message };
   }

@@ -116,13 +116,13 @@ function effective({
 }: Findings): NonNullable<MemoryClusterStatus['effective']> {
   const { context, intent, memory } = view;
   const { spec } = context;
-  const { snapshotWindow } = spec;
+  const { snapshotWindow, snapshotSchedule, snapshotTimeZone } = spec;
   const accepted = {
     numShards: spec.numShards,
     numReplicasPerShard: spec.numReplicasPerShard,
     image: upgrade.image,
     maintenanceWindow: intent.maintenanceWindow,
-    ...withoutEmpty({ snapshotWindow }),
+    ...withoutEmpty({ snapshotWindow, snapshotSchedule, snapshotTimeZone }),
     engineVersion: spec.engineVersion,
     resources: intent.resources.data,
     maxmemoryBytes: memory.maxmemoryBytes,
