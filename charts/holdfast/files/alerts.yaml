@@ -139,7 +139,7 @@ groups:
           severity: warning
         annotations:
           summary: Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} are failing
-          description: "The last automatic snapshot failed, did not pass verification, or is more than two days old. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          description: "The last automatic snapshot failed, is blocked, did not pass verification, or is overdue. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastbackupsfail
   - name: holdfast-operator
     rules:

@@ -317,6 +317,195 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                backupPods:
+                  description: A copy of spec.backupPods of the cluster. It applies after the cluster is deleted.
+                  type: object
+                  properties:
+                    podMetadata:
+                      description: Metadata to add to the pods.
+                      type: object
+                      properties:
+                        labels:
+                          description: Pod labels. The prefixes holdfast.dev/ and app.kubernetes.io/ are reserved.
+                          type: object
+                          maxProperties: 50
+                          additionalProperties:
+                            description: The value of the label.
+                            type: string
+                            maxLength: 63
+                            pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
+                        annotations:
+                          description: Pod annotations. The prefixes holdfast.dev/ and app.kubernetes.io/ are reserved.
+                          type: object
+                          maxProperties: 50
+                          additionalProperties:
+                            description: The value of the annotation.
+                            type: string
+                            maxLength: 4096
+                    resources:
+                      description: Requests and limits. Each value that is set replaces the default.
+                      type: object
+                      properties:
+                        requests:
+                          description: The reserved resources. Defaults to 50m of CPU and 128Mi of memory.
+                          type: object
+                          properties:
+                            cpu:
+                              description: CPU cores as a Kubernetes quantity, such as 500m.
+                              anyOf:
+                                - type: integer
+                                - type: string
+                              x-kubernetes-int-or-string: true
+                              pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                              maxLength: 32
+                            memory:
+                              description: Memory as a Kubernetes quantity, such as 2Gi.
+                              anyOf:
+                                - type: integer
+                                - type: string
+                              x-kubernetes-int-or-string: true
+                              pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                              maxLength: 32
+                        limits:
+                          description: The resource limits. Defaults to no CPU limit and at least 384Mi of memory, depending on the task.
+                          type: object
+                          properties:
+                            cpu:
+                              description: CPU cores as a Kubernetes quantity, such as 500m.
+                              anyOf:
+                                - type: integer
+                                - type: string
+                              x-kubernetes-int-or-string: true
+                              pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                              maxLength: 32
+                            memory:
+                              description: Memory as a Kubernetes quantity, such as 2Gi.
+                              anyOf:
+                                - type: integer
+                                - type: string
+                              x-kubernetes-int-or-string: true
+                              pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                              maxLength: 32
+                    scheduling:
+                      description: Constraints on the nodes that run the pods.
+                      type: object
+                      properties:
+                        nodeSelector:
+                          description: Labels that the node must have. Defaults to those of the members.
+                          type: object
+                          maxProperties: 50
+                          additionalProperties:
+                            description: The value of the label.
+                            type: string
+                            maxLength: 63
+                            pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
+                        tolerations:
+                          description: Taints that the pods tolerate. Defaults to those of the members.
+                          type: array
+                          maxItems: 20
+                          x-kubernetes-list-type: atomic
+                          items:
+                            description: A taint that the pods tolerate.
+                            type: object
+                            properties:
+                              key:
+                                description: The taint key. An empty key with operator Exists tolerates every taint.
+                                type: string
+                                maxLength: 317
+                              operator:
+                                description: How the taint is matched.
+                                type: string
+                                enum:
+                                  - Equal
+                                  - Exists
+                                default: Equal
+                              value:
+                                description: The value of the taint.
+                                type: string
+                                maxLength: 63
+                              effect:
+                                description: The taint effect to tolerate. If unset, all effects are tolerated.
+                                type: string
+                                enum:
+                                  - NoSchedule
+                                  - PreferNoSchedule
+                                  - NoExecute
+                              tolerationSeconds:
+                                description: How long a pod stays on a node with a NoExecute taint, in seconds. If unset, it stays indefinitely.
+                                type: integer
+                                format: int64
+                                minimum: 0
+                                maximum: 1000000000
+                        priorityClassName:
+                          description: The PriorityClass of the pods.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    env:
+                      description: Environment variables, such as HTTPS_PROXY. The credentials of a backup location take precedence.
+                      type: array
+                      maxItems: 50
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      items:
+                        description: An environment variable. Set either value or valueFrom.
+                        type: object
+                        required:
+                          - name
+                        properties:
+                          name:
+                            description: The name of the variable.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: ^[_a-zA-Z][_a-zA-Z0-9]*$
+                          value:
+                            description: The value of the variable.
+                            type: string
+                            maxLength: 4096
+                          valueFrom:
+                            description: The source of the value. Set one of its fields.
+                            type: object
+                            properties:
+                              secretKeyRef:
+                                description: One key of a Secret in the same namespace.
+                                type: object
+                                required:
+                                  - name
+                                  - key
+                                properties:
+                                  name:
+                                    description: The name of the Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  key:
+                                    description: The key inside the Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: ^[-._a-zA-Z0-9]+$
+                              configMapKeyRef:
+                                description: One key of a ConfigMap in the same namespace.
+                                type: object
+                                required:
+                                  - name
+                                  - key
+                                properties:
+                                  name:
+                                    description: The name of the ConfigMap.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  key:
+                                    description: The key inside the ConfigMap.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: ^[-._a-zA-Z0-9]+$
                 place:
                   description: The location of the backup in human-readable form.
                   type: string
