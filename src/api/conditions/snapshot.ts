@@ -8,7 +8,7 @@ const BACKUP_JOB_RETRYING = [
 
 const NO_PROGRESS = [
   'The backup job has made no progress for five minutes, and does not pause resharding. A running attempt fails after 30 minutes without progress.',
-  'Check the pod in the message with `kubectl describe` and `kubectl logs`, and check that it can reach the members and the backup location.',
+  'Read the Events and the log of the pod in the message, and check that it can reach the members and the backup location.',
 ] as const;
 
 const REFUSED = [
