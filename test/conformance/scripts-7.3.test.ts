@@ -83,7 +83,9 @@ test.each(CASES.filter(([name]) => hasServer(name)))(
     const theirs = await real.pipeline(lines);
     real.close();
     const client = hostOf('valkey', level).connect();
-    expect(lines.map((line) => withoutSha1(client.send(...line)))).toEqual(theirs.map(withoutSha1));
+    // Holdfast adds a hint to the error for a subcommand that needs a later engine version.
+    const ours = lines.map((line) => client.send(...line).replace(/ To use it, set .*/, ''));
+    expect(ours.map(withoutSha1)).toEqual(theirs.map(withoutSha1));
   },
 );
 
