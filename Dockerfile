@@ -3,7 +3,9 @@ FROM node:24-bookworm-slim AS packages
 WORKDIR /holdfast
 COPY package.json package-lock.json ./
 # The base image has Node, so omit the optional packages that install it.
-RUN npm ci --omit=dev --omit=optional --no-audit --no-fund
+# Source maps and type declarations are never loaded, and make up about half of the packages.
+RUN npm ci --omit=dev --omit=optional --no-audit --no-fund \
+    && find node_modules -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.[cm]ts' \) -delete
 
 # The bundled JavaScript starts in less than two thirds of the time of the sources. This stage also compiles the Lua
 # interpreter, which takes a minute, unless the checkout already has it.
