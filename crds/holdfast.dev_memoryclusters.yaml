@@ -387,6 +387,87 @@ spec:
                           description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
+                    gcs:
+                      description: Stores backups in a bucket of Google Cloud Storage.
+                      type: object
+                      required:
+                        - bucket
+                      properties:
+                        bucket:
+                          description: The name of the bucket, which must exist.
+                          type: string
+                          minLength: 1
+                          maxLength: 255
+                          pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the service. Defaults to https://storage.googleapis.com.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    azure:
+                      description: Stores backups in a container of Azure Blob Storage.
+                      type: object
+                      required:
+                        - account
+                        - container
+                      properties:
+                        account:
+                          description: The name of the storage account.
+                          type: string
+                          minLength: 3
+                          maxLength: 24
+                          pattern: ^[a-z0-9]+$
+                        container:
+                          description: The name of the container, which must exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     encryption:
                       description: Encrypts the backup before it leaves the cluster.
                       type: object
@@ -475,6 +556,87 @@ spec:
                           description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
+                    gcs:
+                      description: Stores backups in a bucket of Google Cloud Storage.
+                      type: object
+                      required:
+                        - bucket
+                      properties:
+                        bucket:
+                          description: The name of the bucket, which must exist.
+                          type: string
+                          minLength: 1
+                          maxLength: 255
+                          pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the service. Defaults to https://storage.googleapis.com.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    azure:
+                      description: Stores backups in a container of Azure Blob Storage.
+                      type: object
+                      required:
+                        - account
+                        - container
+                      properties:
+                        account:
+                          description: The name of the storage account.
+                          type: string
+                          minLength: 3
+                          maxLength: 24
+                          pattern: ^[a-z0-9]+$
+                        container:
+                          description: The name of the container, which must exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     encryption:
                       description: Encrypts the backup before it leaves the cluster.
                       type: object
@@ -777,6 +939,87 @@ spec:
                               description: The KMS key for aws:kms. Defaults to the key of the bucket.
                               type: string
                               maxLength: 2048
+                        gcs:
+                          description: Stores backups in a bucket of Google Cloud Storage.
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            bucket:
+                              description: The name of the bucket, which must exist.
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                              pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the service. Defaults to https://storage.googleapis.com.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            secretName:
+                              description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        azure:
+                          description: Stores backups in a container of Azure Blob Storage.
+                          type: object
+                          required:
+                            - account
+                            - container
+                          properties:
+                            account:
+                              description: The name of the storage account.
+                              type: string
+                              minLength: 3
+                              maxLength: 24
+                              pattern: ^[a-z0-9]+$
+                            container:
+                              description: The name of the container, which must exist.
+                              type: string
+                              minLength: 3
+                              maxLength: 63
+                              pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            secretName:
+                              description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         encryption:
                           description: Encrypts the backup before it leaves the cluster.
                           type: object
@@ -1246,14 +1489,14 @@ spec:
                 - rule: self.clusterMode || self.numShards == 1
                   message: "clusterMode: false requires numShards: 1, because standalone mode keeps all keys in one shard"
                   fieldPath: .clusterMode
-                - rule: "!has(self.backups) || !has(self.backups.volumeClaim) || !has(self.backups.s3)"
-                  message: backups must set only one of volumeClaim and s3
+                - rule: "!has(self.backups) || ((has(self.backups.volumeClaim) ? 1 : 0) + (has(self.backups.s3) ? 1 : 0) + (has(self.backups.gcs) ? 1 : 0) + (has(self.backups.azure) ? 1 : 0)) <= 1"
+                  message: backups must set only one of volumeClaim, s3, gcs and azure
                   fieldPath: .backups
-                - rule: "!has(self.backupCopies) || !has(self.backupCopies.volumeClaim) || !has(self.backupCopies.s3)"
-                  message: backupCopies must set only one of volumeClaim and s3
+                - rule: "!has(self.backupCopies) || ((has(self.backupCopies.volumeClaim) ? 1 : 0) + (has(self.backupCopies.s3) ? 1 : 0) + (has(self.backupCopies.gcs) ? 1 : 0) + (has(self.backupCopies.azure) ? 1 : 0)) <= 1"
+                  message: backupCopies must set only one of volumeClaim, s3, gcs and azure
                   fieldPath: .backupCopies
-                - rule: "!has(self.restoreFrom) || ((has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == '' ? (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') != '' && self.restoreFrom.?backups.?volumeClaim.hasValue() != self.restoreFrom.?backups.?s3.hasValue() : (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == '' && !self.restoreFrom.?backups.?volumeClaim.hasValue() && !self.restoreFrom.?backups.?s3.hasValue())"
-                  message: restoreFrom must set either snapshotName, or manifest together with backups.volumeClaim or backups.s3
+                - rule: "!has(self.restoreFrom) || ((has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == '' ? (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') != '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) == 1 : (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) == 0)"
+                  message: restoreFrom must set either snapshotName, or manifest together with one of volumeClaim, s3, gcs and azure in backups
                   fieldPath: .restoreFrom
                 - rule: "!has(self.restoreFrom) || (has(self.snapshotName) ? self.snapshotName : '') == ''"
                   message: snapshotName and restoreFrom are mutually exclusive

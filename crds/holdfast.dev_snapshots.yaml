@@ -151,6 +151,87 @@ spec:
                           description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
+                    gcs:
+                      description: Stores backups in a bucket of Google Cloud Storage.
+                      type: object
+                      required:
+                        - bucket
+                      properties:
+                        bucket:
+                          description: The name of the bucket, which must exist.
+                          type: string
+                          minLength: 1
+                          maxLength: 255
+                          pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the service. Defaults to https://storage.googleapis.com.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    azure:
+                      description: Stores backups in a container of Azure Blob Storage.
+                      type: object
+                      required:
+                        - account
+                        - container
+                      properties:
+                        account:
+                          description: The name of the storage account.
+                          type: string
+                          minLength: 3
+                          maxLength: 24
+                          pattern: ^[a-z0-9]+$
+                        container:
+                          description: The name of the container, which must exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     encryption:
                       description: Encrypts the backup before it leaves the cluster.
                       type: object
@@ -182,14 +263,14 @@ spec:
                 - rule: "(has(self.copyOf) ? self.copyOf : '') == (has(oldSelf.copyOf) ? oldSelf.copyOf : '')"
                   message: copyOf cannot be changed
                   fieldPath: .copyOf
-                - rule: "!has(self.backups) || !has(self.backups.volumeClaim) || !has(self.backups.s3)"
-                  message: backups must set only one of volumeClaim and s3
+                - rule: "!has(self.backups) || ((has(self.backups.volumeClaim) ? 1 : 0) + (has(self.backups.s3) ? 1 : 0) + (has(self.backups.gcs) ? 1 : 0) + (has(self.backups.azure) ? 1 : 0)) <= 1"
+                  message: backups must set only one of volumeClaim, s3, gcs and azure
                   fieldPath: .backups
                 - rule: "((has(self.clusterName) ? self.clusterName : '') == '') != ((has(self.copyOf) ? self.copyOf : '') == '')"
                   message: exactly one of clusterName and copyOf must be set
                   fieldPath: .clusterName
-                - rule: "(has(self.copyOf) ? self.copyOf : '') == '' || (has(self.backups) && (has(self.backups.volumeClaim) || has(self.backups.s3)))"
-                  message: "a copy requires a destination: set backups.volumeClaim or backups.s3"
+                - rule: "(has(self.copyOf) ? self.copyOf : '') == '' || (has(self.backups) && ((has(self.backups.volumeClaim) ? 1 : 0) + (has(self.backups.s3) ? 1 : 0) + (has(self.backups.gcs) ? 1 : 0) + (has(self.backups.azure) ? 1 : 0)) > 0)"
+                  message: "a copy requires a destination: set one of volumeClaim, s3, gcs and azure in backups"
                   fieldPath: .backups
             status:
               description: The observed state of the Snapshot.
@@ -299,6 +380,87 @@ spec:
                           description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
+                    gcs:
+                      description: Stores backups in a bucket of Google Cloud Storage.
+                      type: object
+                      required:
+                        - bucket
+                      properties:
+                        bucket:
+                          description: The name of the bucket, which must exist.
+                          type: string
+                          minLength: 1
+                          maxLength: 255
+                          pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the service. Defaults to https://storage.googleapis.com.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    azure:
+                      description: Stores backups in a container of Azure Blob Storage.
+                      type: object
+                      required:
+                        - account
+                        - container
+                      properties:
+                        account:
+                          description: The name of the storage account.
+                          type: string
+                          minLength: 3
+                          maxLength: 24
+                          pattern: ^[a-z0-9]+$
+                        container:
+                          description: The name of the container, which must exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                        prefix:
+                          description: The prefix of all object names, without a leading or trailing slash.
+                          type: string
+                          maxLength: 512
+                          pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        endpoint:
+                          description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                          type: string
+                          maxLength: 1024
+                          pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                        secretName:
+                          description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        serviceAccountName:
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        caSecretName:
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     encryption:
                       description: Encrypts the backup before it leaves the cluster.
                       type: object

@@ -28,6 +28,8 @@ jobs:
     - uses: actions/checkout@v4
     - uses: azure/setup-helm@v4
     - uses: mamba-org/setup-micromamba@v2
+    - uses: actions/setup-go@v5
+      with: {go-version: stable, cache: false}
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-    - run: sh bin/setup --test && sh bin/setup --valkey && sh bin/setup --conda
+    - run: sh bin/setup --test && sh bin/setup --valkey && sh bin/setup --conda && sh bin/setup --emulators
     - run: npm run test:system

@@ -11,6 +11,26 @@ const FOLDERS = {
   pattern: '^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$',
 };
 
+const URL_OR_EMPTY = { maxLength: 1024, pattern: '^(https?://[^ /]+(/[^ ]*)?)?$' };
+
+const bucket = required(
+  text('The name of the bucket, which must exist.', {
+    minLength: 1,
+    maxLength: 255,
+    pattern: '^[a-zA-Z0-9][-._a-zA-Z0-9]*$',
+  }),
+);
+const prefix = defaulted(
+  text('The prefix of all object names, without a leading or trailing slash.', FOLDERS),
+  '',
+);
+const serviceAccountName = objectName(
+  'The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.',
+);
+const caSecretName = objectName(
+  'A Secret whose ca.crt verifies the certificate of the object store.',
+);
+
 const volumeClaim = object('Stores backups on a PersistentVolumeClaim in the same namespace.', {
   name: requiredName('The name of the PersistentVolumeClaim.'),
   path: defaulted(
@@ -20,24 +40,12 @@ const volumeClaim = object('Stores backups on a PersistentVolumeClaim in the sam
 });
 
 const s3 = object('Stores backups in a bucket of Amazon S3 or an S3-compatible object store.', {
-  bucket: required(
-    text('The name of the bucket, which must exist.', {
-      minLength: 1,
-      maxLength: 255,
-      pattern: '^[a-zA-Z0-9][-._a-zA-Z0-9]*$',
-    }),
-  ),
-  prefix: defaulted(
-    text('The prefix of all object names, without a leading or trailing slash.', FOLDERS),
-    '',
-  ),
+  bucket,
+  prefix,
   endpoint: defaulted(
     text(
       'The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.',
-      {
-        maxLength: 1024,
-        pattern: '^(https?://[^ /]+(/[^ ]*)?)?$',
-      },
+      URL_OR_EMPTY,
     ),
     '',
   ),
@@ -55,10 +63,8 @@ const s3 = object('Stores backups in a bucket of Amazon S3 or an S3-compatible o
     'A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the ' +
       'identity of the ServiceAccount is used.',
   ),
-  serviceAccountName: objectName(
-    'The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.',
-  ),
-  caSecretName: objectName('A Secret whose ca.crt verifies the certificate of the object store.'),
+  serviceAccountName,
+  caSecretName,
   serverSideEncryption: defaulted(
     choice('Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket.', [
       '',
@@ -73,6 +79,52 @@ const s3 = object('Stores backups in a bucket of Amazon S3 or an S3-compatible o
   ),
 });
 
+const gcs = object('Stores backups in a bucket of Google Cloud Storage.', {
+  bucket,
+  prefix,
+  endpoint: defaulted(
+    text('The URL of the service. Defaults to https://storage.googleapis.com.', URL_OR_EMPTY),
+    '',
+  ),
+  secretName: objectName(
+    'A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of ' +
+      'the ServiceAccount is used.',
+  ),
+  serviceAccountName,
+  caSecretName,
+});
+
+const azure = object('Stores backups in a container of Azure Blob Storage.', {
+  account: required(
+    text('The name of the storage account.', {
+      minLength: 3,
+      maxLength: 24,
+      pattern: '^[a-z0-9]+$',
+    }),
+  ),
+  container: required(
+    text('The name of the container, which must exist.', {
+      minLength: 3,
+      maxLength: 63,
+      pattern: '^[a-z0-9][-a-z0-9]*[a-z0-9]$',
+    }),
+  ),
+  prefix,
+  endpoint: defaulted(
+    text(
+      'The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.',
+      URL_OR_EMPTY,
+    ),
+    '',
+  ),
+  secretName: objectName(
+    'A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ' +
+      'ServiceAccount is used.',
+  ),
+  serviceAccountName,
+  caSecretName,
+});
+
 const encryption = present(
   object('Encrypts the backup before it leaves the cluster.', {
     secretName: objectName(
@@ -81,9 +133,14 @@ const encryption = present(
   }),
 );
 
-const locationFields = { volumeClaim, s3, encryption };
+const locationFields = { volumeClaim, s3, gcs, azure, encryption };
 
-/** Declares a backup location field. The location is unset if it has neither `volumeClaim` nor `s3`. */
+/** The fields of a location that name an object store. */
+export const BUCKET_KINDS = ['s3', 'gcs', 'azure'] as const;
+/** A location sets at most one of these fields. */
+const LOCATION_KINDS = ['volumeClaim', ...BUCKET_KINDS] as const;
+
+/** Declares a backup location field. The location is unset if it has neither a volume claim nor a bucket. */
 export function backupLocation(description: string) {
   return present(object(description, locationFields));
 }
@@ -92,9 +149,30 @@ export const optionalBackupLocation = object('The location of the backup.', loca
 
 export type BackupLocation = ValueOf<typeof optionalBackupLocation>;
 
+/** Returns the number of volume claims and buckets that the location sets. */
+export function locationCount(location: BackupLocation): number {
+  return LOCATION_KINDS.filter((kind) => location[kind] !== undefined).length;
+}
+
+/** Returns CEL for {@link locationCount} of the location at `path`, which must be present. */
+export function locationCountCel(path: string): string {
+  return `(${LOCATION_KINDS.map((kind) => `(has(${path}.${kind}) ? 1 : 0)`).join(' + ')})`;
+}
+
 /** Returns whether the location is set. */
-export function hasLocation({ volumeClaim, s3 }: BackupLocation): boolean {
-  return volumeClaim !== undefined || s3 !== undefined;
+export function hasLocation(location: BackupLocation): boolean {
+  return locationCount(location) > 0;
+}
+
+/** The settings that all kinds of object stores have. */
+export type BucketAccess = Pick<
+  ValueOf<typeof s3>,
+  'secretName' | 'serviceAccountName' | 'caSecretName'
+>;
+
+/** Returns undefined for a volume claim and for an unset location. */
+export function bucketOf(location: BackupLocation): BucketAccess | undefined {
+  return location.s3 ?? location.gcs ?? location.azure;
 }
 
 /** Returns whether backups are encrypted before they are sent to the location. */
@@ -103,13 +181,16 @@ export function isEncrypted({ encryption }: BackupLocation): boolean {
 }
 
 /** Formats the location for messages and status. */
-export function describeLocation({ volumeClaim, s3 }: BackupLocation): string {
-  if (s3 !== undefined) return `s3://${s3.bucket}${s3.prefix === '' ? '' : `/${s3.prefix}`}`;
+export function describeLocation({ volumeClaim, s3, gcs, azure }: BackupLocation): string {
+  const url = (start: string, rest: string): string => (rest === '' ? start : `${start}/${rest}`);
+  if (s3 !== undefined) return url(`s3://${s3.bucket}`, s3.prefix);
+  if (gcs !== undefined) return url(`gs://${gcs.bucket}`, gcs.prefix);
+  if (azure !== undefined) return url(`azure://${azure.account}/${azure.container}`, azure.prefix);
   const { name = '', path = '' } = volumeClaim ?? {};
   return `volume claim ${name}${path === '' ? '' : `, folder ${path}`}`;
 }
 
-/** Returns the rule that `field` must not set both a volume claim and a bucket. */
+/** Returns the rule that `field` sets at most one volume claim or bucket. */
 export function oneLocationRule<Field extends string>(
   id: string,
   field: Field,
@@ -118,9 +199,8 @@ export function oneLocationRule<Field extends string>(
     id,
     name: 'OnePlace',
     field,
-    cel: `!has(self.${field}) || !has(self.${field}.volumeClaim) || !has(self.${field}.s3)`,
-    message: `${field} must set only one of volumeClaim and s3`,
-    check: ({ [field]: location }) =>
-      location.volumeClaim === undefined || location.s3 === undefined,
+    cel: `!has(self.${field}) || ${locationCountCel(`self.${field}`)} <= 1`,
+    message: `${field} must set only one of volumeClaim, s3, gcs and azure`,
+    check: ({ [field]: location }) => locationCount(location) <= 1,
   });
 }

@@ -2,7 +2,7 @@
  * Defines the validation rules of MemoryCluster, each as CEL for the API server and as an equivalent function. The rule
  * IDs (S1, S2, …) are defined in this file and appear in validation errors.
  */
-import { oneLocationRule } from './backups.ts';
+import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
@@ -69,18 +69,15 @@ function peersCel(test: string): string {
 
 const MANIFEST = ['restoreFrom', 'manifest'];
 const ORIGIN = ['restoreFrom', 'snapshotName'];
-/** CEL that tests whether `restoreFrom.backups` has each kind of location. */
-const [IN_VOLUME, IN_BUCKET] = ['volumeClaim', 's3'].map(
-  (kind) => `self.restoreFrom.?backups.?${kind}.hasValue()`,
-);
+const RESTORE_LOCATIONS = `(has(self.restoreFrom.backups) ? ${locationCountCel('self.restoreFrom.backups')} : 0)`;
 const SECRET = ['encryption', 'secretName'];
 
 function isOneOrigin({
   snapshotName,
   manifest,
-  backups: { volumeClaim, s3 },
+  backups,
 }: NonNullable<MemoryClusterSpec['restoreFrom']>): boolean {
-  const locations = [volumeClaim, s3].filter((location) => location !== undefined).length;
+  const locations = locationCount(backups);
   return snapshotName === ''
     ? manifest !== '' && locations === 1
     : manifest === '' && locations === 0;
@@ -221,10 +218,10 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
     field: 'restoreFrom',
     cel:
       `!has(self.restoreFrom) || (${orEmpty('self', ORIGIN)} == '' ? ` +
-      `${orEmpty('self', MANIFEST)} != '' && ${IN_VOLUME} != ${IN_BUCKET} : ` +
-      `${orEmpty('self', MANIFEST)} == '' && !${IN_VOLUME} && !${IN_BUCKET})`,
+      `${orEmpty('self', MANIFEST)} != '' && ${RESTORE_LOCATIONS} == 1 : ` +
+      `${orEmpty('self', MANIFEST)} == '' && ${RESTORE_LOCATIONS} == 0)`,
     message:
-      'restoreFrom must set either snapshotName, or manifest together with backups.volumeClaim or backups.s3',
+      'restoreFrom must set either snapshotName, or manifest together with one of volumeClaim, s3, gcs and azure in backups',
     check: ({ restoreFrom }) => restoreFrom === undefined || isOneOrigin(restoreFrom),
   }),
   rule({

@@ -1,6 +1,12 @@
 /** Declares the Snapshot resource, which describes a backup of a whole cluster that is stored outside the cluster. */
 import { backupPods } from './backup-pods.ts';
-import { backupLocation, hasLocation, oneLocationRule, optionalBackupLocation } from './backups.ts';
+import {
+  backupLocation,
+  hasLocation,
+  locationCountCel,
+  oneLocationRule,
+  optionalBackupLocation,
+} from './backups.ts';
 import {
   conditions,
   timestamp,
@@ -151,8 +157,8 @@ export const snapshotRules: readonly Rule<SnapshotSpec>[] = [
     id: 'P4',
     name: 'CopyPlace',
     field: 'backups',
-    cel: `${orEmpty('self', ['copyOf'])} == '' || (has(self.backups) && (has(self.backups.volumeClaim) || has(self.backups.s3)))`,
-    message: 'a copy requires a destination: set backups.volumeClaim or backups.s3',
+    cel: `${orEmpty('self', ['copyOf'])} == '' || (has(self.backups) && ${locationCountCel('self.backups')} > 0)`,
+    message: 'a copy requires a destination: set one of volumeClaim, s3, gcs and azure in backups',
     check: (self) => self.copyOf === '' || hasLocation(self.backups),
   }),
 ];

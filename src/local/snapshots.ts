@@ -6,10 +6,10 @@
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { type BackupLocation, hasLocation } from '#api/backups.ts';
+import { type BackupLocation, bucketOf, hasLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import type { BackupTask, Report, StoreLocation } from '#backup/catalog/task.ts';
-import { accessTo } from '#operator/resources/backup-location.ts';
+import { accessTo, credentialKeys } from '#operator/resources/backup-location.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { type ClusterFiles, writeFile } from './files.ts';
 import type { Manifests } from './manifest/manifest.ts';
@@ -72,10 +72,16 @@ function define(
     problem(`backups: Secret ${secretName} ${wrong}`);
     return '';
   };
-  const { secretName = '', caSecretName = '' } = backups.s3 ?? {};
-  const names = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
-  if (secrets.get(secretName)?.data.has('AWS_SESSION_TOKEN') === true)
-    names.push('AWS_SESSION_TOKEN');
+  const { secretName = '', caSecretName = '' } = bucketOf(backups) ?? {};
+  const allowed = credentialKeys(backups);
+  const given = allowed.filter(
+    ({ key, optional }) => !optional || secrets.get(secretName)?.data.has(key) === true,
+  );
+  // If all keys are optional, the Secret must still have one. Absent keys are cleared, so that none is inherited.
+  const keys = Object.fromEntries(allowed.map(({ key }) => [key, '']));
+  for (const { key } of given.length > 0 ? given : allowed.slice(0, 1)) {
+    keys[key] = valueOf(secretName, key);
+  }
   const encryptionKey = valueOf(backups.encryption.secretName, ENCRYPTION_KEY);
   const wrong = encryptionKey === '' ? null : encryptionKeyProblem(encryptionKey);
   if (wrong !== null)
@@ -83,10 +89,7 @@ function define(
   return {
     name,
     backups,
-    keys:
-      secretName === ''
-        ? {}
-        : Object.fromEntries(names.map((key) => [key, valueOf(secretName, key)])),
+    keys,
     encryptionKey,
     storeCa: valueOf(caSecretName, 'ca.crt'),
     inactive: (['verify', 'rdb'] as const).filter((field) => spec[field]),
@@ -142,7 +145,7 @@ function storeOf(
   caFile: string,
 ): StoreLocation {
   const { store } = accessTo(backups);
-  if (store.kind === 's3') return storeCa === '' ? store : { ...store, caFile };
+  if (store.kind !== 'folder') return storeCa === '' ? store : { ...store, caFile };
   const { name = '', path = '' } = backups.volumeClaim ?? {};
   return { kind: 'folder', path: resolve(directory, `volume.${name}`, path) };
 }

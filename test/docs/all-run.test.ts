@@ -26,6 +26,10 @@ const NOT_RUN = {
     excerpt('block', 'docs/how-to/back-up.md', 'copyOf'),
     excerpt('block', 'docs/how-to/restore.md', 'manifest: shop/'),
   ],
+  'needs a cloud account; the tests of src/backup/store use emulators': [
+    excerpt('block', 'docs/how-to/backup-stores.md', 'gcs:'),
+    excerpt('block', 'docs/how-to/backup-stores.md', 'azure:'),
+  ],
   'needs prometheus-adapter': [
     excerpt('block', 'docs/how-to/autoscale.md', 'externalRules'),
     excerpt('block', 'docs/how-to/autoscale.md', 'type: External'),

@@ -187,7 +187,18 @@ const MODULES: Record<string, Module> = {
       '#node/commands/scripting/library-text.ts',
     ],
   },
-  'src/backup/store': { pure: false, may: ['#base', '#backup/catalog', 'node:', '@aws-sdk'] },
+  'src/backup/store': {
+    pure: false,
+    may: [
+      '#base',
+      '#backup/catalog',
+      'node:',
+      '@aws-sdk',
+      '@azure',
+      '@google-cloud',
+      'google-auth-library',
+    ],
+  },
   'src/backup/job': {
     pure: false,
     may: [

@@ -47,7 +47,7 @@ export const SNAPSHOT_CONDITIONS = {
       ],
       TwoIdentities: [
         'The source and destination of the copy use different ServiceAccounts, but a pod can have only one.',
-        'Set `s3.secretName` on the destination to a Secret with access keys, or give one ServiceAccount access to both locations.',
+        'Set `secretName` in the `s3`, `gcs` or `azure` block of the destination to a Secret with credentials, or give one ServiceAccount access to both locations.',
       ],
       Creating: 'The backup is being created.',
       Retrying: BACKUP_JOB_RETRYING,

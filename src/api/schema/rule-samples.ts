@@ -157,6 +157,18 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.backups',
   ),
   cluster(
+    'two object stores for backups',
+    { backups: { gcs: BUCKET, azure: { account: 'shop', container: 'backups' } } },
+    'S16 OnePlace',
+    'spec.backups',
+  ),
+  cluster(
+    'two object stores to restore from',
+    { restoreFrom: { backups: { s3: BUCKET, gcs: BUCKET }, manifest: 'a.json' } },
+    'S17 RestorePlace',
+    'spec.restoreFrom',
+  ),
+  cluster(
     'two locations for copies',
     { backupCopies: { volumeClaim: CLAIM, s3: BUCKET } },
     'S16 OnePlace',

@@ -168,6 +168,23 @@ export const VALID_SAMPLES: readonly RuleSample[] = [
     refusedBy: null,
   },
   {
+    title: 'a copy to Google Cloud Storage',
+    kind: 'Snapshot',
+    spec: { copyOf: 'nightly', backups: { gcs: BUCKET } },
+    refusedBy: null,
+  },
+  {
+    title: 'a restore from Azure Blob Storage',
+    kind: 'MemoryCluster',
+    spec: {
+      restoreFrom: {
+        backups: { azure: { account: 'shop', container: 'backups' } },
+        manifest: 'shop/id/nightly.json',
+      },
+    },
+    refusedBy: null,
+  },
+  {
     title: 'a bucket for backups',
     kind: 'MemoryCluster',
     spec: {

@@ -6,11 +6,8 @@ import type { Manifest } from './manifest.ts';
 
 export type StoreLocation =
   | { readonly kind: 'folder'; readonly path: string }
-  | {
+  | (InBucket & {
       readonly kind: 's3';
-      readonly bucket: string;
-      /** Prefix of every object name, without leading or trailing slashes; '' for none. */
-      readonly prefix: string;
       /** A URL; '' for AWS itself. */
       readonly endpoint: string;
       readonly region: string;
@@ -19,14 +16,32 @@ export type StoreLocation =
       /** Server-side encryption: '' for the bucket's default, `AES256`, or `aws:kms` with an optional `kmsKeyId`. */
       readonly serverSideEncryption: '' | 'AES256' | 'aws:kms';
       readonly kmsKeyId: string;
-      /**
-       * Prefix of the environment variables that hold this bucket's credentials. If absent, the standard variables
-       * apply.
-       */
-      readonly variablePrefix?: string;
-      /** An additional CA file for verifying the store's certificate. */
-      readonly caFile?: string;
-    };
+    })
+  | (InBucket & NotS3 & { readonly kind: 'gcs' })
+  | (InBucket & NotS3 & { readonly kind: 'azure'; readonly account: string });
+
+interface InBucket {
+  /** The name of the bucket, or of the Azure container. */
+  readonly bucket: string;
+  /** Prefix of every object name, without leading or trailing slashes; '' for none. */
+  readonly prefix: string;
+  /**
+   * Prefix of the environment variables that hold this bucket's credentials. If absent, the standard variables apply.
+   */
+  readonly variablePrefix?: string;
+  /** An additional CA file for verifying the store's certificate. */
+  readonly caFile?: string;
+}
+
+interface NotS3 {
+  /** The URL of the service; '' for the vendor's default. */
+  readonly serviceUrl: string;
+  /**
+   * A message, never a URL. A backup job that knows only S3 treats every bucket as an S3 bucket. It rejects this value
+   * before it sends a request, and quotes it in the error.
+   */
+  readonly endpoint?: string;
+}
 
 /**
  * A task contains no bucket credentials. As with the AWS tools, they come from the environment or a workload identity.

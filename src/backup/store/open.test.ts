@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { openStore } from './open.ts';
-import type { BucketLocation } from './s3-bucket.ts';
+import type { S3Location } from './s3/connection.ts';
 import { listen } from './testing/listen.ts';
 import { locationAt, setAwsEnvironment } from './testing/s3-access.ts';
 
@@ -39,7 +39,7 @@ function startServer(
   return listen(server, scheme);
 }
 
-async function codeAt(store: BucketLocation): Promise<string> {
+async function codeAt(store: S3Location): Promise<string> {
   const opened = await openStore({ store, encryptionKeyFile: '' });
   try {
     for await (const piece of opened.read('a')) return `${piece.length} bytes`;
@@ -64,6 +64,11 @@ test('a location with a variable prefix uses the credentials in the prefixed var
   asked = [];
   expect(await codeAt(locationAt(server))).toBe('Missing');
   expect(new Set(asked)).toEqual(new Set(['mine']));
+});
+
+test('a location of an unknown kind is rejected', async () => {
+  const store = { kind: 'tape' } as unknown as S3Location;
+  await expect(codeAt(store)).rejects.toThrow('of the kind tape: use a newer image');
 });
 
 test("a location's CA is trusted in addition to the existing CAs", async () => {

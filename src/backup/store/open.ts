@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import { BucketStore } from './bucket-store.ts';
 import { EncryptedStore } from './encrypted.ts';
 import { FolderStore } from './folder.ts';
 import { readKeys } from './keys.ts';
@@ -17,9 +18,25 @@ export async function openStore({ store: location, encryptionKeyFile }: Access):
 async function openLocation(location: StoreLocation): Promise<Store> {
   if (location.kind === 'folder') return new FolderStore(location.path);
   if (location.caFile !== undefined) await trust(location.caFile);
-  // Imported lazily, because the AWS SDK takes almost a second to load.
-  const { S3Store } = await import('./s3.ts');
-  return new S3Store(location);
+  // Each SDK is imported lazily, because it takes up to a second to load.
+  switch (location.kind) {
+    case 's3':
+      return new (await import('./s3/store.ts')).S3Store(location, warn);
+    case 'gcs':
+      return new BucketStore(new (await import('./gcs/bucket.ts')).GcsBucket(location));
+    case 'azure':
+      return new BucketStore(new (await import('./azure/container.ts')).AzureContainer(location));
+    default: {
+      const { kind } = location satisfies never as { readonly kind: string };
+      const text = `this version of Holdfast does not support backup locations of the kind ${kind}: use a newer image`;
+      throw new StoreError('Failed', text);
+    }
+  }
+}
+
+/** Writes to standard error, because standard output carries the job's reports. */
+function warn(message: string): void {
+  process.stderr.write(`warning: ${message}\n`);
 }
 
 /** Adds this CA to the trusted CAs of the whole process. */

@@ -8,7 +8,7 @@
  * `.`, and does not start with `.`.
  */
 export interface Store {
-  /** The location for messages: a path or `s3://bucket/prefix`. It contains no secrets. */
+  /** The location for messages: a path or a URL such as `s3://bucket/prefix`. It contains no secrets. */
   readonly location: string;
   /** ID of the key for client-side encryption; '' for none. */
   readonly keyId: string;
@@ -78,4 +78,12 @@ export function checkName(name: string): void {
   const rule =
     'use a path relative to the backup location, with only letters, digits, "_", "-" and "." and no leading "." in each name';
   throw new StoreError('Failed', `${JSON.stringify(name)} is not a valid object name: ${rule}`);
+}
+
+/** Returns a rejection handler that yields `value` for the code `Missing` and rethrows other errors. */
+export function ifMissing<T>(value: T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof StoreError && error.code === 'Missing') return value;
+    throw error;
+  };
 }

@@ -1,3 +1,4 @@
+import { ContainerClient, StorageSharedKeyCredential } from '@azure/storage-blob';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,14 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Manifest } from '#backup/catalog/manifest.ts';
+import {
+  AZURE_ACCOUNT,
+  HAS_AZURITE,
+  HAS_FAKE_GCS,
+  setCloudEnvironment,
+  startAzurite,
+  startFakeGcs,
+} from '#backup/store/testing/emulators.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
@@ -108,6 +117,45 @@ test('a Snapshot in a manifest is created once, in the folder that represents it
   expect(await run()).toBe(made);
   expect(await holdfast('backups', join(data, 'volume.backups', 'shops'))).toBe(`${made}\n`);
 }, 180_000);
+
+test.skipIf(!HAS_AZURITE || !HAS_FAKE_GCS)(
+  'a cluster is backed up to Google Cloud Storage and Azure, and restored from each (needs `sh bin/setup --emulators`)',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-cloud-'));
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const { name: account, key } = AZURE_ACCOUNT;
+    setCloudEnvironment({ AZURE_STORAGE_KEY: key });
+    const [gcs, azurite] = await Promise.all([startFakeGcs(), startAzurite(folder)]);
+    for (const emulator of [gcs, azurite]) onTestFinished(() => emulator.kill());
+    const azureUrl = `http://127.0.0.1:${azurite.port}/${account}`;
+    await new ContainerClient(
+      `${azureUrl}/backups`,
+      new StorageSharedKeyCredential(account, key),
+    ).create();
+    const data = join(folder, 'data');
+    const [definition] = defineClusters(loadManifests([manifestOf(folder, 'shop', {})]));
+    const shop = new LocalCluster({ definition, directory: data, basePort: 0 });
+    onTestFinished(() => shop.stop());
+    await shop.start();
+    const client = new Redis({ port: shop.endpoints[0].port });
+    await client.set('k', 'v');
+    client.disconnect();
+
+    for (const [name, location, endpoint] of [
+      ['google', 'gs://backups/a', `http://127.0.0.1:${gcs.port}`],
+      ['azure', `azure://${account}/backups/a`, azureUrl],
+    ]) {
+      const options = ['--endpoint', endpoint, '--data', data];
+      const made = await holdfast('backup', 'shop', location, ...options);
+      expect(made).toContain('1 keys');
+      const [object] = made.split(' ');
+      const manifest = manifestOf(folder, name, {});
+      const output = await holdfast('restore', location, object, manifest, ...options, '--once');
+      expect(output).toContain(`${name}: shard 0001 is formed`);
+    }
+  },
+  120_000,
+);
 
 test('a missing or invalid argument is named in the error', async () => {
   await expect(holdfast('backup', 'shop', '--data', '.data')).rejects.toMatchObject({

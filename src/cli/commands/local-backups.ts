@@ -1,6 +1,6 @@
 /** The backup subcommands that need no Kubernetes: `backups`, `export`, and the local `backup` and `restore`. */
 import { resolve } from 'node:path';
-import { parseLocation } from '#backup/catalog/location.ts';
+import { BUCKET_URL_FORMS, parseLocation } from '#backup/catalog/location.ts';
 import type { Access, Expiry, Report, Task } from '#backup/catalog/task.ts';
 import {
   type CommandForm,
@@ -23,13 +23,13 @@ const LOCATION_OPTIONS = {
   endpoint: {
     type: 'string',
     value: 'URL',
-    help: 'The endpoint of an S3-compatible object store.',
-    fallback: 'AWS S3',
+    help: 'The URL of the object store, such as an S3-compatible server.',
+    fallback: 'Amazon S3, Google Cloud Storage or Azure',
   },
   region: {
     type: 'string',
     value: 'NAME',
-    help: 'The region of the bucket.',
+    help: 'The region of an S3 bucket.',
     fallback: '`us-east-1`',
   },
   'key-file': {
@@ -41,7 +41,7 @@ const LOCATION_OPTIONS = {
 } as const satisfies Flags;
 
 const LOCATION_HELP =
-  '`LOCATION` is a folder or `s3://BUCKET/PREFIX`. S3 credentials are read from `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.';
+  '`LOCATION` is a folder, `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX` or `azure://ACCOUNT/CONTAINER/PREFIX`. Credentials are read from `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, from `GOOGLE_CREDENTIALS` or Application Default Credentials, or from `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`.';
 
 export const EXPIRY_FLAG = {
   type: 'string',
@@ -222,7 +222,7 @@ function accessOf(location: string, options: ParsedFlags): Access {
   const { endpoint = '', region = 'us-east-1', 'key-file': keyFile = '' } = options;
   const store = parseLocation(location, { endpoint: String(endpoint), region: String(region) });
   if (store === null)
-    throw new UsageError(`${location} is not a valid bucket URL: use s3://BUCKET/PREFIX`);
+    throw new UsageError(`${location} is not a valid bucket URL: use ${BUCKET_URL_FORMS}`);
   return {
     store: store.kind === 'folder' ? { ...store, path: resolve(store.path) } : store,
     encryptionKeyFile: String(keyFile),

@@ -250,10 +250,24 @@ test("a Snapshot uses its own backup location or its cluster's, with credentials
   const bucket = (secretName: string): string =>
     withSnapshot(`{clusterName: shop, backups: {s3: {bucket: b, secretName: ${secretName}}}}`);
   const [{ snapshots }] = defineClusters(parseManifests('x', bucket('keys')));
-  expect(snapshots[0].keys).toEqual({ AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' });
+  expect(snapshots[0].keys).toEqual({
+    AWS_ACCESS_KEY_ID: 'id',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+    AWS_SESSION_TOKEN: '',
+  });
   expect(problems(bucket('other')).join()).toMatch(
     /Snapshot\/monday: .*other .*\[SecretNotFound\]/,
   );
+  const azure = bucket('keys').replace(
+    's3: {bucket: b',
+    'azure: {account: shop, container: backups',
+  );
+  expect(problems(azure).join()).toMatch(/keys has no AZURE_STORAGE_KEY \[SecretInvalid\]/);
+  const signed = azure.replace('AWS_ACCESS_KEY_ID', 'AZURE_STORAGE_SAS_TOKEN');
+  expect(defineClusters(parseManifests('x', signed))[0].snapshots[0].keys).toEqual({
+    AZURE_STORAGE_KEY: '',
+    AZURE_STORAGE_SAS_TOKEN: 'id',
+  });
   expect(problems(withSnapshot('{clusterName: none}'))).toEqual([
     'Snapshot/monday: spec.clusterName: there is no MemoryCluster none',
   ]);

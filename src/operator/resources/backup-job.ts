@@ -4,7 +4,7 @@
  * If the pod fails, Kubernetes retries it a few times with backoff. Its pods pass Pod Security `restricted`.
  */
 import type { BackupPods } from '#api/backup-pods.ts';
-import type { BackupLocation } from '#api/backups.ts';
+import { type BackupLocation, bucketOf } from '#api/backups.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {
@@ -19,7 +19,7 @@ import {
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
-import { locationParts } from './backup-location.ts';
+import { locationLabels, locationParts } from './backup-location.ts';
 import { contentHash } from './content-hash.ts';
 import { clusterSelector, withoutEmpty } from './manifest.ts';
 import type { Manifest, ManifestMetadata } from './manifest.ts';
@@ -183,7 +183,7 @@ function backupJobPolicy(request: BackupJobRequest): Manifest {
     spec: {
       podSelector: { matchLabels: { [LABELS.backupJob]: name } },
       policyTypes: ['Ingress', 'Egress'],
-      egress: (backups.s3 ?? source?.s3) === undefined ? local : remote,
+      egress: (bucketOf(backups) ?? (source && bucketOf(source))) === undefined ? local : remote,
     },
   };
 }
@@ -213,6 +213,7 @@ function job(request: BackupJobRequest): Manifest {
           labels: {
             ...settings?.podMetadata.labels,
             ...labels,
+            ...locationLabels(request.backups, request.source),
             [LABELS.backupJob]: name,
             ...(visits === null ? {} : { [LABELS.backupJobOf]: visits.cluster }),
           },
@@ -291,12 +292,11 @@ export function identitiesOf({
   backups,
   source,
 }: Pick<BackupJobRequest, 'backups' | 'source'>): readonly string[] {
-  if (source === undefined) return [backups.s3?.serviceAccountName ?? ''];
-  const names = [backups, source].flatMap(({ s3 }) =>
-    s3 === undefined || s3.secretName !== '' || s3.serviceAccountName === ''
-      ? []
-      : [s3.serviceAccountName],
-  );
+  if (source === undefined) return [bucketOf(backups)?.serviceAccountName ?? ''];
+  const names = [backups, source].flatMap((location) => {
+    const { secretName = '', serviceAccountName = '' } = bucketOf(location) ?? {};
+    return secretName !== '' || serviceAccountName === '' ? [] : [serviceAccountName];
+  });
   return [...new Set(names)];
 }
 

@@ -2,7 +2,7 @@
  * Translates a backup location into what a backup job needs to reach it: the description in its task, and its pod's
  * mounts and environment. A copy job has two locations.
  */
-import { isEncrypted } from '#api/backups.ts';
+import { BUCKET_KINDS, bucketOf, isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { PATHS } from '#api/names.ts';
 import type { Access, StoreLocation } from '#backup/catalog/task.ts';
@@ -32,33 +32,55 @@ export function accessTo(backups: BackupLocation, role: LocationRole = 'only'): 
   };
 }
 
-function storeOf({ volumeClaim, s3 }: BackupLocation, role: LocationRole): StoreLocation {
+function storeOf(backups: BackupLocation, role: LocationRole): StoreLocation {
+  const { volumeClaim, s3, gcs, azure } = backups;
+  const { secretName = '', caSecretName = '' } = bucketOf(backups) ?? {};
   const before = PREFIXES[role];
-  if (s3 === undefined) {
-    const root = `${before.path}${PATHS.backups}`;
-    const path = volumeClaim?.path ?? '';
-    return { kind: 'folder', path: path === '' ? root : `${root}/${path}` };
-  }
-  const { bucket, prefix, endpoint, region, pathStyle, serverSideEncryption, kmsKeyId } = s3;
-  const at = { bucket, prefix, endpoint, region, pathStyle };
-  return {
-    kind: 's3',
-    ...at,
-    serverSideEncryption,
-    kmsKeyId,
+  const access = {
     // Unprefixed credentials would apply to both stores and override the pod's identity.
-    ...(role === 'only' || s3.secretName === '' ? {} : { variablePrefix: before.variable }),
-    ...(role === 'source' && s3.caSecretName !== ''
+    ...(role === 'only' || secretName === '' ? {} : { variablePrefix: before.variable }),
+    ...(role === 'source' && caSecretName !== ''
       ? { caFile: `${before.path}${PATHS.storeCa}/${CA_FILE}` }
       : {}),
   };
+  if (s3 !== undefined) {
+    const { bucket, prefix, endpoint, region, pathStyle, serverSideEncryption, kmsKeyId } = s3;
+    const at = { bucket, prefix, endpoint, region, pathStyle };
+    return { kind: 's3', ...at, serverSideEncryption, kmsKeyId, ...access };
+  }
+  if (gcs !== undefined) {
+    const { bucket, prefix, endpoint: serviceUrl } = gcs;
+    const endpoint = tooOldFor('Google Cloud Storage');
+    return { kind: 'gcs', bucket, prefix, serviceUrl, endpoint, ...access };
+  }
+  if (azure !== undefined) {
+    const { account, container: bucket, prefix, endpoint: serviceUrl } = azure;
+    const endpoint = tooOldFor('Azure Blob Storage');
+    return { kind: 'azure', account, bucket, prefix, serviceUrl, endpoint, ...access };
+  }
+  const root = `${before.path}${PATHS.backups}`;
+  const path = volumeClaim?.path ?? '';
+  return { kind: 'folder', path: path === '' ? root : `${root}/${path}` };
+}
+
+/** Completes the error of a backup job that knows only S3: "the endpoint has to be a URL such as …, not ". */
+function tooOldFor(service: string): string {
+  return `${service}. The image of this backup job is too old for ${service}: set spec.image of the MemoryCluster to a newer one`;
 }
 
 /** Uses the cluster's ServiceAccount to authenticate to the bucket, unless the location names another one. */
 export function withIdentity(backups: BackupLocation, serviceAccountName: string): BackupLocation {
-  const { s3 } = backups;
-  if (s3 === undefined || s3.serviceAccountName !== '' || serviceAccountName === '') return backups;
-  return { ...backups, s3: { ...s3, serviceAccountName } };
+  const kind = BUCKET_KINDS.find((one) => backups[one]?.serviceAccountName === '');
+  if (kind === undefined || serviceAccountName === '') return backups;
+  return { ...backups, [kind]: { ...backups[kind], serviceAccountName } };
+}
+
+/** Returns the pod labels that the locations need. Azure's webhook gives a token only to pods with its label. */
+export function locationLabels(
+  ...locations: readonly (BackupLocation | undefined)[]
+): Readonly<Record<string, string>> {
+  const usesAzureIdentity = locations.some((location) => location?.azure?.secretName === '');
+  return usesAzureIdentity ? { 'azure.workload.identity/use': 'true' } : {};
 }
 
 export interface LocationParts {
@@ -69,7 +91,8 @@ export interface LocationParts {
 
 /** Returns the pod's volumes, mounts and environment for a location. */
 export function locationParts(backups: BackupLocation, role: LocationRole): LocationParts {
-  const { volumeClaim, s3, encryption } = backups;
+  const { volumeClaim, encryption } = backups;
+  const bucket = bucketOf(backups);
   const before = PREFIXES[role];
   const volumes: object[] = [];
   const mounts: object[] = [];
@@ -80,8 +103,8 @@ export function locationParts(backups: BackupLocation, role: LocationRole): Loca
     mounts.push(mount(name, `${before.path}${path}`, true));
   };
   addSecret('encryption', encryption.secretName, PATHS.encryption);
-  addSecret('store-ca', s3?.caSecretName ?? '', PATHS.storeCa);
-  if (s3 === undefined && volumeClaim !== undefined) {
+  addSecret('store-ca', bucket?.caSecretName ?? '', PATHS.storeCa);
+  if (bucket === undefined && volumeClaim !== undefined) {
     const name = `${before.name}backups`;
     volumes.push({ name, persistentVolumeClaim: { claimName: volumeClaim.name } });
     mounts.push(mount(name, `${before.path}${PATHS.backups}`, role === 'source'));
@@ -89,20 +112,37 @@ export function locationParts(backups: BackupLocation, role: LocationRole): Loca
   return { volumes, mounts, environment: environmentOf(backups, role) };
 }
 
-/** Passes credentials from the user's Secret directly to the variables that the AWS SDK or the backup job reads. */
-function environmentOf({ s3 }: BackupLocation, role: LocationRole): readonly object[] {
-  if (s3 === undefined) return [];
-  const environment: object[] = [];
-  const fromSecret = (key: string, optional: boolean): void => {
-    const secretKeyRef = { name: s3.secretName, key, ...(optional ? { optional } : {}) };
-    environment.push({ name: `${PREFIXES[role].variable}${key}`, valueFrom: { secretKeyRef } });
-  };
-  if (s3.secretName !== '') {
-    fromSecret('AWS_ACCESS_KEY_ID', false);
-    fromSecret('AWS_SECRET_ACCESS_KEY', false);
-    fromSecret('AWS_SESSION_TOKEN', true);
+export interface CredentialKey {
+  /** The key in the location's Secret, and the environment variable that receives its value. */
+  readonly key: string;
+  readonly optional: boolean;
+}
+
+/** Returns the keys of the location's Secret; none if it names no Secret. */
+export function credentialKeys(backups: BackupLocation): readonly CredentialKey[] {
+  if ((bucketOf(backups)?.secretName ?? '') === '') return [];
+  const needed = (key: string): CredentialKey => ({ key, optional: false });
+  const allowed = (key: string): CredentialKey => ({ key, optional: true });
+  if (backups.s3 !== undefined) {
+    return [
+      needed('AWS_ACCESS_KEY_ID'),
+      needed('AWS_SECRET_ACCESS_KEY'),
+      allowed('AWS_SESSION_TOKEN'),
+    ];
   }
-  if (s3.caSecretName !== '' && role !== 'source') {
+  if (backups.gcs !== undefined) return [needed('GOOGLE_CREDENTIALS')];
+  // The backup job reports an error if it has neither.
+  return [allowed('AZURE_STORAGE_KEY'), allowed('AZURE_STORAGE_SAS_TOKEN')];
+}
+
+/** Passes credentials from the user's Secret directly to the variables that the backup job reads. */
+function environmentOf(backups: BackupLocation, role: LocationRole): readonly object[] {
+  const { secretName = '', caSecretName = '' } = bucketOf(backups) ?? {};
+  const environment: object[] = credentialKeys(backups).map(({ key, optional }) => {
+    const secretKeyRef = { name: secretName, key, ...(optional ? { optional } : {}) };
+    return { name: `${PREFIXES[role].variable}${key}`, valueFrom: { secretKeyRef } };
+  });
+  if (caSecretName !== '' && role !== 'source') {
     environment.push({ name: 'NODE_EXTRA_CA_CERTS', value: `${PATHS.storeCa}/${CA_FILE}` });
   }
   return environment;

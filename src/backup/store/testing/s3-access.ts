@@ -1,5 +1,5 @@
 /** Points a test at its own S3 server, ignoring the AWS settings of this machine. */
-import type { BucketLocation } from '../s3-bucket.ts';
+import type { S3Location } from '../s3/connection.ts';
 import { KEYS, type S3Server } from './s3-server.ts';
 
 const NOWHERE = '/dev/null';
@@ -20,8 +20,8 @@ export const TEST_KEYS = { AWS_ACCESS_KEY_ID: KEYS.id, AWS_SECRET_ACCESS_KEY: KE
 
 export function locationAt(
   { endpoint }: Pick<S3Server, 'endpoint'>,
-  changes: Partial<BucketLocation> = {},
-): BucketLocation {
+  changes: Partial<S3Location> = {},
+): S3Location {
   return {
     kind: 's3',
     bucket: 'backups',

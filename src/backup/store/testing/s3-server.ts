@@ -66,7 +66,7 @@ export class S3Server {
   }
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
@@ -76,9 +76,10 @@ async function freePort(): Promise<number> {
   return address.port;
 }
 
-async function untilListening(port: number, started: ChildProcess): Promise<void> {
-  for (let tries = 0; tries < 600; tries += 1) {
-    if (started.exitCode !== null) throw new Error(`versitygw ended with ${started.exitCode}`);
+export async function untilListening(port: number, started: ChildProcess): Promise<void> {
+  for (let tries = 0; tries < 2400; tries += 1) {
+    if (started.exitCode !== null)
+      throw new Error(`${started.spawnfile} ended with ${started.exitCode}`);
     const socket = connect(port, '127.0.0.1');
     const answered = await new Promise<boolean>((resolve) => {
       socket.once('connect', () => resolve(true)).once('error', () => resolve(false));
@@ -88,5 +89,5 @@ async function untilListening(port: number, started: ChildProcess): Promise<void
     await delay(50);
   }
   started.kill('SIGKILL');
-  throw new Error('versitygw does not listen');
+  throw new Error(`${started.spawnfile} does not listen`);
 }

@@ -119,7 +119,7 @@ export function copyJobInput(
   const locations = { backups: withIdentity(spec.backups, serviceAccountName), source: from };
   const [one, other] = identitiesOf(locations);
   if (other !== undefined) {
-    const message = `the two backup locations need different ServiceAccounts (${one} and ${other}), but a pod has only one: set s3.secretName for one location`;
+    const message = `the two backup locations need different ServiceAccounts (${one} and ${other}), but a pod has only one: set secretName for one location`;
     return { reason: 'TwoIdentities', message };
   }
   const task: CopyTask = {

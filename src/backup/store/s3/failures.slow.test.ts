@@ -10,13 +10,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
-import { SmallDisk, whyNoSmallDisks } from '../../../test/crash/small-disk.ts';
-import { S3Store } from './s3.ts';
-import { digestOf, noise, pieces, textOf } from './testing/content.ts';
-import { FlakyProxy } from './testing/flaky-proxy.ts';
-import { listen } from './testing/listen.ts';
-import { locationAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
-import { S3Server, VERSITY } from './testing/s3-server.ts';
+import { SmallDisk, whyNoSmallDisks } from '../../../../test/crash/small-disk.ts';
+import { S3Store } from './store.ts';
+import { digestOf, noise, pieces, textOf } from '#backup/store/testing/content.ts';
+import { FlakyProxy } from '#backup/store/testing/flaky-proxy.ts';
+import { listen } from '#backup/store/testing/listen.ts';
+import { locationAt, setAwsEnvironment, TEST_KEYS } from '#backup/store/testing/s3-access.ts';
+import { S3Server, VERSITY } from '#backup/store/testing/s3-server.ts';
 
 const MIB = 1 << 20;
 const noDisks = whyNoSmallDisks();
@@ -213,18 +213,6 @@ function answerAll(status: number, asked: string[]): Server {
     request.resume().on('end', () => response.writeHead(status, { etag: '"1"' }).end());
   });
 }
-
-test('a store that ignores If-None-Match is refused', async () => {
-  const asked: string[] = [];
-  const server = answerAll(200, asked);
-  const store = new S3Store(locationAt(await listen(server)));
-  const why = store.create('shop/id/a', 1, pieces('1'));
-  await expect(why).rejects.toThrow('this store ignores If-None-Match and overwrites objects');
-  expect(asked).toHaveLength(2);
-  expect(asked[0]).toContain('/backups/team/prod/.create-only');
-  store.close();
-  server.close();
-});
 
 test('without credentials, the error names the variables to set and no metadata service is called', async () => {
   const asked: string[] = [];

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { S3Store } from './s3.ts';
-import { pieces, textOf } from './testing/content.ts';
-import { listen } from './testing/listen.ts';
-import { locationAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';
+import { S3Store } from './store.ts';
+import { pieces, textOf } from '#backup/store/testing/content.ts';
+import { listen } from '#backup/store/testing/listen.ts';
+import { locationAt, setAwsEnvironment, TEST_KEYS } from '#backup/store/testing/s3-access.ts';
 
 const ROLE = 'arn:aws:iam::000000000000:role/backups';
 const MINUTE_MS = 60_000;

@@ -1,0 +1,71 @@
+/** Tests how the locations in Google Cloud Storage and Azure Blob Storage reach a backup job. */
+import { expect, test } from 'vitest';
+import { type BackupLocation, bucketOf, describeLocation } from '#api/backups.ts';
+import { parseDefaultLocation } from '#api/default-location.ts';
+import { bucketUrl, parseLocation } from '#backup/catalog/location.ts';
+import { accessTo, locationLabels, locationParts, withIdentity } from './backup-location.ts';
+
+const GCS = { bucket: 'backups', prefix: 'a/b' };
+const AZURE = { account: 'shop', container: 'backups', prefix: 'a/b' };
+
+function location(backups: object): BackupLocation {
+  const parsed = parseDefaultLocation(backups);
+  if (!parsed.ok || parsed.value === null) throw new Error(JSON.stringify(parsed));
+  return parsed.value;
+}
+
+test.for([
+  [{ gcs: GCS }, 'gs://backups/a/b'],
+  [{ azure: AZURE }, 'azure://shop/backups/a/b'],
+] as const)('the status and the CLI name %j by the same URL', ([backups, url]) => {
+  const { store } = accessTo(location(backups));
+  expect(describeLocation(location(backups))).toBe(url);
+  expect(store.kind !== 'folder' && bucketUrl(store)).toBe(url);
+  expect(store).toMatchObject(
+    parseLocation(`${url}/`, { endpoint: '', region: '' }) ?? { kind: 'none' },
+  );
+});
+
+test.for(['gcs://backups', 'az://backups', 'azure://shop', 'https://host/backups', 'gs://'])(
+  '%s is rejected instead of being used as a folder',
+  (url) => expect(parseLocation(url, { endpoint: '', region: '' })).toBeNull(),
+);
+
+test.for([{ gcs: GCS }, { azure: AZURE }])(
+  'a job that knows only S3 finds no URL in the endpoint of %j, but the fix',
+  (backups) => {
+    const endpoint: unknown = expect.stringMatching(/^(Google|Azure) .* too old .* spec\.image/);
+    expect(accessTo(location(backups)).store).toMatchObject({ endpoint });
+  },
+);
+
+test('a copy between two stores reads the credentials of each from its own variables', () => {
+  const source = location({ gcs: { ...GCS, secretName: 'google', caSecretName: 'ca' } });
+  const target = location({ azure: { ...AZURE, secretName: 'azure' } });
+  expect(accessTo(source, 'source').store).toMatchObject({
+    variablePrefix: 'SOURCE_',
+    caFile: '/source/tls/store/ca.crt',
+  });
+  expect(locationParts(source, 'source').environment).toEqual([
+    {
+      name: 'SOURCE_GOOGLE_CREDENTIALS',
+      valueFrom: { secretKeyRef: { name: 'google', key: 'GOOGLE_CREDENTIALS' } },
+    },
+  ]);
+  expect(accessTo(target, 'target').store).toMatchObject({ variablePrefix: 'TARGET_' });
+  expect(locationParts(target, 'target').environment).toMatchObject([
+    { name: 'TARGET_AZURE_STORAGE_KEY', valueFrom: { secretKeyRef: { optional: true } } },
+    { name: 'TARGET_AZURE_STORAGE_SAS_TOKEN', valueFrom: { secretKeyRef: { optional: true } } },
+  ]);
+  expect(locationLabels(target, source)).toEqual({});
+});
+
+test("without a Secret, a location uses the cluster's ServiceAccount, and Azure gets its pod label", () => {
+  const [gcs, azure] = [location({ gcs: GCS }), location({ azure: AZURE })];
+  for (const backups of [gcs, azure]) {
+    expect(bucketOf(withIdentity(backups, 'shop'))?.serviceAccountName).toBe('shop');
+    expect(locationParts(backups, 'only')).toEqual({ volumes: [], mounts: [], environment: [] });
+  }
+  expect(locationLabels(gcs, undefined)).toEqual({});
+  expect(locationLabels(gcs, azure)).toEqual({ 'azure.workload.identity/use': 'true' });
+});
