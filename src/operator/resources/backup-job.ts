@@ -162,7 +162,7 @@ function taskSecret(request: BackupJobRequest): Manifest {
   };
 }
 
-/** A bucket and its identity provider may be anywhere, so by default they need unrestricted egress. A volume needs none. */
+/** A bucket and its identity provider may be anywhere, so egress is unrestricted by default. A volume needs none. */
 function backupJobPolicy(request: BackupJobRequest): Manifest {
   const { name, visits, backups, source, storeEgress } = request;
   const members =

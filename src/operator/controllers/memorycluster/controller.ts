@@ -105,7 +105,7 @@ export class MemoryClusterController {
     }
   }
 
-  /** Drops the state of a cluster that the operator cannot manage now, so that no other cluster's upgrade waits for it. */
+  /** Drops the state of a cluster that is not served, so that no other cluster's upgrade waits for it. */
   exclude(key: string): void {
     this.#forget(key);
     if (this.#env.caches.MemoryCluster.get(key) !== undefined) this.#fleet.record(key, 'excluded');

@@ -1,4 +1,4 @@
-/** Detects whether NetworkPolicies that the operator did not create restrict the egress of a cluster's members. Pure. */
+/** Detects whether other NetworkPolicies restrict the egress of a cluster's members. Pure. */
 import { matchesSelector } from '#kube/label-selector.ts';
 import { fieldAt, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';

@@ -1,4 +1,4 @@
-/** Finds the Kubernetes nodes and zones that are down, so that the status can name the cause of missing members. Pure. */
+/** Finds the nodes and zones that are down, so that the status can name the cause of missing members. Pure. */
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { podName } from '#api/names.ts';
 import { truncatedList } from '#api/truncated-list.ts';
