@@ -25,7 +25,8 @@ import { ifMissing, StoreError } from '#backup/store/store.ts';
 
 /** The metadata key for {@link Upload.writer}. Azure allows no hyphen in it. */
 const WRITER = 'holdfastwriter';
-const BUFFERS = 4;
+/** One less than for S3, because this SDK needs more memory. */
+const BUFFERS = 3;
 /** Azure's limit on the number of blocks of one blob. */
 const MAX_BLOCKS = 50_000;
 const IF_ABSENT = { ifNoneMatch: '*' } as const;

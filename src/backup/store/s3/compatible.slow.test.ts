@@ -144,6 +144,15 @@ describe.skipIf(VERSITY === undefined)('an S3-compatible store (needs versitygw 
     expect(proxy.requests.some((request) => has(request, /content-md5/))).toBe(true);
   });
 
+  test('checksum support is also detected at an endpoint from AWS_ENDPOINT_URL', async () => {
+    const { proxy } = await open(r2);
+    setAwsEnvironment({ ...TEST_KEYS, AWS_ENDPOINT_URL: proxy.endpoint });
+    const store = new S3Store(locationAt({ endpoint: '' }, { region: 'us-east-1' }));
+    onTestFinished(() => store.close());
+    await store.create('variable/id/a', 9 * MIB, noise(1, 9 * MIB));
+    expect(proxy.requests.some((request) => has(request, /content-md5/))).toBe(true);
+  });
+
   test('a denied write is not mistaken for a missing feature', async () => {
     const denied = refusal(403, 'AccessDenied', 'not allowed to perform kms:GenerateDataKey');
     const { proxy, store, warnings } = await open(() => denied);

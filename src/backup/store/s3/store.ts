@@ -48,7 +48,8 @@ class S3Bucket implements Bucket {
   constructor(location: S3Location, warn: (message: string) => void) {
     this.#s3 = new S3Connection(location);
     this.#warn = warn;
-    this.#isAws = location.endpoint === '';
+    const { AWS_ENDPOINT_URL = '', AWS_ENDPOINT_URL_S3 = '' } = process.env;
+    this.#isAws = location.endpoint + AWS_ENDPOINT_URL + AWS_ENDPOINT_URL_S3 === '';
     this.location = this.#s3.location;
     this.requests = this.#s3.requests;
   }
