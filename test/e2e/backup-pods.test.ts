@@ -28,7 +28,7 @@ let backups: object = { volumeClaim: { name: 'backups' } };
 beforeAll(async () => {
   namespace = await Namespace.create('e2e-backup-pods');
   stopInjector = await startInjector(namespace);
-  await namespace.apply(memoryCluster('shop', { numReplicasPerShard: 0 }), bucketKeys(), {
+  await namespace.apply(memoryCluster('shop', { numReplicasPerShard: 1 }), bucketKeys(), {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
     metadata: { name: 'backups' },
@@ -37,6 +37,7 @@ beforeAll(async () => {
   if (NO_BUCKET === null) backups = { s3: await startBucket(namespace) };
   await patch({ backups });
   await namespace.ready('shop');
+  await namespace.settled('shop');
 });
 
 afterAll(async () => {
