@@ -25,7 +25,12 @@ export function renderSbom(): string {
     '--omit=dev',
     '--omit=optional',
   ];
-  const sbom = JSON.parse(run('npm', 'sbom', ...options)) as { components: object[] };
+  const sbom = JSON.parse(run('npm', 'sbom', ...options)) as {
+    metadata: { component: { name: string } };
+    components: object[];
+  };
+  // npm uses the name of the project's folder.
+  sbom.metadata.component.name = 'holdfast';
   const manifest = readFileSync(
     join(ROOT, 'node_modules', INCLUDED_PACKAGE, 'package.json'),
     'utf8',
