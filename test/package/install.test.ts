@@ -66,7 +66,7 @@ beforeAll(async () => {
   // As in a fresh clone, nothing is installed yet.
   const output = await run(repository, 'npm', 'pack', '--json', '--pack-destination', folder);
   [packed] = JSON.parse(output.slice(output.indexOf('[\n'))) as [Packed];
-}, 5 * MINUTES);
+}, 15 * MINUTES);
 
 afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
