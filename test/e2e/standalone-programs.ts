@@ -28,7 +28,7 @@ const PROGRAMS = [
     name: 'RQ',
     line: 'python3 python/task_orders.py rq',
     workers: 'python3 python/again.py -m rq.cli worker --url URL',
-    mayLose: CHANGES,
+    mayLose: 0,
   },
   { name: 'BullMQ', line: 'node javascript/bull_jobs.ts', mayLose: 0 },
   { name: 'connect-redis', line: 'node javascript/sessions.ts', mayLose: 0 },

@@ -43,8 +43,8 @@ function startNode(line: string, REDIS_URL: string): Program {
 }
 
 /**
- * The number of orders that may be lost. Celery, RQ and Sidekiq workers remove an order from its queue as they fetch
- * it, so the order is lost if the reply is lost, as with any Redis.
+ * The number of orders that may be lost. Celery and Sidekiq workers remove an order from its queue as they fetch it,
+ * so the order is lost if the reply is lost, as with any Redis.
  */
 const CUT_OFF = 2;
 
@@ -73,7 +73,7 @@ const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
     // An RQ worker exits if it is disconnected while it is not polling for work, so again.py restarts it.
     startPython('again.py -m rq.cli worker --url URL', url, shipped);
     const program = startPython('task_orders.py rq', url, shipped);
-    return { program, times: 5, maxLost: CUT_OFF };
+    return { program, times: 5 };
   },
   'BullMQ: every job is done': (url) => ({
     program: startNode('bull_jobs.ts 5000', url),

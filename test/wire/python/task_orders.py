@@ -20,18 +20,21 @@ from shop_tasks import ship
 MAX_OPEN = 10
 #: The remaining orders count as lost if no order is shipped for this many seconds.
 PATIENCE_S = 20
+#: After stdin has ended, RQ's interrupted jobs are enqueued again if no order is shipped for this many seconds.
+RETRY_S = 2
 
 _, program = sys.argv
 queue = Queue(connection=Redis.from_url(os.environ["REDIS_URL"]))
 numbers = count()
 open_orders = {}
+rq_jobs = {}
 
 
 def take(order: int):
     """Enqueues the order and returns a function that checks whether it was shipped."""
     if program == "celery":
         return ship.delay(order).successful
-    job = queue.enqueue("shipping.ship", order)
+    job = rq_jobs[order] = queue.enqueue("shipping.ship", order)
     return lambda: job.get_status() == "finished"
 
 
@@ -56,12 +59,28 @@ def poll() -> bool:
     return shipped != []
 
 
+def retry_interrupted() -> None:
+    """
+    Enqueues the RQ jobs again that a worker took and did not finish. A worker opens a new connection for each job, so
+    one fault can interrupt several. RQ keeps a record of each; a job without that record remains lost.
+    """
+    taken = queue.intermediate_queue.get_job_ids()
+    for job in [job for order, job in rq_jobs.items() if order in open_orders]:
+        if job.id in taken or job.get_status() in ("started", "failed"):
+            queue.intermediate_queue.remove(job.id)
+            queue.enqueue_job(job)
+
+
+has_retried = program != "rq"
 shipped_at = time.monotonic()
 while not ending.is_set() or (open_orders and time.monotonic() - shipped_at < PATIENCE_S):
     if not ending.is_set() and len(open_orders) < MAX_OPEN:
         take_next()
     if poll() or not ending.is_set():
         shipped_at = time.monotonic()
+    if not has_retried and time.monotonic() - shipped_at > RETRY_S and queue.is_empty():
+        retry_interrupted()
+        has_retried = True
     time.sleep(0.05)
 with open(SHIPPED_FILE, encoding="utf-8") as shipped:
     times = Counter(shipped.read().split())
