@@ -1,19 +1,27 @@
-/** The tests that need a Kubernetes cluster. Each file tests one behavior, and the files run one at a time. */
+/** The tests that need a Kubernetes cluster. Each group in test/tiers/groups.ts is one project. */
 import { configDefaults, defineConfig } from 'vitest/config';
 import { IS_FULL } from './test/e2e/size.ts';
-import { E2E_GROUP } from './test/tiers/groups.ts';
+import { E2E_GROUPS } from './test/tiers/groups.ts';
 import { TierReporter } from './test/tiers/reporter.ts';
 
 export default defineConfig({
   test: {
-    include: [...E2E_GROUP.include],
-    exclude: IS_FULL ? [] : ['test/e2e/pages.test.ts'],
     globalSetup: ['test/e2e/setup.ts'],
     reporters: [...configDefaults.reporters, new TierReporter()],
     experimental: { viteModuleRunner: false, nodeLoader: false },
     pool: 'forks',
-    fileParallelism: false,
     testTimeout: 600_000,
     hookTimeout: 600_000,
+    projects: E2E_GROUPS.map(({ name, include, exclude, phase, workers }) => ({
+      extends: true,
+      test: {
+        name,
+        include: [...include],
+        exclude: [...exclude, ...(IS_FULL ? [] : ['test/e2e/pages.test.ts'])],
+        sequence: { groupOrder: phase },
+        // With the full sizes, the clusters of two files do not fit on the nodes.
+        maxWorkers: workers === 'serial' || IS_FULL ? 1 : 2,
+      },
+    })),
   },
 });

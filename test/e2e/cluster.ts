@@ -1,6 +1,7 @@
 /** Kubernetes helpers for the e2e tests: create namespaces, apply manifests, read objects and wait for conditions. */
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { readResource } from './read.ts';
 import { eventually, kubectl, run } from './shell.ts';
 
 export const API = 'holdfast.dev/v1alpha1';
@@ -79,7 +80,7 @@ export class Namespace {
   }
 
   async cluster(name: string): Promise<MemoryCluster & { readonly status: MemoryClusterStatus }> {
-    return this.get('memorycluster', name);
+    return readResource('memorycluster', this.name, name);
   }
 
   /** Waits for a condition on a Holdfast resource, and returns the elapsed milliseconds. */
@@ -91,7 +92,7 @@ export class Namespace {
   ): Promise<number> {
     const startedMs = performance.now();
     await eventually(`${kind} ${name}: ${JSON.stringify(condition)}`, timeoutMs, async () => {
-      const object = await this.get<MemoryCluster>(kind, name);
+      const object = await readResource<MemoryCluster>(kind, this.name, name);
       const found = object.status?.conditions.find(({ type }) => type === condition.type);
       const current = object.status?.observedGeneration === object.metadata.generation;
       const matches =
@@ -110,7 +111,8 @@ export class Namespace {
   /** Waits until every shard is available, the users are applied and no change is in progress. */
   async settled(cluster: string, timeoutMs = 240_000): Promise<void> {
     await eventually(`${cluster} is settled`, timeoutMs, async () => {
-      const { status } = await this.cluster(cluster);
+      const { metadata, status } = await this.cluster(cluster);
+      if (status.observedGeneration !== metadata.generation) return undefined;
       const open = status.conditions.filter(
         ({ type, status }) =>
           (type === 'Reconciling' && status === 'True') ||

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
-import { E2E_GROUP, LOCAL_GROUPS } from '../tiers/groups.ts';
+import { E2E_GROUPS, LOCAL_GROUPS } from '../tiers/groups.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-const GROUPS = [...LOCAL_GROUPS, E2E_GROUP];
+const GROUPS = [...LOCAL_GROUPS, ...E2E_GROUPS];
 const LIST_FILES = ['ls-files', '--cached', '--others', '--exclude-standard'];
 const TEST_FILES = execFileSync('git', LIST_FILES, { cwd: ROOT, encoding: 'utf8' })
   .split('\n')

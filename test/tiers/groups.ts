@@ -8,9 +8,6 @@ export interface Group {
   readonly name: `${'quick' | 'system' | 'e2e'}:${string}`;
   readonly include: readonly string[];
   readonly exclude: readonly string[];
-}
-
-export interface LocalGroup extends Group {
   /** Phases run in ascending order. The groups of one phase share the workers. */
   readonly phase: number;
   /** `shared`: one worker per CPU, reused across files. `parallel`: a new process per file. `serial`: one at a time. */
@@ -29,7 +26,7 @@ const SLOW_UNIT_TESTS = 'src/**/*.slow.test.ts';
 const ALERT_RULES = 'test/metrics/alerts.test.ts';
 
 /** The groups that need no Kubernetes. */
-export const LOCAL_GROUPS: readonly LocalGroup[] = [
+export const LOCAL_GROUPS: readonly Group[] = [
   {
     name: 'quick:unit',
     phase: 1,
@@ -73,8 +70,34 @@ export const LOCAL_GROUPS: readonly LocalGroup[] = [
   },
 ];
 
-export const E2E_GROUP: Group = {
-  name: 'e2e:kubernetes',
-  include: testsIn('test/e2e'),
-  exclude: [],
-};
+/** End-to-end files that leave the nodes and the operator alone, and whose results do not depend on latency. */
+const E2E_IN_OWN_NAMESPACE = [
+  'addresses',
+  'adoption',
+  'apply-errors',
+  'backup',
+  'bad-manifests',
+  'deletion',
+  'how-to',
+  'reshape',
+  'users-and-acl',
+  'volume-loss',
+].map((name) => `test/e2e/${name}.test.ts`);
+
+/** The groups that need Kubernetes. */
+export const E2E_GROUPS: readonly Group[] = [
+  {
+    name: 'e2e:parallel',
+    phase: 1,
+    workers: 'parallel',
+    include: E2E_IN_OWN_NAMESPACE,
+    exclude: [],
+  },
+  {
+    name: 'e2e:serial',
+    phase: 2,
+    workers: 'serial',
+    include: testsIn('test/e2e'),
+    exclude: E2E_IN_OWN_NAMESPACE,
+  },
+];
