@@ -20,19 +20,21 @@ export const TIME_FORMS = {
   PXAT: { unit: 'milliseconds', relative: false },
 } as const satisfies Record<(typeof TIME_OPTIONS)[number], TimeForm>;
 
-/** The time options and KEEPTTL, for COMMAND DOCS. */
-export const EXPIRATION_ARGUMENT: ArgumentDoc = {
-  name: 'expiration',
-  type: 'oneof',
-  flags: ['optional'],
-  arguments: [
-    { name: 'seconds', type: 'integer', token: 'EX' },
-    { name: 'milliseconds', type: 'integer', token: 'PX' },
-    { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
-    { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
-    { name: 'keepttl', type: 'pure-token', token: 'KEEPTTL' },
-  ],
-};
+/** Describes a choice between the time options and `token`, for COMMAND DOCS. */
+export function expirationArgument(token: 'KEEPTTL' | 'PERSIST'): ArgumentDoc {
+  return {
+    name: 'expiration',
+    type: 'oneof',
+    flags: ['optional'],
+    arguments: [
+      { name: 'seconds', type: 'integer', token: 'EX' },
+      { name: 'milliseconds', type: 'integer', token: 'PX' },
+      { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
+      { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
+      { name: token.toLowerCase(), type: 'pure-token', token },
+    ],
+  };
+}
 
 /** The largest double below 2^63. */
 const LATEST_MS = 2 ** 63 - 1024;

@@ -1,5 +1,5 @@
 /** Implements HGETEX, which returns the values of hash fields and can change their expiry. */
-import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
+import { expirationArgument, TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import {
@@ -61,18 +61,7 @@ export const hgetex: CommandSpec = {
   scope: 'keys',
   arguments: [
     { name: 'key', type: 'key', keySpecIndex: 0 },
-    {
-      name: 'expiration',
-      type: 'oneof',
-      flags: ['optional'],
-      arguments: [
-        { name: 'seconds', type: 'integer', token: 'EX' },
-        { name: 'milliseconds', type: 'integer', token: 'PX' },
-        { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
-        { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
-        { name: 'persist', type: 'pure-token', token: 'PERSIST' },
-      ],
-    },
+    expirationArgument('PERSIST'),
     FIELDS_ARGUMENT,
   ],
   formatLevel: 2,

@@ -1,5 +1,5 @@
 /** Implements HSETEX, which sets hash fields with an optional expiry and conditions. */
-import { EXPIRATION_ARGUMENT, TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
+import { expirationArgument, TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -160,7 +160,7 @@ export const hsetex: CommandSpec = {
         { name: 'fxx', type: 'pure-token', token: 'FXX' },
       ],
     },
-    EXPIRATION_ARGUMENT,
+    expirationArgument('KEEPTTL'),
     {
       name: 'fields',
       type: 'block',

@@ -1,5 +1,5 @@
 /** Implements GETEX, which returns the string stored at a key and can change its expiry. */
-import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
+import { expirationArgument, readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { expireAt } from '#node/commands/generic/change-expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -53,20 +53,6 @@ export const getex: CommandSpec = {
     },
   ],
   scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    {
-      name: 'expiration',
-      type: 'oneof',
-      flags: ['optional'],
-      arguments: [
-        { name: 'seconds', type: 'integer', token: 'EX' },
-        { name: 'milliseconds', type: 'integer', token: 'PX' },
-        { name: 'unix-time-seconds', type: 'unix-time', token: 'EXAT' },
-        { name: 'unix-time-milliseconds', type: 'unix-time', token: 'PXAT' },
-        { name: 'persist', type: 'pure-token', token: 'PERSIST' },
-      ],
-    },
-  ],
+  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, expirationArgument('PERSIST')],
   run,
 };

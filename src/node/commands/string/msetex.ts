@@ -1,5 +1,5 @@
 /** Implements MSETEX, which stores strings at several keys atomically, with an optional condition and expiry. */
-import { EXPIRATION_ARGUMENT, readTime, TIME_FORMS } from '#node/commands/expiry.ts';
+import { expirationArgument, readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -82,7 +82,7 @@ export const msetex: CommandSpec = {
         { name: 'xx', type: 'pure-token', token: 'XX' },
       ],
     },
-    EXPIRATION_ARGUMENT,
+    expirationArgument('KEEPTTL'),
   ],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   run,
