@@ -55,7 +55,7 @@ const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt'];
  * dependencies, because npm applies `overrides` only to the root project. Its own imports stay external, so `async`
  * and `gaxios` are dependencies of Holdfast.
  */
-const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
+export const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
 
 /** The package.json of dist/, which resolves `#node/main.ts` to the same program as in the sources. */
 const PACKAGE = {

@@ -39,7 +39,7 @@ function buildImage(version: string, platforms: string): void {
 }
 
 function buildKrewFiles(version: string, url: string): void {
-  run('sh', 'bin/krew');
+  run('sh', 'bin/krew', join(FOLDER, `holdfast-${version}-npm.tgz`));
   const archive = `holdfast-${version}-krew.tar.gz`;
   copyFileSync(join(ROOT, '.cache/krew/holdfast.tar.gz'), join(FOLDER, archive));
   const manifest = parseDocument(readFileSync(join(ROOT, '.cache/krew/holdfast.yaml'), 'utf8'));

@@ -4,10 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { INCLUDED_PACKAGE } from '../../rolldown.config.ts';
 import { ROOT, run } from './run.ts';
-
-/** The build includes this development dependency in the operator (rolldown.config.ts). */
-const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
 
 const LUA = {
   type: 'library',
