@@ -153,6 +153,48 @@ for (const oracle of ORACLES) {
   }
 }
 
+test('a command that overwrites an expired key raises the same events as in Redis', async () => {
+  const redis = await connect('redis-server');
+  const subscribed = await connect('redis-server');
+  await redis.call('FLUSHALL');
+  await redis.call('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
+  await redis.call('CONFIG', 'SET', 'notify-keyspace-events', 'AEn');
+  const listener = await Listener.open(subscribed);
+  const engine = new Engine();
+  engine.keyspace.nowMs = Date.now();
+  engine.keyspace.events.flags = parseEventClasses('AEn') ?? 0;
+  const ours: string[][] = [];
+  engine.keyspace.events.listener = (event, bytes, start, end) =>
+    ours.at(-1)?.push(`${event} ${latin1(bytes, start, end)}`);
+  const overwrites = [
+    'SET k v',
+    'SET k v EX 100',
+    'SETEX k 100 v',
+    'MSET k v',
+    'GETSET k v',
+    'BITOP NOT k string',
+    'SUNIONSTORE k set',
+    'ZUNIONSTORE k 1 set',
+    'SORT set ALPHA STORE k',
+    'COPY string k REPLACE',
+    'RENAME string k',
+  ];
+  const texts = overwrites.flatMap((text) => ['DEL k', 'SET k old PXAT 1', text]);
+  const lines = ['SET string v', 'SADD set a', ...texts].map((text) => text.split(' '));
+  for (const line of lines) {
+    ours.push([]);
+    engine.feed(fromLatin1(request(line)));
+  }
+  await redis.pipeline(lines.flatMap((line) => [line, ['PUBLISH', MARK, '']]));
+  const theirs = await listener.take(lines.length);
+  const labelled = (events: string[][]): string[] =>
+    lines.map((line, i) => `${line.join(' ')}: ${events[i].join()}`);
+  expect(labelled(ours)).toEqual(labelled(theirs));
+  expect(labelled(ours)).toContain('SET k v: expired k,new k,set k');
+  redis.close();
+  subscribed.close();
+});
+
 test('notify-keyspace-events is parsed and formatted as in Redis', async () => {
   const redis = await connect('redis-server');
   const random = new Prng(5);

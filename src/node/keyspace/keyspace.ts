@@ -317,6 +317,8 @@ export class Keyspace extends KeyspaceCore {
     expiresAtMs: number,
     encoding: StringEncoding = 'auto',
   ): void {
+    // If the old value has expired, the lookup raises `expired`, and the key then counts as new.
+    if (this.store.events.classes !== 0) this.#lookUp(key, keyStart, keyEnd);
     const number = stringEncodingNumber(encoding);
     this.strings.set(key, keyStart, keyEnd, value, valueStart, valueEnd, number, expiresAtMs);
   }
