@@ -6,6 +6,7 @@ import type { ClusterView } from '#management/model/cluster.ts';
 import { concerns } from '#management/model/events.ts';
 import { Redactor } from '#management/model/redact.ts';
 import type { ArchivedFile } from '#management/model/tar.ts';
+import { listEvents } from './events.ts';
 import { type Kube, tryRead } from './kube.ts';
 import { listMemberPods, metricsText } from './members.ts';
 import { inspectCluster } from './status.ts';
@@ -57,7 +58,8 @@ export async function collectReport(
   for (const kind of HOLDFAST_API) addObjects(await list(kind));
   for (const kind of LABELED_KINDS) addObjects(await list(kind, `${LABELS.cluster}=${name}`));
   addObjects(secrets.filter((secret) => secret.metadata.labels?.[LABELS.cluster] === name));
-  const events = (await list('Event')).filter((event) => concerns(event, name));
+  const all = await tryRead('Event', hidden, () => listEvents(client, namespace));
+  const events = (all ?? []).filter((event) => concerns(event, name));
   add(
     'events.json',
     `${JSON.stringify(

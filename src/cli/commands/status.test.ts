@@ -103,6 +103,24 @@ test('the first line states the problem, followed by remedies and recent events'
   expect(exitCode).toBe(1);
 });
 
+test('a user with the built-in role view or edit sees the Events through the core API', async () => {
+  kube.putCluster({});
+  kube.refuse = ({ path }) => (path.includes('events.k8s.io') ? { status: 403, body: {} } : null);
+  kube.server.put('/api/v1/namespaces/app/events', {
+    apiVersion: 'v1',
+    kind: 'Event',
+    metadata: { name: 'shop.1' },
+    involvedObject: { kind: 'Pod', name: 'shop-0001-002-0' },
+    type: 'Warning',
+    message: 'no node fits',
+    count: 2,
+    lastTimestamp: new Date(Date.now() - 180_000).toISOString(),
+  });
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout).toContain('3m  Warning  shop-0001-002-0  no node fits (2 times)');
+  expect(stdout).not.toContain('  events:');
+});
+
 test('a known root cause is in the first line, and no remedy advises waiting', async () => {
   const pull = 'shop-0001-002: Back-off pulling image "typo"';
   kube.putCluster({}, (before) => {

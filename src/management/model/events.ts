@@ -30,6 +30,20 @@ function isPartOf(name: string, cluster: string): boolean {
   return name.startsWith(`${cluster}-`) && /^\d{4}\b/.test(name.slice(cluster.length + 1));
 }
 
+/** Renames the fields that differ between an Event of the core API and one of `events.k8s.io`. */
+export function fromCoreEvent(event: KubeObject): KubeObject {
+  const { involvedObject, message, count, lastTimestamp, ...common } = event;
+  return {
+    ...common,
+    apiVersion: 'events.k8s.io/v1',
+    kind: 'Event',
+    regarding: involvedObject,
+    note: message,
+    deprecatedCount: count,
+    deprecatedLastTimestamp: lastTimestamp,
+  };
+}
+
 export function eventView(event: KubeObject): EventView {
   const count = numberAt(event, 'series', 'count') || numberAt(event, 'deprecatedCount');
   return {
