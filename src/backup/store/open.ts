@@ -18,6 +18,7 @@ export async function openStore({ store: location, encryptionKeyFile }: Access):
 async function openLocation(location: StoreLocation): Promise<Store> {
   if (location.kind === 'folder') return new FolderStore(location.path);
   if (location.caFile !== undefined) await trust(location.caFile);
+  addProxySchemes();
   // Each SDK is imported lazily, because it takes up to a second to load.
   switch (location.kind) {
     case 's3':
@@ -31,6 +32,19 @@ async function openLocation(location: StoreLocation): Promise<Store> {
       const text = `this version of Holdfast does not support backup locations of the kind ${kind}: use a newer image`;
       throw new StoreError('Failed', text);
     }
+  }
+}
+
+/** Most programs read the proxy `host:port` as an HTTP proxy. Node would ignore it and connect directly. */
+function addProxySchemes(): void {
+  for (const name of ['HTTP_PROXY', 'HTTPS_PROXY', 'http_proxy', 'https_proxy']) {
+    const proxy = process.env[name] ?? '';
+    if (proxy === '' || /^https?:\/\//.test(proxy)) continue;
+    // The value may contain a password, so the message omits it.
+    if (proxy.includes('://')) {
+      throw new StoreError('Failed', `${name} must be a URL that begins with http:// or https://`);
+    }
+    process.env[name] = `http://${proxy}`;
   }
 }
 

@@ -18,6 +18,7 @@ import {
 } from '#backup/store/testing/refusing-proxy.ts';
 import { locationAt, setAwsEnvironment, TEST_KEYS } from '#backup/store/testing/s3-access.ts';
 import { S3Server, VERSITY } from '#backup/store/testing/s3-server.ts';
+import { openStore } from '#backup/store/open.ts';
 import { S3Store } from './store.ts';
 
 const MIB = 1 << 20;
@@ -217,6 +218,19 @@ describe.skipIf(VERSITY === undefined)('an S3-compatible store (needs versitygw 
     });
     const names = (await Array.fromAsync(store.list(''))).map(({ name }) => name);
     expect(names).toEqual(['b.json', 'b/1']);
+  });
+
+  test('a proxy without a scheme is an HTTP proxy, and an unsupported scheme is refused', async () => {
+    const proxy = await startProxy(server.port);
+    onTestFinished(() => proxy.close());
+    const access = { store: locationAt(server), encryptionKeyFile: '' };
+    setCloudEnvironment({ HTTP_PROXY: new URL(proxy.endpoint).host });
+    const store = await openStore(access);
+    await expect(textOf(store.read('none'))).rejects.toMatchObject({ code: 'Missing' });
+    store.close();
+    expect(proxy.requests).toHaveLength(1);
+    setCloudEnvironment({ HTTP_PROXY: proxy.endpoint.replace('http', 'socks5') });
+    await expect(openStore(access)).rejects.toThrow('HTTP_PROXY must be a URL that begins with');
   });
 
   test('requests go through the proxy in HTTP_PROXY, unless NO_PROXY names the host', async () => {
