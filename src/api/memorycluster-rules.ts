@@ -153,6 +153,23 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
       }).every(isUnreservedKey),
   }),
   rule({
+    id: 'S21',
+    name: 'OneVariableSource',
+    field: 'backupPods.env',
+    cel:
+      '!has(self.backupPods) || !has(self.backupPods.env) || self.backupPods.env.all(v, !has(v.valueFrom) || ' +
+      "((!has(v.value) || v.value == '') && has(v.valueFrom.secretKeyRef) != has(v.valueFrom.configMapKeyRef)))",
+    message:
+      'each variable of backupPods.env must set only one of value, valueFrom.secretKeyRef and valueFrom.configMapKeyRef',
+    check: ({ backupPods }) =>
+      (backupPods?.env ?? []).every(
+        ({ value, valueFrom }) =>
+          valueFrom === undefined ||
+          (value === '' &&
+            (valueFrom.secretKeyRef === undefined) !== (valueFrom.configMapKeyRef === undefined)),
+      ),
+  }),
+  rule({
     id: 'S8',
     name: 'OneSource',
     field: 'tls',

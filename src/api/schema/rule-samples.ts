@@ -104,6 +104,22 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.backupPods.podMetadata',
   ),
   cluster(
+    'a variable with two sources',
+    {
+      backupPods: {
+        env: [{ name: 'A', value: 'a', valueFrom: { secretKeyRef: { name: 'a', key: 'a' } } }],
+      },
+    },
+    'S21 OneVariableSource',
+    'spec.backupPods.env',
+  ),
+  cluster(
+    'a variable with an empty source',
+    { backupPods: { env: [{ name: 'A', valueFrom: {} }] } },
+    'S21 OneVariableSource',
+    'spec.backupPods.env',
+  ),
+  cluster(
     'a reserved annotation',
     { podMetadata: { annotations: { 'app.kubernetes.io/name': 'other' } } },
     'S7 ReservedMetadata',

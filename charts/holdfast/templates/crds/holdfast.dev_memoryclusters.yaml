@@ -1480,6 +1480,9 @@ spec:
                 - rule: "!has(self.backupPods) || !has(self.backupPods.podMetadata) || ((!has(self.backupPods.podMetadata.labels) || self.backupPods.podMetadata.labels.all(key, !key.startsWith('holdfast.dev/') && !key.startsWith('app.kubernetes.io/'))) && (!has(self.backupPods.podMetadata.annotations) || self.backupPods.podMetadata.annotations.all(key, !key.startsWith('holdfast.dev/') && !key.startsWith('app.kubernetes.io/'))))"
                   message: keys of backupPods.podMetadata must not begin with holdfast.dev/ or app.kubernetes.io/
                   fieldPath: .backupPods.podMetadata
+                - rule: "!has(self.backupPods) || !has(self.backupPods.env) || self.backupPods.env.all(v, !has(v.valueFrom) || ((!has(v.value) || v.value == '') && has(v.valueFrom.secretKeyRef) != has(v.valueFrom.configMapKeyRef)))"
+                  message: each variable of backupPods.env must set only one of value, valueFrom.secretKeyRef and valueFrom.configMapKeyRef
+                  fieldPath: .backupPods.env
                 - rule: "!(has(self.tls.issuerRef) && self.tls.?secretName.orValue('') != '')"
                   message: tls.issuerRef and tls.secretName are mutually exclusive
                   fieldPath: .tls

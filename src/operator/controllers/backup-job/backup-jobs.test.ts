@@ -46,7 +46,7 @@ function putNode(status: string): void {
   server.put(pathOf('Node'), node);
 }
 
-function putPod(phase: string, state: object, metadata: object = {}): void {
+function putPod(phase: string, state: object, metadata: object = {}, init: object[] = []): void {
   env.caches.Pod.set({
     apiVersion: 'v1',
     kind: 'Pod',
@@ -60,7 +60,11 @@ function putPod(phase: string, state: object, metadata: object = {}): void {
       ...metadata,
     },
     spec: { nodeName: 'a' },
-    status: { phase, containerStatuses: [{ name: CONTAINERS.backupJob, state }] },
+    status: {
+      phase,
+      containerStatuses: [{ name: CONTAINERS.backupJob, state }],
+      initContainerStatuses: init,
+    },
   });
 }
 
@@ -78,6 +82,23 @@ test.each([
   if (repair !== undefined) await jobs.repair('app', repair);
   const deleted = server.requests.filter(({ method }) => method === 'DELETE');
   expect(deleted.map(({ path }) => path)).toEqual([pathOf('Job', 'app', 'job')]);
+});
+
+const CRASHED = { terminated: { reason: 'Error', exitCode: 3 } };
+
+test.each([
+  ['an init container', 'Failed', { state: CRASHED }],
+  ['a native sidecar', 'Pending', { state: CRASHED }],
+  ['a restarting native sidecar', 'Pending', { state: { running: {} }, lastState: CRASHED }],
+])('the failure of %s is reported', async (_what, phase, container) => {
+  const done = { name: 'setup', state: { terminated: { exitCode: 0 } } };
+  putPod(phase, { waiting: { reason: 'PodInitializing' } }, {}, [
+    done,
+    { name: 'proxy', ...container },
+  ]);
+  const { job, repair } = await observeAt(0);
+  expect(job).toMatchObject({ problem: 'init container proxy terminated with Error, exit code 3' });
+  expect(repair).toBeUndefined();
 });
 
 test('a Job whose node was deleted is replaced', async () => {

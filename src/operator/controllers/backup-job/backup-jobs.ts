@@ -24,6 +24,7 @@ import {
   failureOf,
   hasEnded,
   hasSucceeded,
+  initFailure,
   isRunning,
   lastActivity,
   lastReport,
@@ -218,7 +219,7 @@ export class BackupJobs {
   }
 
   async #pendingReason(pod: KubeObject): Promise<string> {
-    const refused = containerFailure(pod, CONTAINERS.backupJob)?.message ?? '';
+    const refused = containerFailure(pod, CONTAINERS.backupJob)?.message ?? initFailure(pod);
     if (refused !== '') return refused;
     const { namespace = '', name, creationTimestamp } = pod.metadata;
     const ageMs = this.#ageMs(creationTimestamp);

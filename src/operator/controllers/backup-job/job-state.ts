@@ -126,14 +126,35 @@ export function failureOf(pod: KubeObject): string {
   const stopped = pod.metadata.annotations?.[ANNOTATIONS.stopped];
   if (stopped !== undefined) return stopped;
   const ended = terminated(pod);
-  if (ended === undefined) return stringAt(pod, 'status', 'message');
+  if (ended === undefined) {
+    return stringAt(pod, 'status', 'message') || (hasEnded(pod) ? initFailure(pod) : '');
+  }
   if (numberAt(ended, 'exitCode') === 0) return '';
   const output = terminationMessage(pod);
   const report = lastReport(output);
   if (report?.type === 'failed') return report.message;
-  const how = `container terminated with ${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
+  const how = `container ${exitOf(ended)}`;
+  if (stringAt(ended, 'reason') === 'OOMKilled') {
+    return `${how}; raise spec.backupPods.resources.limits.memory`;
+  }
   const [last = ''] = output.trim().split('\n').slice(-1);
   return last === '' ? how : `${how}: ${last}`;
+}
+
+/** Describes the failure of an injected init container or native sidecar that has not recovered; '' if there is none. */
+export function initFailure(pod: KubeObject): string {
+  for (const container of listAt(pod, 'status', 'initContainerStatuses')) {
+    if (fieldAt(container, 'started') === true) continue;
+    const ended =
+      fieldAt(container, 'state', 'terminated') ?? fieldAt(container, 'lastState', 'terminated');
+    if (numberAt(ended, 'exitCode') === 0) continue;
+    return `init container ${stringAt(container, 'name')} ${exitOf(ended)}`;
+  }
+  return '';
+}
+
+function exitOf(ended: unknown): string {
+  return `terminated with ${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
 }
 
 /** Returns the code of the error that the job's container reported, if any. */

@@ -229,7 +229,9 @@ test('the status reports the error of the last attempt, however it ended', async
   };
   pod('pod-1', ended(137, 'OOMKilled', ''));
   await reconcile();
-  expect(ready()).toBe('Retrying: container terminated with OOMKilled, exit code 137');
+  expect(ready()).toBe(
+    'Retrying: container terminated with OOMKilled, exit code 137; raise spec.backupPods.resources.limits.memory',
+  );
   pod('pod-2', ended(1, 'Error', JSON.stringify(failure)));
   endJob('Failed');
   await reconcile();
