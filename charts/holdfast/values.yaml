@@ -167,6 +167,19 @@ metrics:
     # Annotations for the ConfigMaps. The default names the folder for the Grafana sidecar of kube-prometheus-stack.
     annotations: {grafana_folder: Holdfast}
 
+# The pods of the chart's own Jobs: the test, and the hook that takes over the CRDs of an earlier release.
+jobs:
+  # Additional labels for the pods. A Job never ends with an ordinary sidecar, so turn injection off with a label or an annotation.
+  podLabels: {}
+  # Annotations for the pods.
+  podAnnotations: {}
+  # The resources of the container.
+  resources:
+    # The CPU and memory requests.
+    requests: {cpu: 10m, memory: 64Mi}
+    # The resource limits.
+    limits: {memory: 128Mi}
+
 # Settings for the chart's test (helm test), which writes and reads one key.
 test:
   # The name of an existing open-access cluster to test. If empty, the test creates a small cluster and deletes it.

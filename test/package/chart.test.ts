@@ -44,6 +44,33 @@ const deploymentIn = (objects: readonly Rendered[]): Rendered | undefined =>
   objects.find(({ kind }) => kind === 'Deployment');
 
 describe.skipIf(spawnSync('helm', ['version']).status !== 0)('the chart', () => {
+  test('applies the settings for Jobs to the pod of its test', () => {
+    const objects = render(
+      CHART,
+      '--api-versions=batch/v1/Job',
+      '--set-string=jobs.podLabels.mesh=off,jobs.podAnnotations.inject=false',
+      '--set=jobs.resources.limits.cpu=200m',
+    );
+    expect(objects.find(({ kind }) => kind === 'Job')).toMatchObject({
+      spec: {
+        template: {
+          metadata: {
+            labels: { mesh: 'off', 'app.kubernetes.io/name': 'holdfast-smoke' },
+            annotations: { inject: 'false' },
+          },
+          spec: { containers: [{ resources: { limits: { cpu: '200m', memory: '128Mi' } } }] },
+        },
+      },
+    });
+  });
+
+  test('keeps namespaces such as 123 and true as strings', () => {
+    const args = ['--api-versions=batch/v1/Job', '--namespace=true'];
+    const objects = render(CHART, ...args, '--set-json=watchNamespaces=["123"]');
+    const namespaces = JSON.stringify(objects).match(/"namespace":[^{,}]+/g);
+    expect(new Set(namespaces)).toEqual(new Set(['"namespace":"true"', '"namespace":"123"']));
+  });
+
   test('renders its test only when Helm knows the kinds of a cluster', () => {
     const hooks = (objects: Rendered[]): Rendered[] =>
       objects.filter(({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined);

@@ -1,3 +1,16 @@
+{{/* The metadata of a script's pod. The argument is a list of the root and the value of app.kubernetes.io/name. */}}
+{{- define "holdfast.scriptPodMetadata" -}}
+{{- $root := first . -}}
+{{- $jobs := default dict $root.Values.jobs -}}
+{{- $own := dict "app.kubernetes.io/name" (last .) "app.kubernetes.io/instance" $root.Release.Name -}}
+labels:
+  {{- merge $own (default dict $jobs.podLabels) | toYaml | nindent 2 }}
+{{- with $jobs.podAnnotations }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{/*
 The pod spec for a script that calls the API server. The argument is a dict with root, name (of the ServiceAccount and
 of the ConfigMap that holds the script), script and env.
@@ -35,8 +48,8 @@ containers:
   - name: NODE_EXTRA_CA_CERTS
     value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
   resources:
-    requests: {cpu: 10m, memory: 64Mi}
-    limits: {memory: 128Mi}
+    {{- /* Values that are reused from an older release lack the key. */}}
+    {{- toYaml (dig "resources" $root.Values.resources (default dict $root.Values.jobs)) | nindent 4 }}
   securityContext:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true

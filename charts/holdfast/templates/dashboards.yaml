@@ -7,7 +7,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "holdfast.fullname" $ }}-dashboard-{{ $file | trimPrefix "holdfast-" | trimSuffix ".json" }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
     {{- with $.Values.metrics.dashboards.labels }}

@@ -5,7 +5,7 @@ kind: NetworkPolicy
 metadata:
   # A cluster's policy has the name of the cluster, which cannot contain a dot.
   name: {{ $name }}.operator
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
 spec:

@@ -17,7 +17,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- include "holdfast.takeOverHook" . | nindent 2 }}
 data:
   take-over.mjs: |
@@ -31,7 +31,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- include "holdfast.takeOverHook" . | nindent 2 }}
 automountServiceAccountToken: false
 ---
@@ -58,14 +58,14 @@ roleRef:
 subjects:
 - kind: ServiceAccount
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
 {{- if contains "Egress" (include "holdfast.policyTypes" (list . .Release.Namespace "holdfast-crds")) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}.job
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- include "holdfast.takeOverHook" . | nindent 2 }}
 spec:
   podSelector:
@@ -81,7 +81,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- include "holdfast.takeOverHook" . | nindent 2 }}
     # Runs after the hooks that it depends on.
     helm.sh/hook-weight: "1"
@@ -89,9 +89,7 @@ spec:
   backoffLimit: 3
   template:
     metadata:
-      labels:
-        app.kubernetes.io/name: holdfast-crds
-        app.kubernetes.io/instance: {{ .Release.Name }}
+      {{- include "holdfast.scriptPodMetadata" (list . "holdfast-crds") | nindent 6 }}
     spec:
       {{- $env := dict "CLUSTER_DOMAIN" .Values.clusterDomain }}
       {{- include "holdfast.scriptPod" (dict "root" . "name" $name "script" "take-over.mjs" "env" $env) | nindent 6 }}

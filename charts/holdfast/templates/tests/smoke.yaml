@@ -10,7 +10,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -25,7 +25,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -39,7 +39,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -65,7 +65,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -79,14 +79,14 @@ roleRef:
 subjects:
 - kind: ServiceAccount
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
 {{- if contains "Egress" (include "holdfast.policyTypes" (list . $namespace "holdfast-smoke")) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}.job
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -112,7 +112,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -123,9 +123,7 @@ spec:
   activeDeadlineSeconds: {{ add .Values.test.timeoutSeconds 30 }}
   template:
     metadata:
-      labels:
-        app.kubernetes.io/name: holdfast-smoke
-        app.kubernetes.io/instance: {{ .Release.Name }}
+      {{- include "holdfast.scriptPodMetadata" (list . "holdfast-smoke") | nindent 6 }}
     spec:
       {{- $env := dict
         "NAMESPACE" $namespace
