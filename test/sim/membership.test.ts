@@ -258,9 +258,11 @@ test("changing a member's client host does not change its peer host", () => {
     return [found?.peerHost, found?.endpoints[0].host];
   };
   expect(hosts()).toEqual(['pod.nodes', 'pod.nodes']);
-  directory.setClientHosts(new Map([['shop-0001-001', 'shop-0001-001']]));
+  directory.setClientAddresses(
+    new Map([['shop-0001-001', { host: 'shop-0001-001', external: undefined }]]),
+  );
   expect(hosts()).toEqual(['pod.nodes', 'shop-0001-001']);
-  directory.setClientHosts(new Map());
+  directory.setClientAddresses(new Map());
   expect(hosts()).toEqual(['pod.nodes', 'pod.nodes']);
 });
 
@@ -284,6 +286,7 @@ function adminOf(node: SimMember): { admin: MemberAdmin; gone: string[] } {
     initialSnapshots: null,
     disk: { healthy: true, freeBytes: 1, totalBytes: 1 },
     clientHost: '',
+    external: { listenPort: 0, error: '', certifiedNames: [], address: null },
     certificates: { clientNotAfter: '', peerNotAfter: '' },
     quorum: true,
     monotonicMs: () => node.clock.monotonicMs(),

@@ -46,6 +46,7 @@ const STATUS: MemberStatus = {
   memoryBytes: 0,
   maxmemoryBytes: 0,
   clientHost: 'shop-0001-001',
+  external: { listenPort: 0, error: '', certifiedNames: [], address: null },
   certificates: { clientNotAfter: '', peerNotAfter: '' },
   moves: null,
   retired: false,

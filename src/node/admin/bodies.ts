@@ -6,6 +6,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import type {
   BootstrapRecord,
   BootstrapVoter,
+  ExternalHint,
   SwitchoverRequest,
   MembershipRequest,
   MigrationRequest,
@@ -30,6 +31,7 @@ const KINDS = ['data', 'log'] as const;
 /** The maximum number of file bytes in one admin request or response. */
 const MAX_PIECE_BYTES = 4 * 1024 * 1024;
 const MAX_MEMBERS = 1024;
+const MAX_EXTERNAL_NAMES = 8;
 const MAX_USERS = 200;
 const MAX_PARAMETERS = 100;
 const MAX_ACCESS_STRING = 4096;
@@ -81,6 +83,7 @@ export function peersBody(json: unknown): Body<readonly PeerHint[]> {
     const memberId = member.optionalText('memberId', ID, ID_RULE);
     const clientHost = member.optionalText('clientHost', HOST, HOST_RULE);
     const address = member.optionalText('address', /^[0-9a-f:.]{2,45}$/i, 'an IP address');
+    const external = member.optionalObject('external');
     const hint: PeerHint = {
       name: member.text('name', NAME, NAME_RULE),
       shard: member.text('shard', /^[a-z0-9]{1,16}$/, '1 to 16 lower-case letters and digits'),
@@ -91,10 +94,22 @@ export function peersBody(json: unknown): Body<readonly PeerHint[]> {
       peerPort: member.number('peerPort', 1, 65_535),
       clientPort: member.number('clientPort', 0, 65_535),
       ...(clientHost === undefined ? {} : { clientHost }),
+      ...(external === undefined ? {} : { external: externalHintOf(external) }),
     };
     return hint;
   });
   return problems.length > 0 ? { problems } : { value: members };
+}
+
+function externalHintOf(external: Fields): ExternalHint {
+  const address = external.optionalObject('address');
+  const hint = {
+    listenPort: external.number('listenPort', 1, 65_535),
+    names: external.texts('names', MAX_EXTERNAL_NAMES, HOST, HOST_RULE),
+  };
+  if (address === undefined) return hint;
+  const host = address.text('host', HOST, HOST_RULE);
+  return { ...hint, address: { host, port: address.number('port', 1, 65_535) } };
 }
 
 export function settingsBody(json: unknown): Body<SettingsRequest> {

@@ -66,6 +66,7 @@ export interface MemberStatus {
   readonly maxmemoryBytes: number;
   /** The host that is advertised to clients for this member; '' if the member is not advertised. */
   readonly clientHost: string;
+  readonly external: ExternalStatus;
   /** RFC 3339 times; '' without TLS. */
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
   /** On the primary, the slot migrations to and from this shard. Null on other members. */
@@ -129,6 +130,34 @@ export interface PeerHint {
   readonly clientPort: number;
   /** The host that clients use for the member. Defaults to `host`. */
   readonly clientHost?: string;
+  readonly external?: ExternalHint;
+}
+
+/** The address at which clients outside Kubernetes reach a member. */
+export interface ExternalAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Asks a data member to serve clients outside Kubernetes. */
+export interface ExternalHint {
+  /** The port that the member opens for them. */
+  readonly listenPort: number;
+  /** The host names and IP addresses that the member checks its certificate for. */
+  readonly names: readonly string[];
+  /** The address to advertise to them; absent while the member has none. */
+  readonly address?: ExternalAddress;
+}
+
+export interface ExternalStatus {
+  /** The open port; 0 if there is none. */
+  readonly listenPort: number;
+  /** Why the port could not be opened, or ''. */
+  readonly error: string;
+  /** The names of the hint for which the loaded certificate is valid. */
+  readonly certifiedNames: readonly string[];
+  /** The address that the shard's primary advertises for this member. */
+  readonly address: ExternalAddress | null;
 }
 
 export interface UserSettings {

@@ -66,6 +66,7 @@ export interface AdminNode {
   };
   /** The host that is advertised to clients for this member; '' if the member is not advertised. */
   readonly clientHost: string;
+  readonly external: MemberStatus['external'];
   /** RFC 3339; '' without TLS. */
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
   /** A majority of the voters was reachable within the last election timeout. */
@@ -137,6 +138,7 @@ export class MemberAdmin implements AdminHandler {
       memoryBytes: member?.keyspace.memoryBytes ?? 0,
       maxmemoryBytes: node.maxmemoryBytes,
       clientHost: node.clientHost,
+      external: node.external,
       certificates: node.certificates,
       moves: member?.state === 'primary' ? member.slotMigration.status() : null,
       retired: member?.slotMigration.ledger.retired ?? false,

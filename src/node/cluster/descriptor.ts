@@ -21,7 +21,7 @@ export function nodeIdOf(memberId: string): string {
 
 /** The address of one listener of a member. A redirect names the same listener that the client connected to. */
 export interface Endpoint {
-  /** Name of the listener: {@link CLIENT_LISTENER}, {@link SENTINEL_LISTENER}, later also external ones. */
+  /** Name of the listener: {@link CLIENT_LISTENER}, {@link SENTINEL_LISTENER} or `external`. */
   readonly listener: string;
   readonly host: string;
   readonly port: number;

@@ -102,7 +102,8 @@ export interface NodePort {
   reportsPrimary?(command: string, session: SessionPort): boolean;
   /** The slow log and latency events of this member. */
   readonly slowCommands: SlowCommands;
-  readonly replication: InfoData['replication'];
+  /** Returns this member's role, and the addresses of its primary or replicas for the clients of `listener`. */
+  replication(listener: string): InfoData['replication'];
   /** The time of this member's last snapshot, or of its start if it has created none, in Unix seconds. */
   readonly lastSnapshotSeconds: number;
   /** Collects the data for INFO. This iterates over every connection. */
@@ -110,10 +111,10 @@ export interface NodePort {
   /** Returns `count` cryptographically secure random bytes. */
   randomBytes(count: number): Uint8Array;
   /**
-   * The INFO text of `sections` ('default', 'all', 'everything' or names), CRLF line ends, for a client that connected
-   * to `localAddress`.
+   * The INFO text of `sections` ('default', 'all', 'everything' or names), CRLF line ends, with the addresses that
+   * `client` can use.
    */
-  info(sections: readonly string[], localAddress: string): string;
+  info(sections: readonly string[], client: Pick<SessionPort, 'listener' | 'localAddress'>): string;
   /** This node's 40-digit id. */
   readonly nodeId: string;
   readonly clusterState: 'ok' | 'fail';

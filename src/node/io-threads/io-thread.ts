@@ -30,7 +30,7 @@ import { PIPE_BYTES, type PipeEvents, PipeReader, PipeWriter } from './pipe.ts';
 const SCRATCH = new Uint8Array(64 * 1024);
 
 export interface IoThreadOptions extends Omit<IoThreadData, 'toCommand' | 'fromCommand'> {
-  readonly opened: (client: TakenClient) => void;
+  readonly opened: (client: TakenClient, localAddress: string) => void;
   /** Called if the thread exits unexpectedly, after its connections have been closed. */
   /** Counts the reads and writes of all I/O threads. */
   readonly events: { reads: number; writes: number };
@@ -141,7 +141,7 @@ export class IoThread implements PipeEvents {
       const connection = new IoThreadConnection({ ...socketInfo, ...identity, events, post });
       this.#connections.set(key, connection);
       return connection;
-    });
+    }, socketInfo.localAddress);
   }
 
   /** @internal called by {@link flushIoThread}. */

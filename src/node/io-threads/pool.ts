@@ -62,7 +62,7 @@ export class IoThreadPool implements SocketThreads {
   readonly #ioThreads = new Set<IoThread>();
   readonly #restarts = new Set<NodeJS.Timeout>();
   readonly #stopWatching: () => void;
-  #opened: (client: TakenClient) => void = () => undefined;
+  #opened: (client: TakenClient, localAddress: string) => void = () => undefined;
   #started = false;
   #closed = false;
 
@@ -84,7 +84,7 @@ export class IoThreadPool implements SocketThreads {
     return sockets;
   }
 
-  onOpened(listener: (client: TakenClient) => void): void {
+  onOpened(listener: (client: TakenClient, localAddress: string) => void): void {
     this.#opened = listener;
   }
 
@@ -115,7 +115,7 @@ export class IoThreadPool implements SocketThreads {
       handshakeTimeoutMs,
       closeTimeoutMs,
       events: this.events,
-      opened: (client) => this.#opened(client),
+      opened: (client, localAddress) => this.#opened(client, localAddress),
       died: (reason) => {
         this.#ioThreads.delete(ioThread);
         this.#options.onDied(reason);

@@ -1,6 +1,9 @@
 /**
  * Listens on the client port (TCP or TLS): accepts connections, passes their bytes to the shard, and sends replies.
  *
+ * A second port can be opened at any time. It shares the limits, the certificates and the I/O threads of the first, and
+ * its connections differ only in the name of their listener.
+ *
  * If I/O threads are enabled (`#node/io-threads`), they own the sockets and perform the TLS handshakes.
  *
  * Invariants: for each connection, `open` is called once and `closed` once after it; no handler is called after
@@ -29,7 +32,7 @@ export interface SocketThreads {
    * Registers `listener`, which is called for each client that completes its handshake. Call it before the first
    * {@link take}.
    */
-  onOpened(listener: (client: TakenClient) => void): void;
+  onOpened(listener: (client: TakenClient, localAddress: string) => void): void;
   /**
    * Offers an unread socket to the threads; `clients` is the number of open connections. Returns false, leaving the
    * socket unchanged, if the command thread must serve it.
@@ -112,9 +115,14 @@ export class ClientListener {
   readonly #stopWatching: () => void;
   /** The number of TLS sockets on this thread, including those in a handshake. */
   #rawSockets = 0;
+  /** The number of the first port, once it is open. */
+  #port = 0;
+  /** Null until a second port is opened. The name is kept after it closes, for handshakes that are in progress. */
+  #second: { readonly name: string; listener: Listener | null } | null = null;
+  #isAccepting = true;
 
   constructor(options: ClientListenerOptions, clients: Clients) {
-    const { host, port, tls, clientAuth, ioThreads = null } = options;
+    const { port, tls, clientAuth, ioThreads = null } = options;
     this.#options = options;
     this.#clients = clients;
     this.#ioThreads = ioThreads;
@@ -124,14 +132,12 @@ export class ClientListener {
     );
     this.#stopWatching =
       tls?.onChange((material) => this.#handshakes.use(material)) ?? (() => undefined);
-    // A socket that has been read cannot be transferred to another thread.
-    const pauseOnConnect = ioThreads !== null;
-    this.#listener = new Listener(
-      { host, port, width: STORM_SOCKETS, allowHalfOpen: true, noDelay: true, pauseOnConnect },
-      (socket) => this.#accept(socket),
-    );
+    this.#listener = this.#listenerOn(port);
     this.stats.staticRead = options.staticRead !== false && RawStream.isKnown;
-    ioThreads?.onOpened((client) => this.#begin(client(this.#identity())));
+    ioThreads?.onOpened((client, localAddress) => {
+      const localPort = Number(localAddress.slice(localAddress.lastIndexOf(':') + 1));
+      this.#begin(client(this.#identity(localPort)));
+    });
   }
 
   get ioThreadStats(): { count: number; sockets: number; reads: number; writes: number } {
@@ -140,14 +146,36 @@ export class ClientListener {
   }
 
   /** Starts accepting and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */
-  listen(): Promise<number> {
-    return this.#listener.open();
+  async listen(): Promise<number> {
+    this.#port = await this.#listener.open();
+    return this.#port;
+  }
+
+  /** Also accepts on `port`, as the listener `name`. Call it after {@link listen}. Rejects with the system error. */
+  async openSecondPort(name: string, port: number): Promise<void> {
+    if (!this.#isAccepting) return;
+    const listener = this.#listenerOn(port);
+    this.#second = { name, listener };
+    await listener.open();
+  }
+
+  /** Closes the second port and its connections. */
+  closeSecondPort(): void {
+    const second = this.#second;
+    if (second === null) return;
+    second.listener?.close();
+    second.listener = null;
+    for (const connection of this.#connections) {
+      if (connection.listener === second.name) connection.destroy();
+    }
   }
 
   /** Stops accepting. Open connections continue. */
   stopAccepting(): void {
     this.#stopWatching();
+    this.#isAccepting = false;
     this.#listener.close();
+    this.#second?.listener?.close();
   }
 
   /** Stops accepting, sends what is queued, closes every connection; resolves when all are gone. */
@@ -182,6 +210,16 @@ export class ClientListener {
     }
   }
 
+  #listenerOn(port: number): Listener {
+    const { host } = this.#options;
+    // A socket that has been read cannot be transferred to another thread.
+    const pauseOnConnect = this.#ioThreads !== null;
+    return new Listener(
+      { host, port, width: STORM_SOCKETS, allowHalfOpen: true, noDelay: true, pauseOnConnect },
+      (socket) => this.#accept(socket),
+    );
+  }
+
   #accept(socket: Socket): void {
     // Clients often disconnect with a reset. A 'close' event follows.
     socket.on('error', () => undefined);
@@ -214,7 +252,7 @@ export class ClientListener {
     socket.on('error', () => undefined);
     const { staticRead, closeTimeoutMs = 10_000 } = this.#options;
     return new Connection({
-      ...this.#identity(origin),
+      ...this.#identity(socket.localPort, origin),
       socket,
       ...(origin === undefined ? {} : { origin }),
       byStream: staticRead === false,
@@ -222,11 +260,12 @@ export class ClientListener {
     });
   }
 
-  #identity(origin?: Origin): ConnectionIdentity {
+  #identity(localPort: number | undefined, origin?: Origin): ConnectionIdentity {
+    const second = localPort === this.#port ? undefined : this.#second?.name;
     return {
       id: ++lastConnectionId,
       tls: origin?.tls ?? this.#options.tls !== null,
-      listener: origin?.listener ?? this.#options.listener,
+      listener: origin?.listener ?? second ?? this.#options.listener,
       stats: this.stats,
     };
   }
@@ -236,6 +275,12 @@ export class ClientListener {
     open: (connection: HeldConnection) => ClientHandler = (one) => this.#clients.open(one),
   ): void {
     const { maxConnections, hasMemoryFor } = this.#options;
+    if (this.#second?.listener === null && connection.listener === this.#second.name) {
+      // The port was closed during the handshake.
+      connection.begin(IGNORE_EVENTS, () => undefined);
+      connection.destroy();
+      return;
+    }
     if (this.stats.open >= maxConnections || hasMemoryFor?.(1) === false) {
       this.stats.rejected++;
       connection.begin(IGNORE_EVENTS, () => undefined);

@@ -33,17 +33,20 @@ import { TlsFiles } from '#node/net/tls-files.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import { connectionBytes } from '#node/session/connection/client-memory.ts';
+import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';
 import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
 import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
 import type { Directory } from '#node/shard/directory.ts';
 import { Member } from '#node/shard/member.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
+import { ExternalPort } from './external-port.ts';
 import { GcMonitor } from './gc-monitor.ts';
 import { InitialSnapshotFiles } from './initial-snapshot.ts';
 import { createIoThreadPool } from './io-thread-pool.ts';
 import { Loop } from './loop.ts';
 import { luaParts } from './lua-program.ts';
+import { MemberRemovedError } from './member-removed.ts';
 import { PeerNetwork } from './peers.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
@@ -55,17 +58,6 @@ const clock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
 };
-
-/** The member was removed from its shard. This is not a fault, but the process must restart. */
-class MemberRemovedError extends Error {
-  readonly code = 'SET_ASIDE';
-
-  constructor(memberId: string) {
-    super(
-      `member ${memberId} was removed from its shard; archiving its log and restarting with a new memberId`,
-    );
-  }
-}
 
 /** Exits the process after a fatal error in an asynchronous callback. */
 export type Fatal = (error: unknown, what: string) => never;
@@ -89,6 +81,7 @@ export class Node implements AdminNode {
   readonly #clientTls: TlsFiles | null;
   readonly #peerTls: TlsFiles | null;
   readonly #peers: PeerNetwork;
+  readonly #external: ExternalPort;
   readonly #admin: AdminServer;
   readonly #probes: ProbeServer;
   readonly #commands: CommandIndex;
@@ -122,6 +115,7 @@ export class Node implements AdminNode {
     if (this.#identity.damage !== null) this.#reportDamage(this.#identity.damage);
     this.#clientTls = this.#tlsFiles(options.clientTlsDir);
     this.#peerTls = this.#tlsFiles(options.peerTlsDir);
+    this.#external = new ExternalPort(this.#clientTls, log);
     const peerTls = this.#peerTls;
     const ownCluster = peerTls === null ? '' : clusterIdOf(peerTls.current.cert);
     this.clusterId = this.record?.clusterId ?? ownCluster;
@@ -206,7 +200,12 @@ export class Node implements AdminNode {
   }
 
   get clientHost(): string {
-    return this.#peers.clientHost;
+    return this.#peers.advertised(CLIENT_LISTENER)?.host ?? '';
+  }
+
+  get external(): AdminNode['external'] {
+    const own = this.#peers.advertised(EXTERNAL_LISTENER);
+    return { ...this.#external.status, address: own ? { host: own.host, port: own.port } : null };
   }
 
   get certificates(): AdminNode['certificates'] {
@@ -274,7 +273,7 @@ export class Node implements AdminNode {
   keepPeers(peers: readonly PeerHint[]): Promise<void> {
     this.#identity.savePeers(peers);
     this.#peers.use(peers);
-    return Promise.resolve();
+    return this.#external.use(peers.find(({ name }) => name === this.name)?.external);
   }
 
   // Lifecycle.
@@ -375,6 +374,8 @@ export class Node implements AdminNode {
     );
     const port = await this.#clients.listen();
     this.#logger.info({ port, tls: this.#clientTls !== null }, 'listening for clients');
+    const own = this.#identity.peers.find(({ name }) => name === this.name);
+    await this.#external.serve(this.#clients, own?.external);
     if (!ownership.isWhole || sentinelPortOf(options) === 0) return;
     this.#sentinel = new SentinelPort({
       options,

@@ -8,7 +8,7 @@ import { unreachable } from '#base/invariant.ts';
 import { type LinksDown, NO_LINKS_DOWN, OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
 import { Prng } from '#base/prng.ts';
 import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
-import { CLIENT_LISTENER, endpointOf } from '#node/cluster/descriptor.ts';
+import { type Endpoint, endpointOf } from '#node/cluster/descriptor.ts';
 import { Gossip } from '#node/cluster/gossip.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Options } from '#node/config/options.ts';
@@ -24,7 +24,7 @@ import type { PeerTarget } from '#node/net/target.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Raft } from '#node/raft/raft.ts';
-import { Directory } from '#node/shard/directory.ts';
+import { type ClientAddresses, Directory } from '#node/shard/directory.ts';
 import { PEER_FRAME_GOSSIP } from '#node/shard/ports.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 
@@ -159,11 +159,11 @@ export class PeerNetwork {
     return this.#directory?.nameOf(memberId) ?? '';
   }
 
-  /** The host name that is advertised to clients for this member, or '' if it is not advertised. */
-  get clientHost(): string {
+  /** Returns the address that is advertised to the clients of `listener` for this member, if there is one. */
+  advertised(listener: string): Endpoint | undefined {
     const { shard, memberId } = this.#options.self;
     const self = this.map.shard(shard)?.members.find((member) => member.memberId === memberId);
-    return self === undefined ? '' : (endpointOf(self, CLIENT_LISTENER)?.host ?? '');
+    return self && endpointOf(self, listener);
   }
 
   /** Dials all members in the bootstrap record and in `hints`. Hints take precedence. */
@@ -180,11 +180,11 @@ export class PeerNetwork {
       if (shard === self.shard) this.#addresses.set(name, { host, address });
     }
     this.links.setMembers([...targets.values()]);
-    const clientHosts = new Map<string, string>();
-    for (const { name, shard, clientHost } of hints) {
-      if (shard === self.shard && clientHost !== undefined) clientHosts.set(name, clientHost);
+    const assigned = new Map<string, ClientAddresses>();
+    for (const { name, shard, clientHost: host, external } of hints) {
+      if (shard === self.shard) assigned.set(name, { host, external: external?.address });
     }
-    this.#directory?.setClientHosts(clientHosts);
+    this.#directory?.setClientAddresses(assigned);
     for (const hint of hints) {
       if (hint.shard !== self.shard || hint.memberId === undefined) continue;
       this.#directory?.learn({ ...hint, memberId: hint.memberId, pulsePort: 0 });

@@ -12,6 +12,7 @@ import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#node/cluster/descriptor.ts'
 import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
 import type { Raft } from '#node/raft/raft.ts';
+import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';
 import type { Ownership } from './slots/ownership.ts';
 
 export interface MemberAddress {
@@ -38,6 +39,14 @@ export interface HeartbeatAddress {
   readonly port: number;
 }
 
+/** The addresses that the operator assigns to a member. */
+export interface ClientAddresses {
+  /** The host for clients, if it differs from the host for peers. */
+  readonly host: string | undefined;
+  /** The address for clients outside Kubernetes. Without one, the member is not advertised to them. */
+  readonly external: Pick<Endpoint, 'host' | 'port'> | undefined;
+}
+
 export interface DirectoryOptions {
   readonly shard: string;
   readonly ownership: Ownership;
@@ -61,8 +70,8 @@ export class Directory {
   readonly formatLevels = new Map<string, number>();
   readonly #options: DirectoryOptions;
   readonly #members = new Map<string, MemberAddress>();
-  /** By member name, the host for clients if it differs from the host for peers. */
-  #clientHosts: ReadonlyMap<string, string> = new Map();
+  /** By member name. */
+  #clientAddresses: ReadonlyMap<string, ClientAddresses> = new Map();
   #version = 0;
   #published = '';
   /** The time and inputs of the last check, so that most ticks can skip it. */
@@ -89,9 +98,9 @@ export class Directory {
     this.#checkedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Sets the hosts for clients, by member name. Other members advertise their peer host. */
-  setClientHosts(hosts: ReadonlyMap<string, string>): void {
-    this.#clientHosts = hosts;
+  /** Sets the addresses for clients, by member name. Other members advertise their peer host. */
+  setClientAddresses(addresses: ReadonlyMap<string, ClientAddresses>): void {
+    this.#clientAddresses = addresses;
     this.#checkedAtMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -189,10 +198,14 @@ export class Directory {
   #endpointsOf({ name, kind, host, clientPort, sentinelPort = 0 }: MemberAddress): Endpoint[] {
     if (kind === 'log' || clientPort === 0) return [];
     const { ownership, clientTls: tls } = this.#options;
-    const location = { host: this.#clientHosts.get(name) ?? host, tls };
+    const assigned = this.#clientAddresses.get(name);
+    const location = { host: assigned?.host ?? host, tls };
     const endpoints = [{ listener: CLIENT_LISTENER, port: clientPort, ...location }];
     if (sentinelPort !== 0 && ownership.isWhole) {
       endpoints.push({ listener: SENTINEL_LISTENER, port: sentinelPort, ...location });
+    }
+    if (assigned?.external !== undefined) {
+      endpoints.push({ listener: EXTERNAL_LISTENER, ...assigned.external, tls });
     }
     return endpoints;
   }

@@ -32,7 +32,7 @@ function run(context: CommandContext): void {
   if (!mayHoldKeys(context, args.count)) return;
   const sections: string[] = [];
   for (let at = 1; at < args.count; at++) sections.push(args.text(at));
-  reply.verbatim('txt', node.info(sections, session.localAddress));
+  reply.verbatim('txt', node.info(sections, session));
 }
 
 export const info: CommandSpec = {

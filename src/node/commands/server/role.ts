@@ -4,8 +4,8 @@
  */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ node, reply }: CommandContext): void {
-  const { role, offset, primary, replicas } = node.replication;
+function run({ node, reply, session }: CommandContext): void {
+  const { role, offset, primary, replicas } = node.replication(session.listener);
   if (role === 'replica') {
     reply.array(5);
     reply.bulkText('slave');

@@ -19,7 +19,7 @@ import { mayKeepListening } from '#node/session/push/listening-permissions.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import { Push, PushQueue } from '#node/session/push/push-queue.ts';
 import { Transaction } from '#node/session/transaction.ts';
-import type { ClientConnection } from './connection.ts';
+import { type ClientConnection, EXTERNAL_LISTENER } from './connection.ts';
 import { Output } from './output.ts';
 import { LEAVES_AT_ONCE } from './pending-replies.ts';
 
@@ -97,7 +97,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.host = host;
     this.output = new Output(host.replies);
     this.#user = host.users.default;
-    this.authRequired = !host.users.isOpen;
+    this.authRequired = this.#needsAuth();
     this.createdMs = host.clock.monotonicMs();
     this.lastInputMs = this.createdMs;
   }
@@ -233,7 +233,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
 
   authenticate(userName: string, password: Uint8Array): boolean {
     const user = this.host.users.find(userName);
-    if (user === undefined || !user.accepts(password)) {
+    if (user === undefined || !user.accepts(password) || !this.#mayUse(user)) {
       const { args } = this.host.runner;
       this.logDenied('auth', args.text(0), args, userName);
       return false;
@@ -245,13 +245,24 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   /** Adopts a user that the client has already authenticated as. Returns false if the user is missing or disabled. */
   continueAs(userName: string): boolean {
     const user = this.host.users.find(userName);
-    if (user === undefined || !user.on) return false;
+    if (user === undefined || !this.#mayUse(user)) return false;
     this.#setUser(user);
     return true;
   }
 
   get authenticated(): boolean {
     return this.#authenticated;
+  }
+
+  /** True if the user is enabled and, for a client outside Kubernetes, has a password. */
+  #mayUse(user: User): boolean {
+    return user.on && !(user.noPassword && this.connection.listener === EXTERNAL_LISTENER);
+  }
+
+  /** True if a connection that has not authenticated may run no commands. */
+  #needsAuth(): boolean {
+    const { users } = this.host;
+    return !users.isOpen || !this.#mayUse(users.default);
   }
 
   #setUser(user: User): void {
@@ -267,7 +278,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     if (this.tracking !== null) this.track(null);
     this.#user = this.host.users.default;
     this.#authenticated = false;
-    this.authRequired = !this.host.users.isOpen;
+    this.authRequired = this.#needsAuth();
     this.authChanged();
     this.clientName = '';
     this.database = 0;
@@ -289,11 +300,11 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     const before = this.#user;
     if (this.#authenticated) {
       const user = users.find(before.name);
-      if (user === undefined || !user.on) this.kill();
+      if (user === undefined || !this.#mayUse(user)) this.kill();
       else this.#setUser(user);
     } else {
       this.#user = users.default;
-      this.authRequired = !users.isOpen;
+      this.authRequired = this.#needsAuth();
       this.authChanged();
     }
     if (!mayKeepListening(this, before, this.host.node.commands)) this.kill();

@@ -1,6 +1,10 @@
 /**
  * Defines the interface through which a session uses an accepted client connection. The network layer implements it.
  */
+
+/** The listener for clients outside Kubernetes. They must authenticate with a password, whatever the ACL allows. */
+export const EXTERNAL_LISTENER = 'external';
+
 export interface ClientConnection {
   /** Unique for the life of the process, rising from 1. */
   readonly id: number;

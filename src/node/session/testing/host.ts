@@ -434,7 +434,7 @@ class TestNode implements NodePort {
     return renderInfo(this.infoData(), this.commands, sections);
   }
 
-  get replication(): InfoData['replication'] {
+  replication(): InfoData['replication'] {
     return this.infoData().replication;
   }
 

@@ -1,4 +1,5 @@
 /** Collects the data for INFO from the member and its process. */
+import { endpointOf } from '#node/cluster/descriptor.ts';
 import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
@@ -42,7 +43,13 @@ export type InfoHost = Pick<
   | 'pendingBytes'
 >;
 
-export function infoOf(member: InfoMember, host: InfoHost, options: MemberOptions): InfoData {
+/** @param listener selects the addresses of other members */
+export function infoOf(
+  member: InfoMember,
+  host: InfoHost,
+  options: MemberOptions,
+  listener: string,
+): InfoData {
   const { identity, limits } = options;
   const processInfo = options.process();
   const { keyspace } = member;
@@ -122,7 +129,7 @@ export function infoOf(member: InfoMember, host: InfoHost, options: MemberOption
       functionBytes: host.functions.bytes,
     },
     persistence: persistenceOf(member, processInfo, host.clock.monotonicMs()),
-    replication: replicationOf(member, host, options),
+    replication: replicationOf(member, host, options, listener),
     cpu: processInfo.cpu,
     statistics: host.statistics,
     rates: host.rateSampler.rates,
@@ -193,25 +200,29 @@ function percentilesOf(settings: ServerSettings): readonly number[] {
   return texts.filter((text) => text !== '').map(Number);
 }
 
+/** Omits the members that have no address for the clients of `listener`. */
 export function replicationOf(
   member: InfoMember,
   host: InfoHost,
   options: MemberOptions,
+  listener: string,
 ): InfoData['replication'] {
   const { identity, map, linksDown } = options;
   const { raft } = member;
   const now = host.clock.monotonicMs();
   const descriptor = map.shard(identity.shard);
-  const endpointOf = (memberId: string): { host: string; port: number } | undefined =>
-    descriptor?.members.find((candidate) => candidate.memberId === memberId)?.endpoints[0];
+  const addressOf = (memberId: string): { host: string; port: number } | undefined => {
+    const found = descriptor?.members.find((candidate) => candidate.memberId === memberId);
+    return found && endpointOf(found, listener);
+  };
   const replicas: InfoReplica[] = [];
   for (const follower of raft.progress()) {
-    const endpoint = endpointOf(follower.id);
+    const endpoint = addressOf(follower.id);
     if (endpoint === undefined || !isConnectedReplica(follower, options, now)) continue;
     const lagSeconds = Math.max(0, (now - follower.lastContactMs) / 1000);
     replicas.push({ ...endpoint, offset: follower.match, lagSeconds });
   }
-  const primary = raft.role === 'leader' ? undefined : endpointOf(raft.leaderId);
+  const primary = raft.role === 'leader' ? undefined : addressOf(raft.leaderId);
   return {
     role: raft.role === 'leader' ? 'master' : 'replica',
     replicationId: identity.clusterId.replaceAll('-', '').padEnd(40, '0').slice(0, 40),
@@ -240,12 +251,12 @@ export function replicationOf(
  * both roles, and a client that discovers members from the reply would never learn the primary's.
  */
 export function seenFrom(
-  localAddress: string,
+  { listener, localAddress }: { readonly listener: string; readonly localAddress: string },
   replication: InfoData['replication'],
   { identity, map }: MemberOptions,
 ): InfoData['replication'] {
   const self = map.shard(identity.shard)?.members.find((one) => one.memberId === identity.memberId);
-  const own = self?.endpoints.at(0);
+  const own = self && endpointOf(self, listener);
   if (own === undefined) return replication;
   const replicas = replication.replicas.map((replica) =>
     `${replica.host}:${replica.port}` === localAddress ? { ...replica, ...own } : replica,

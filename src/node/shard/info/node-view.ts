@@ -2,7 +2,7 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
-import { endpointOf, nodeIdOf } from '#node/cluster/descriptor.ts';
+import { CLIENT_LISTENER, endpointOf, nodeIdOf } from '#node/cluster/descriptor.ts';
 import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import type {
@@ -106,14 +106,17 @@ export class NodeView implements NodePort {
     return reportsPrimary(command, session, this.#options.identity);
   }
 
-  info(sections: readonly string[], localAddress: string): string {
-    const data = this.infoData();
-    const replication = seenFrom(localAddress, data.replication, this.#options);
+  info(
+    sections: readonly string[],
+    client: Pick<SessionPort, 'listener' | 'localAddress'>,
+  ): string {
+    const data = infoOf(this.#member, this.#host, this.#options, client.listener);
+    const replication = seenFrom(client, data.replication, this.#options);
     return renderInfo({ ...data, replication }, this.commands, sections);
   }
 
-  get replication(): InfoData['replication'] {
-    return replicationOf(this.#member, this.#host, this.#options);
+  replication(listener: string): InfoData['replication'] {
+    return replicationOf(this.#member, this.#host, this.#options, listener);
   }
 
   get lastSnapshotSeconds(): number {
@@ -122,7 +125,7 @@ export class NodeView implements NodePort {
   }
 
   infoData(): InfoData {
-    return infoOf(this.#member, this.#host, this.#options);
+    return infoOf(this.#member, this.#host, this.#options, CLIENT_LISTENER);
   }
 
   randomBytes(count: number): Uint8Array {
