@@ -1422,21 +1422,58 @@ spec:
                         - PreferDualStack
                         - RequireDualStack
                 external:
-                  description: Access from outside the Kubernetes cluster. Accepted, but has no effect yet.
+                  description: Access for clients outside Kubernetes, through one bootstrap Service and one Service for each data member. Requires TLS and an ACL.
                   type: object
                   required:
                     - type
                   properties:
                     type:
-                      description: The Service type of each member.
+                      description: The type of the external Services.
                       type: string
                       enum:
                         - NodePort
                         - LoadBalancer
                     hostTemplate:
-                      description: The host name that is advertised to clients.
+                      description: The host name that clients use, such as {member}.db.example.com. {member} is the name of the member, or of the cluster for the bootstrap Service. {cluster} and {namespace} are also replaced. If unset, clients use the address of the node or load balancer.
                       type: string
                       maxLength: 253
+                    labels:
+                      description: Labels that are added to the external Services.
+                      type: object
+                      maxProperties: 50
+                      additionalProperties:
+                        description: The value of the label.
+                        type: string
+                        maxLength: 63
+                        pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
+                    annotations:
+                      description: Annotations that are added to the external Services. Values can contain the placeholders of hostTemplate, and {host} for its result.
+                      type: object
+                      maxProperties: 50
+                      additionalProperties:
+                        description: The value of the annotation.
+                        type: string
+                        maxLength: 4096
+                    loadBalancerClass:
+                      description: The load balancer implementation. Kubernetes cannot change it on existing Services.
+                      type: string
+                      maxLength: 317
+                    loadBalancerSourceRanges:
+                      description: The client addresses that the load balancers accept. If empty, they accept all.
+                      type: array
+                      maxItems: 100
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: A CIDR, such as 203.0.113.0/24.
+                        type: string
+                        maxLength: 49
+                        pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                    externalTrafficPolicy:
+                      description: The policy of the load balancers. Local preserves client addresses. If unset, Kubernetes uses Cluster.
+                      type: string
+                      enum:
+                        - Cluster
+                        - Local
                 paused:
                   description: If true, the operator updates the status but makes no changes.
                   type: boolean
@@ -1504,6 +1541,17 @@ spec:
                 - rule: "!has(self.restoreFrom) || (has(self.snapshotName) ? self.snapshotName : '') == ''"
                   message: snapshotName and restoreFrom are mutually exclusive
                   fieldPath: .restoreFrom
+                - rule: (!has(self.external) || (self.tlsEnabled && self.aclName != 'open-access')) || (oldSelf.hasValue() && !(!has(oldSelf.value().external) || (oldSelf.value().tlsEnabled && oldSelf.value().aclName != 'open-access')))
+                  optionalOldSelf: true
+                  message: "external requires tlsEnabled: true and an aclName other than open-access"
+                  fieldPath: .external
+                - rule: "!has(self.external) || !has(self.external.hostTemplate) || self.external.hostTemplate == '' || (self.external.hostTemplate.matches('^(([a-z0-9]|[{](member|cluster|namespace)[}])(-*([a-z0-9]|[{](member|cluster|namespace)[}]))*([.]([a-z0-9]|[{](member|cluster|namespace)[}])(-*([a-z0-9]|[{](member|cluster|namespace)[}]))*)*)?$') && (self.external.type == 'NodePort' || self.external.hostTemplate.contains('{member}'))) || (oldSelf.hasValue() && has(oldSelf.value().external) && oldSelf.value().external.type == self.external.type && (has(self.external) && has(self.external.hostTemplate) ? self.external.hostTemplate : '') == (has(oldSelf.value().external) && has(oldSelf.value().external.hostTemplate) ? oldSelf.value().external.hostTemplate : ''))"
+                  optionalOldSelf: true
+                  message: external.hostTemplate must be a lower-case host name whose only placeholders are {member}, {cluster} and {namespace}; with LoadBalancer, it must contain {member}
+                  fieldPath: .external.hostTemplate
+                - rule: "!has(self.external) || self.external.type == 'LoadBalancer' || ((has(self.external) && has(self.external.loadBalancerClass) ? self.external.loadBalancerClass : '') == '' && !has(self.external.externalTrafficPolicy) && (!has(self.external.loadBalancerSourceRanges) || self.external.loadBalancerSourceRanges.size() == 0))"
+                  message: "loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy require external.type: LoadBalancer"
+                  fieldPath: .external
                 - rule: "!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port)"
                   message: port cannot be changed
                   fieldPath: .port
@@ -1555,7 +1603,7 @@ spec:
                     - port
                   properties:
                     address:
-                      description: The host name.
+                      description: The host name or IP address.
                       type: string
                       maxLength: 253
                     port:
@@ -1572,7 +1620,24 @@ spec:
                     - port
                   properties:
                     address:
-                      description: The host name.
+                      description: The host name or IP address.
+                      type: string
+                      maxLength: 253
+                    port:
+                      description: The port.
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 65535
+                externalEndpoint:
+                  description: The endpoint for clients outside Kubernetes. Set once spec.external has an address.
+                  type: object
+                  required:
+                    - address
+                    - port
+                  properties:
+                    address:
+                      description: The host name or IP address.
                       type: string
                       maxLength: 253
                     port:
@@ -1797,6 +1862,23 @@ spec:
                               description: The zone of the Kubernetes node that runs the member.
                               type: string
                               maxLength: 63
+                            externalEndpoint:
+                              description: The address that is advertised to clients outside Kubernetes.
+                              type: object
+                              required:
+                                - address
+                                - port
+                              properties:
+                                address:
+                                  description: The host name or IP address.
+                                  type: string
+                                  maxLength: 253
+                                port:
+                                  description: The port.
+                                  type: integer
+                                  format: int64
+                                  minimum: 1
+                                  maximum: 65535
                             voter:
                               description: Whether the member is a Raft voter.
                               type: boolean

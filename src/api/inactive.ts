@@ -18,7 +18,6 @@ const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> =
   snapshotVerifyDays: (spec) => spec.snapshotVerifyDays > 0 && !makesSnapshots(spec),
   finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !hasLocation(spec.backups),
   'tls.issuerRef': (spec) => spec.tls.issuerRef !== undefined,
-  external: (spec) => spec.external !== undefined,
 };
 
 function makesSnapshots({ snapshotRetentionLimit, backups }: MemoryClusterSpec): boolean {

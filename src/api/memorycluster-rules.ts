@@ -3,6 +3,7 @@
  * IDs (S1, S2, …) are defined in this file and appear in validation errors.
  */
 import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
+import { externalRules } from './external.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
@@ -311,5 +312,6 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
 
 export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...stateRules,
+  ...externalRules,
   ...transitions,
 ];

@@ -24,6 +24,11 @@ import type { ValueOf } from './schema/schema.ts';
 const word = { maxLength: 63 };
 const reference = { maxLength: 253 };
 
+const endpointFields = {
+  address: required(text('The host name or IP address.', reference)),
+  port: required(integer('The port.', { minimum: 1, maximum: 65535 })),
+};
+
 const member = object('A member of the shard.', {
   name: required(text('The name of the member, such as shop-0001-001.', word)),
   memberId: text('The ID stored on the disk of the member.', word),
@@ -37,6 +42,10 @@ const member = object('A member of the shard.', {
     'unformed',
   ]),
   zone: text('The zone of the Kubernetes node that runs the member.', word),
+  externalEndpoint: object(
+    'The address that is advertised to clients outside Kubernetes.',
+    endpointFields,
+  ),
   voter: flag('Whether the member is a Raft voter.'),
   state: required(
     choice('The state of the member.', [
@@ -122,11 +131,6 @@ const runningCommand = object('A restart or rebuild in progress.', {
   ),
 });
 
-const endpointFields = {
-  address: required(text('The host name.', reference)),
-  port: required(integer('The port.', { minimum: 1, maximum: 65535 })),
-};
-
 export const memoryClusterStatus = object('The observed state of the cluster.', {
   observedGeneration,
   phase: choice('A summary for display. Use the conditions in automation.', [
@@ -146,6 +150,10 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   ),
   primaryEndpoint: object(
     'The endpoint of the primary, for clients without cluster support. Set only if the cluster has one shard.',
+    endpointFields,
+  ),
+  externalEndpoint: object(
+    'The endpoint for clients outside Kubernetes. Set once spec.external has an address.',
     endpointFields,
   ),
   connectionSecretName: text('The Secret with hosts, port, URIs and CA for clients.', reference),

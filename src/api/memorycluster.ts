@@ -4,6 +4,7 @@
  */
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
+import { external } from './external.ts';
 import {
   annotations,
   labels,
@@ -418,13 +419,7 @@ const accessFields = {
       ),
     }),
   ),
-  external: object('Access from outside the Kubernetes cluster. Accepted, but has no effect yet.', {
-    type: required(choice('The Service type of each member.', ['NodePort', 'LoadBalancer'])),
-    hostTemplate: defaulted(
-      text('The host name that is advertised to clients.', { maxLength: 253 }),
-      '',
-    ),
-  }),
+  external,
 };
 
 const switchFields = {

@@ -20,6 +20,11 @@ export const SENTINEL_PORT = 26379;
 export const METRICS_PORT = 9121;
 export const ADMIN_PORT = 9443;
 
+/** Returns the port on which data members accept clients from outside Kubernetes. */
+export function externalPort(clientPort: number): number {
+  return clientPort === 6380 ? 6381 : 6380;
+}
+
 /** The names of Holdfast's containers. Admission may add others to a pod, at any position. */
 export const CONTAINERS = { member: 'holdfast', backupJob: 'courier' } as const;
 
@@ -33,6 +38,8 @@ export const LABELS = {
   member: 'holdfast.dev/member',
   /** Patched onto pods; only the selector of `<cluster>-primary` uses it. */
   role: 'holdfast.dev/role',
+  /** `true` on the Services of `spec.external`. */
+  external: 'holdfast.dev/external',
   /** On backup job pods: the name of their Job. */
   backupJob: 'holdfast.dev/courier',
   /** On backup job pods: the cluster whose members accept their connections. */
@@ -102,6 +109,11 @@ export function primaryServiceName(cluster: string): string {
 /** The Service of one data member. Its address does not change when the pod is recreated. */
 export function memberServiceName(member: string): string {
   return member;
+}
+
+/** The Service through which clients outside Kubernetes reach a data member or, by the cluster's name, any of them. */
+export function externalServiceName(memberOrCluster: string): string {
+  return `${memberOrCluster}-external`;
 }
 
 export function podName(member: string): string {

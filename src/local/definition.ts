@@ -103,7 +103,7 @@ function define(
   };
 }
 
-/** Returns the backup and deletion fields that are set but have no effect in local mode. */
+/** Returns the fields that are set but have no effect in local mode. */
 function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
   const set = {
     snapshotName: spec.snapshotName !== '',
@@ -113,6 +113,7 @@ function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
     backupPods: spec.backupPods !== undefined,
     finalSnapshotName: spec.finalSnapshotName !== '',
     deletionProtection: spec.deletionProtection,
+    external: spec.external !== undefined,
   };
   return Object.entries(set).flatMap(([field, isSet]) => (isSet ? [field] : []));
 }

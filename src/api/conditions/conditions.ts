@@ -3,6 +3,7 @@
  * never renamed. `npm run generate` creates docs/reference/conditions.md from these tables.
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
+import { EXTERNAL_READY } from './external.ts';
 
 /** The meaning of a reason, with a remedy if the user can act on it. Both are Markdown. */
 export type ReasonInfo = string | readonly [meaning: string, remedy: string];
@@ -281,6 +282,7 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
+  ExternalReady: EXTERNAL_READY,
   MembersReachable: {
     meaning: 'The operator can reach every member.',
     reasons: {

@@ -74,8 +74,10 @@ function rootSchema({
 
 function validations(rules: readonly Rule<never>[]): JsonObject {
   if (rules.length === 0) return {};
-  const list = rules.map(({ cel, message, field }) => ({
-    rule: cel,
+  const list = rules.map(({ cel, message, field, exemption }) => ({
+    ...(exemption === undefined
+      ? { rule: cel }
+      : { rule: `${cel} || (oldSelf.hasValue() && ${exemption.cel})`, optionalOldSelf: true }),
     message,
     // The CRD has no schema for metadata, so a rule on metadata cannot have a field path.
     ...(field.startsWith('metadata') ? {} : { fieldPath: `.${field}` }),

@@ -225,3 +225,27 @@ test('a parameter may be an unquoted integer, unless a double cannot hold it', (
   for (const value of [2 ** 53, 1.5, true])
     expect(parametersOf(value)).toContain('put the value in quotes');
 });
+
+test.each<[string, object]>([
+  ['no ACL', { external: { type: 'NodePort' } }],
+  [
+    'an invalid host template',
+    { aclName: 'apps', external: { type: 'NodePort', hostTemplate: '{{ .Pod }}' } },
+  ],
+])(
+  'a cluster that already has external with %s can be read and updated, but not created',
+  (_, spec) => {
+    const object = {
+      apiVersion: 'holdfast.dev/v1alpha1',
+      kind: 'MemoryCluster',
+      metadata: { name: 'shop' },
+      spec,
+    };
+    const stored = parseManifest('MemoryCluster', object, { unknownFields: 'ignore' });
+    if (!stored.ok) throw new Error('the operator cannot read the cluster');
+    const updated = { ...object, spec: { ...spec, numShards: 2 } };
+    expect(parseManifest('MemoryCluster', updated, { previous: stored.value }).ok).toBe(true);
+    expect(parseManifest('MemoryCluster', object, { mayExist: true }).ok).toBe(true);
+    expect(parseManifest('MemoryCluster', object).ok).toBe(false);
+  },
+);

@@ -40,6 +40,8 @@ export interface ParseOptions<T> {
   readonly unknownFields?: 'refuse' | 'ignore';
   /** The previous version of the object, for transition rules. */
   readonly previous?: T;
+  /** The object may exist although its previous version is unknown, so rules with an exemption are skipped. */
+  readonly mayExist?: true;
 }
 
 /** Validates `object` as a manifest of `kind`. Metadata other than the name is passed through unchecked. */
@@ -79,7 +81,9 @@ export function parseManifest<K extends Kind>(
     // The casts are safe: the spec has passed the schema from which the type of the rules is derived.
     const old = options.previous?.spec as never;
     const isWritten = scope.unknownFields === 'refuse';
-    const rules = definition.specRules.filter((rule) => isWritten || !rule.onlyWhenWritten);
+    const rules = definition.specRules
+      .filter((rule) => isWritten || !rule.onlyWhenWritten)
+      .filter((rule) => !options.mayExist || rule.exemption === undefined);
     checkRules(rules, spec as never, old, 'spec.', report);
   }
   if (errors.length > 0) return { ok: false, errors };
@@ -123,9 +127,9 @@ function checkRules<Self>(
   prefix: string,
   report: (error: FieldError) => void,
 ): void {
-  for (const { id, name, field, message, isSecret, check, checkTransition } of rules) {
+  for (const { id, name, field, message, isSecret, check, checkTransition, exemption } of rules) {
     const passes = check(self) && (old === undefined || (checkTransition?.(self, old) ?? true));
-    if (passes) continue;
+    if (passes || (old !== undefined && exemption?.check(self, old) === true)) continue;
     const path = prefix + field;
     const value = isSecret ? undefined : valueAt(self, field);
     report({ field: path, value, rule: `${id} ${name}`, message });

@@ -5,6 +5,8 @@
  */
 import { BUCKET, CLAIM, type RuleSample, type Spec, VALID_SAMPLES } from './valid-samples.ts';
 
+const NODE_PORT = { type: 'NodePort' };
+
 const schemaBroken: readonly RuleSample[] = [
   cluster('no shards', { numShards: 0 }, 'minimum', 'spec.numShards'),
   cluster('too many replicas', { numReplicasPerShard: 6 }, 'maximum', 'spec.numReplicasPerShard'),
@@ -235,6 +237,54 @@ const ruleBroken: readonly RuleSample[] = [
     'S15 ClusterModeStays',
     'spec.clusterMode',
   ),
+  cluster(
+    'external without an ACL',
+    { external: NODE_PORT },
+    'S19 ExternalNeedsAuthentication',
+    'spec.external',
+  ),
+  cluster(
+    'external without TLS',
+    { external: NODE_PORT, tlsEnabled: false },
+    'S19 ExternalNeedsAuthentication',
+    'spec.external',
+  ),
+  changed(
+    'external added without an ACL',
+    {},
+    { external: NODE_PORT },
+    'S19 ExternalNeedsAuthentication',
+    'spec.external',
+  ),
+  changed(
+    'the ACL of an exposed cluster removed',
+    exposed(NODE_PORT),
+    { external: NODE_PORT },
+    'S19 ExternalNeedsAuthentication',
+    'spec.external',
+  ),
+  ...['{pod}.example.com', 'DB.example.com', 'db..com', 'db-.com', 'db.example.com:6379'].map(
+    (hostTemplate) =>
+      cluster(
+        `the host template ${hostTemplate}`,
+        exposed({ ...NODE_PORT, hostTemplate }),
+        'S20 ExternalHost',
+        'spec.external.hostTemplate',
+      ),
+  ),
+  changed(
+    'one host for all load balancers',
+    exposed({ ...NODE_PORT, hostTemplate: 'db.example.com' }),
+    exposed({ type: 'LoadBalancer', hostTemplate: 'db.example.com' }),
+    'S20 ExternalHost',
+    'spec.external.hostTemplate',
+  ),
+  cluster(
+    'source ranges for node ports',
+    exposed({ ...NODE_PORT, loadBalancerSourceRanges: ['10.0.0.0/8'] }),
+    'S21 LoadBalancerFields',
+    'spec.external',
+  ),
   changed('another port', {}, { port: 7000 }, 'S2 PortImmutable', 'spec.port'),
   changed('the default port again', { port: 7000 }, {}, 'S2 PortImmutable', 'spec.port'),
   changed('TLS turned off', {}, { tlsEnabled: false }, 'S3 TlsImmutable', 'spec.tlsEnabled'),
@@ -341,6 +391,10 @@ export const RULE_SAMPLES: readonly RuleSample[] = [
 
 function cluster(title: string, spec: Spec, refusedBy: string, field: string): RuleSample {
   return { title, kind: 'MemoryCluster', spec, refusedBy, field };
+}
+
+function exposed(external: Spec): Spec {
+  return { aclName: 'apps', external };
 }
 
 function changed(

@@ -26,6 +26,11 @@ export interface Rule<Self> {
    * anyway when they are copied into another object, and an object that predates the rule must keep working.
    */
   readonly onlyWhenWritten?: true;
+  /**
+   * Accepts an update of an object that predates the rule and violates it. The CEL reads the previous value as
+   * `oldSelf.value()`.
+   */
+  readonly exemption?: { readonly cel: string; readonly check: (self: Self, old: Self) => boolean };
   /** Returns whether `self` is valid. It always returns true for a transition rule. */
   readonly check: (self: Self) => boolean;
   /** Returns whether the change from `old` to `self` is allowed. Set only for transition rules. */

@@ -23,6 +23,23 @@ export const BUCKET = { bucket: 'backups' };
 
 export const VALID_SAMPLES: readonly RuleSample[] = [
   { title: 'the minimal cluster', kind: 'MemoryCluster', spec: { numShards: 1 }, refusedBy: null },
+  {
+    title: 'load balancers with all settings',
+    kind: 'MemoryCluster',
+    spec: {
+      aclName: 'apps',
+      external: {
+        type: 'LoadBalancer',
+        hostTemplate: '{member}.{cluster}-{namespace}.example.com',
+        labels: { team: 'shop' },
+        annotations: { 'external-dns.alpha.kubernetes.io/hostname': '{host}' },
+        loadBalancerClass: 'example.com/internal',
+        loadBalancerSourceRanges: ['203.0.113.0/24', '2001:db8::/32'],
+        externalTrafficPolicy: 'Local',
+      },
+    },
+    refusedBy: null,
+  },
   { title: 'an empty spec', kind: 'MemoryCluster', spec: {}, refusedBy: null },
   {
     title: 'unset fields as null, empty strings and empty objects',

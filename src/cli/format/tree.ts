@@ -41,11 +41,12 @@ function section(title: string, lines: readonly string[]): string[] {
 }
 
 function connectionLines(cluster: ClusterView): string[] {
-  const { endpoint, primaryEndpoint, connectionSecret } = cluster;
+  const { endpoint, primaryEndpoint, externalEndpoint, connectionSecret } = cluster;
   if (endpoint === '') return [];
   return columns([
     ['endpoint', endpoint],
     ...(primaryEndpoint === '' ? [] : [['primary', primaryEndpoint]]),
+    ...(externalEndpoint === '' ? [] : [['external', externalEndpoint]]),
     ['Secret', connectionSecret],
   ]);
 }

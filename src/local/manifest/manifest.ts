@@ -193,7 +193,7 @@ class Collector {
     source: Source,
     report: Report,
   ): void {
-    const parsed = parseManifest(kind, value);
+    const parsed = parseManifest(kind, value, { mayExist: true });
     if (!parsed.ok) {
       for (const { field, value: found, rule, message } of parsed.errors) {
         const unquoted = isUnquoted(found, message) ? typedAt(source, field) : null;

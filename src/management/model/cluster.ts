@@ -83,6 +83,8 @@ export interface ClusterView {
   readonly endpoint: string;
   /** The endpoint for clients without cluster support, or '' if there are several shards. */
   readonly primaryEndpoint: string;
+  /** The endpoint for clients outside Kubernetes, or '' if there is none. */
+  readonly externalEndpoint: string;
   /** The Secret with host, port and CA. */
   readonly connectionSecret: string;
   readonly problems: readonly Finding[];
@@ -104,11 +106,18 @@ export const PROBLEMS = [
   'MembersReachable',
   'ACLSynced',
   'TLSReady',
+  'ExternalReady',
   'BackupHealthy',
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread'];
 /** Reasons that are transient or expected, and therefore not problems. */
-const TRANSIENT_REASONS = new Set(['Applying', 'Issuing', 'Bootstrapping', 'IssuerNotSupported']);
+const TRANSIENT_REASONS = new Set([
+  'Applying',
+  'Exposing',
+  'Issuing',
+  'Bootstrapping',
+  'IssuerNotSupported',
+]);
 
 /** The reasons of problem conditions whose remedy is to wait. Waiting does not help while the cluster is stalled. */
 export const WAIT_REASONS: ReadonlySet<string> = new Set([
@@ -116,6 +125,7 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'Bootstrapping',
   'Creating',
   'Electing',
+  'Exposing',
   'Issuing',
   'Restoring',
   'ShardUnavailable',
@@ -166,6 +176,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     phase: status.phase ?? '',
     endpoint: addressOf(status.endpoint),
     primaryEndpoint: addressOf(status.primaryEndpoint),
+    externalEndpoint: addressOf(status.externalEndpoint),
     connectionSecret: connectionSecretName(metadata.name),
     problems,
     underWay: underWay(object, conditions),
@@ -177,7 +188,9 @@ export function clusterView(observed: ObservedCluster): ClusterView {
 }
 
 function addressOf(endpoint: MemoryClusterStatus['endpoint']): string {
-  return endpoint === undefined ? '' : `${endpoint.address}:${endpoint.port}`;
+  if (endpoint === undefined) return '';
+  const { address, port } = endpoint;
+  return `${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
 function isBroken(condition: ConditionValue, type: string): boolean {

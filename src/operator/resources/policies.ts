@@ -4,6 +4,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {
   ADMIN_PORT,
   disruptionBudgetName,
+  externalPort,
   LABELS,
   METRICS_PORT,
   OPERATOR_NAME,
@@ -45,8 +46,14 @@ export const DNS_EGRESS = {
  * Egress rules deny all traffic that no policy allows, such as that of a sidecar. By default, they are therefore added
  * only if another policy has that effect already.
  * @param isEgressRestricted true if another policy restricts the egress of the members
+ * @param isExposed true if clients outside Kubernetes may connect. Their port admits any source, because nodes and load
+ * balancers replace source addresses.
  */
-export function networkPolicy(context: ClusterContext, isEgressRestricted = false): Manifest {
+export function networkPolicy(
+  context: ClusterContext,
+  isEgressRestricted = false,
+  isExposed = false,
+): Manifest {
   const { egressRules = 'Auto' } = context.spec.access;
   const hasEgress = egressRules === 'Auto' ? isEgressRestricted : egressRules === 'Always';
   const members = { podSelector: { matchLabels: clusterSelector(context.name) } };
@@ -54,6 +61,7 @@ export function networkPolicy(context: ClusterContext, isEgressRestricted = fals
   const clientPorts = [context.spec.port, ...(hasSentinel(context.spec) ? [SENTINEL_PORT] : [])];
   const ingress = [
     ...(clients === 'none' ? [] : clientPorts.map((port) => allow(port, clients))),
+    ...(isExposed ? [allow(externalPort(context.spec.port), [])] : []),
     allow(PEER_PORT, [members]),
     allow(HEARTBEAT_PORT, [members]),
     allow(METRICS_PORT, []),

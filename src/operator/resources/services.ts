@@ -141,7 +141,7 @@ export function memberService(context: ClusterContext, member: Member): Manifest
 }
 
 /** All Services use the same IP families, so that a client that connects over IPv6 is redirected over IPv6. */
-function ipFamilies({ spec }: ClusterContext): object {
+export function ipFamilies({ spec }: ClusterContext): object {
   const { ipFamilyPolicy } = spec.service;
   return ipFamilyPolicy === undefined ? {} : { ipFamilyPolicy };
 }

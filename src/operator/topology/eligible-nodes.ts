@@ -13,6 +13,8 @@ export interface Taint {
 export interface ObservedNode {
   /** '' if the node has no zone. */
   readonly zone: string;
+  /** The external IP address or, if the node has none, the internal one. */
+  readonly address?: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   /** Cordoned. */

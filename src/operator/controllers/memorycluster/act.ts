@@ -38,7 +38,7 @@ import type { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { assignmentConfigMap } from './resharding/slot-assignment.ts';
 import type { CertificateStore } from './security/certificates.ts';
-import { serviceAddresses } from './security/service-addresses.ts';
+import { certificateAddresses } from './security/service-addresses.ts';
 import { settingsSecret } from './security/settings-secret.ts';
 import type { ApplyErrorTracker } from './status/apply-errors.ts';
 
@@ -194,7 +194,7 @@ class Run implements Outcome {
           this.#context,
           memberNamed(action.member),
           this.#allMembers(),
-          serviceAddresses(this.#observed.live, this.#context, this.#allMembers()),
+          certificateAddresses(this.#observed, this.#allMembers()),
         );
         this.progressed = true;
         return;

@@ -19,6 +19,7 @@ import { accept } from './accept.ts';
 import type { DesiredState } from './accept.ts';
 import { planRestoration } from './backups/restore.ts';
 import type { Restoration } from './backups/restore.ts';
+import { type ExternalAccess, externalAccess } from './external/addresses.ts';
 import { whyUnreachableByClients } from './membership/addresses.ts';
 import { memberListOf } from './membership/member-list.ts';
 import { placeMembers } from './membership/placement.ts';
@@ -51,6 +52,8 @@ export interface ClusterView {
   /** null if the cluster starts empty or is already restored. */
   readonly restoration: Restoration | null;
   readonly logStorageSize: string;
+  /** null if clients outside Kubernetes have no access. */
+  readonly external: ExternalAccess | null;
 }
 
 /** @param now RFC 3339 */
@@ -96,17 +99,20 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     snapshotDigests,
     now,
   });
-  const pause = pauseOf(observed) || whyUnreachableByClients({ observed, context }, shards, now);
   const departed = spec.suspend
     ? []
     : departedMembers(memberList, shards, (shard) => observed.records.has(shard));
+  const members = memberList.filter((member) => !departed.includes(member));
+  const external = externalAccess(observed, members);
+  const pause =
+    pauseOf(observed) || whyUnreachableByClients({ observed, context, external }, shards, now);
   return {
     observed,
     intent,
     context,
     clusterId,
     wantedClusterId,
-    members: memberList.filter((member) => !departed.includes(member)),
+    members,
     departed,
     shards,
     settled: shards.filter((shard) => !hasNoSlots(shard, intent, observed)),
@@ -117,6 +123,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     memory,
     restoration,
     logStorageSize: logStorageSize(spec),
+    external,
   };
 }
 

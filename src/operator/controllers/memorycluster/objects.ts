@@ -30,6 +30,7 @@ import type { Member } from '#operator/topology/members.ts';
 import type { Action, ObjectReference } from './actions.ts';
 import { capacityOf, claimOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { withExternalEndpoint } from './external/actions.ts';
 import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { leftovers } from './resharding/migration.ts';
@@ -41,7 +42,7 @@ export function objectActions(view: ClusterView): readonly Action[] {
   const { certificates } = observed;
   const manifests: Manifest[] = [
     ...services(context),
-    networkPolicy(context, observed.isEgressRestricted),
+    networkPolicy(context, observed.isEgressRestricted, view.external !== null),
   ];
   const account = serviceAccount(context);
   if (account !== undefined) manifests.push(account);
@@ -49,7 +50,8 @@ export function objectActions(view: ClusterView): readonly Action[] {
     manifests.push(disruptionBudget(context, shard.name, votersToProtect(shard)));
   }
   const ca = certificates.given?.ca ?? certificates.clientCa?.certificate ?? '';
-  if (!context.spec.tlsEnabled || ca !== '') manifests.push(connectionSecret(context, ca));
+  if (!context.spec.tlsEnabled || ca !== '')
+    manifests.push(withExternalEndpoint(view, connectionSecret(context, ca)));
   if (context.spec.tlsEnabled && ca !== '') manifests.push(caConfigMap(context, ca));
   return [
     ...manifests.map((manifest): Action => ({ type: 'apply', manifest })),

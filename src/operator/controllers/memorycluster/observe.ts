@@ -22,7 +22,7 @@ import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
-import type { NodeReader } from './membership/nodes.ts';
+import { nodeAddressOf, type NodeReader } from './membership/nodes.ts';
 import { pollPastSwitchover } from './membership/switchover-wait.ts';
 import type {
   EncryptionState,
@@ -35,7 +35,7 @@ import type {
 import type { CertificateStore } from './security/certificates.ts';
 import { isEgressRestricted } from './security/egress.ts';
 import { observeAcl } from './security/observe-acl.ts';
-import { serviceAddresses } from './security/service-addresses.ts';
+import { certificateAddresses } from './security/service-addresses.ts';
 import { readSettings } from './security/settings-secret.ts';
 import { areNodesOutdated, outagesOf, silentPods } from './status/outages.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
@@ -90,16 +90,22 @@ export async function observe(
   // reconcile.
   const isUnseen = previous?.observedGeneration !== object.metadata.generation;
   const nodes = await tools.nodes.read(isUnseen && running.length < memberList.length);
-  const addresses = serviceAddresses(live, { name, uid }, memberList);
+  const pods = new Map(
+    env.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
+  );
+  const nodeAddresses = new Map(
+    names.map((one) => [one, nodeAddressOf(pods.get(podName(one)), nodes)]),
+  );
+  const addresses = certificateAddresses(
+    { cluster, live, nodeAddresses, object, previous },
+    memberList,
+  );
   const certificates = await tools.certificates.state(
     object,
     cluster,
     memberList,
     running,
     addresses,
-  );
-  const pods = new Map(
-    env.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
   );
   const poll = async (): Promise<ReadonlyMap<string, ObservedMember>> => {
     const asked = names.map((member) => {
@@ -132,6 +138,7 @@ export async function observe(
     ...recorded,
     members,
     nodes: new Map([...nodes].map(([name, { zone }]) => [name, zone])),
+    nodeAddresses,
     zones: cluster.ok ? zonesFor(cluster.value.spec, [...nodes.values()]) : [],
     isEgressRestricted: isEgressRestricted(policies, name, [...pods.values()]),
     acl: await observeAcl(env, namespace, cluster.ok ? cluster.value.spec.aclName : '', settings),

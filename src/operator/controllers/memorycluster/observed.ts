@@ -173,6 +173,8 @@ export interface Observed {
   readonly members: ReadonlyMap<string, ObservedMember>;
   /** The zone of each node; empty if the operator may not read nodes. */
   readonly nodes: ReadonlyMap<string, string>;
+  /** By member name, the address of the node that runs its pod; '' if it is unknown. */
+  readonly nodeAddresses: ReadonlyMap<string, string>;
   /** Zones of the nodes on which members may run. */
   readonly zones: readonly string[];
   /** True if NetworkPolicies that the operator did not create restrict the egress of the members. */

@@ -14,6 +14,7 @@ import { automaticSnapshots } from './backups/snapshots.ts';
 import { claimOf, viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
+import { externalActions } from './external/actions.ts';
 import { formationActions, peerActions, planSettings } from './membership/member-requests.ts';
 import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { recoveryActions } from './membership/recovery.ts';
@@ -108,6 +109,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...membershipActions(view, now),
     ...migrationActions(view, rollout),
     ...peerActions(view),
+    ...externalActions(view, rollout, now),
     ...roleActions(view),
     ...commandActions(view),
     ...recoveryActions(view),
@@ -194,6 +196,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   StorageFits: 'True',
   ACLSynced: 'True',
   TLSReady: 'True',
+  ExternalReady: 'True',
   BackupHealthy: 'True',
   Stalled: 'False',
   NodesDown: 'False',
@@ -207,6 +210,7 @@ const QUIET: ReadonlySet<string> = new Set([
   'Electing',
   'Issuing',
   'Applying',
+  'Exposing',
   'ZonesUnknown',
   'NotConfigured',
   'NotYet',

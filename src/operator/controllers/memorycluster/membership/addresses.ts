@@ -7,6 +7,7 @@
 import { memberServiceHost, memberServiceName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { ExternalAccess } from '#operator/controllers/memorycluster/external/addresses.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { memberService } from '#operator/resources/services.ts';
@@ -25,6 +26,7 @@ const ROUTES_KNOWN_MS = 3000;
 interface Seen {
   readonly observed: Observed;
   readonly context: ClusterContext;
+  readonly external: ExternalAccess | null;
 }
 
 /** Applies the members' Services. No other action depends on them, because a quota may forbid them. */
@@ -55,11 +57,13 @@ export function hasStableAddress({ observed, context }: Seen, member: string): b
 }
 
 /**
- * Returns true if the pod became ready so recently that clients may still use its old address.
+ * Returns true if the pod became ready so recently that clients may still use its old address, or if clients outside
+ * Kubernetes cannot reach the member yet.
  *
  * @param now RFC 3339
  */
 export function isAddressPropagating(view: Seen, name: string, now: string): boolean {
+  if (lacksExternalAddress(view, name)) return true;
   const since = view.observed.members.get(name)?.pod?.readySince ?? '';
   const knownMs = hasStableAddress(view, name) ? ROUTES_KNOWN_MS : NAMES_KNOWN_MS;
   return since !== '' && Date.parse(now) - Date.parse(since) < knownMs;
@@ -76,13 +80,29 @@ export function whyUnreachableByClients(
   shards: readonly ShardView[],
   now: string,
 ): string {
-  for (const { primary, leaving } of shards) {
+  for (const { primary, leaving, members } of shards) {
     if (leaving || primary === undefined || primary.status.slots.length > 0) continue;
+    // Any data member may be the next primary.
+    const isUnpublished =
+      view.external?.endpoint !== undefined && primary.status.external?.address === null;
+    const hidden = isUnpublished
+      ? primary
+      : members.find(({ name }) => lacksExternalAddress(view, name));
+    if (hidden !== undefined)
+      return `slot migration is paused until ${hidden.name} has an external address`;
     const pod = view.observed.members.get(primary.name)?.pod;
     if (pod?.ready === true && !isAddressPropagating(view, primary.name, now)) continue;
     return `slot migration is paused until clients can reach ${primary.name}`;
   }
   return '';
+}
+
+/** Returns true if clients outside Kubernetes can use the cluster, but this data member has no address for them. */
+function lacksExternalAddress({ external }: Seen, name: string): boolean {
+  const route = external?.members.get(name);
+  return (
+    external?.endpoint !== undefined && route !== undefined && route.hint.address === undefined
+  );
 }
 
 function hasService({ observed, context }: Seen, member: Member): boolean {

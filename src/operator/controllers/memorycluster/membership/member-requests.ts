@@ -43,6 +43,7 @@ export function peerActions(view: ClusterView): readonly Action[] {
     const memberId =
       observed.members.get(member.name)?.status?.memberId ?? ids.get(member.name) ?? '';
     const clientHost = clientHostOf(view, member);
+    const external = view.external?.members.get(member.name)?.hint;
     return {
       name: member.name,
       shard: member.shard,
@@ -52,6 +53,7 @@ export function peerActions(view: ClusterView): readonly Action[] {
       peerPort: PEER_PORT,
       clientPort: context.spec.port,
       ...(clientHost === undefined ? {} : { clientHost }),
+      ...(external === undefined ? {} : { external }),
     };
   });
   const hash = JSON.stringify(peers);

@@ -53,10 +53,29 @@ export class NodeReader {
   }
 }
 
+/**
+ * Returns the address of the node that runs `pod`, or '' if it is unknown. If the operator may not read nodes, it is
+ * the internal address that the pod reports.
+ */
+export function nodeAddressOf(
+  pod: KubeObject | undefined,
+  nodes: ReadonlyMap<string, ObservedNode>,
+): string {
+  if (nodes.size === 0) return stringAt(pod, 'status', 'hostIP');
+  return nodes.get(stringAt(pod, 'spec', 'nodeName'))?.address ?? '';
+}
+
 function observeNode(node: KubeObject): ObservedNode {
+  const addresses = listAt(node, 'status', 'addresses');
+  const addressOf = (type: string): string =>
+    stringAt(
+      addresses.find((one) => stringAt(one, 'type') === type),
+      'address',
+    );
   const { labels = {} } = node.metadata;
   return {
     zone: labels[ZONE] ?? '',
+    address: addressOf('ExternalIP') || addressOf('InternalIP'),
     labels,
     taints: listAt(node, 'spec', 'taints').map((taint) => ({
       key: stringAt(taint, 'key'),

@@ -5,10 +5,14 @@
 import { clientServiceName, memberServiceName, primaryServiceName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { type KubeObject, listAt } from '#kube/object.ts';
+import {
+  type Allocated,
+  externalNames,
+} from '#operator/controllers/memorycluster/external/addresses.ts';
 import type { Member } from '#operator/topology/members.ts';
 
 export interface ServiceAddresses {
-  /** The addresses that a newly issued certificate gets. */
+  /** The IP addresses and external host names that a newly issued certificate gets. */
   readonly all: readonly string[];
   /** The addresses that a certificate may lack without being issued again. */
   readonly deferred: readonly string[];
@@ -16,6 +20,16 @@ export interface ServiceAddresses {
 
 /** Above this number of data members, their addresses are omitted, because every full TLS handshake sends them. */
 const MAX_MEMBERS = 60;
+
+/** Returns the addresses of all Services of the cluster, including the external ones. */
+export function certificateAddresses(
+  observed: Allocated,
+  members: readonly Pick<Member, 'name' | 'kind'>[],
+): ServiceAddresses {
+  const { name, uid = '' } = observed.object.metadata;
+  const { all, deferred } = serviceAddresses(observed.live, { name, uid }, members);
+  return { all: [...all, ...externalNames(observed, members)], deferred };
+}
 
 /**
  * A member gets its Service only after it has loaded the newest certificate, which takes up to two minutes. The

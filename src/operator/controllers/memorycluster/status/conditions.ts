@@ -40,6 +40,7 @@ import {
 } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
 import { backupHealth } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/upgrade.ts';
+import { externalReady } from '#operator/controllers/memorycluster/external/status.ts';
 import { nodesDown } from './outages.ts';
 import { hasMajority, isBootstrapped, quorum } from './quorum.ts';
 
@@ -78,6 +79,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     storage(findings),
     acl(findings),
     tls(findings, now),
+    externalReady(view),
     reachable(findings),
     { type: 'BackupHealthy', ...backupHealth(view, now) },
     paused(findings),

@@ -12,6 +12,7 @@ import { hasServed, reportRestore } from '#operator/controllers/memorycluster/ba
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
@@ -65,6 +66,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...(view.clusterId === '' ? {} : { clusterId: view.clusterId }),
     endpoint: { address: clientHost(context), port: spec.port },
     ...(primary === undefined ? {} : { primaryEndpoint: { address: primary, port: spec.port } }),
+    ...externalEndpoint(view.external?.endpoint),
     connectionSecretName: connectionSecretName(context.name),
     reachableFrom: reachableFrom(context),
     ...(intent.waits ? {} : { effective: effective(findings) }),
@@ -212,6 +214,7 @@ function reportMember(
     ...(memberId === undefined ? {} : { memberId }),
     ...(status === null ? {} : { role: status.role }),
     ...(zone === undefined ? {} : { zone }),
+    ...externalEndpoint(view.external?.members.get(name)?.hint.address),
     voter: memberId !== undefined && shard.voters.includes(memberId),
     state: memberState(view, member, before),
   };

@@ -85,6 +85,7 @@ export function created(input: ClusterInput = {}): Observed {
     isAdopted: false,
     members: new Map(members.map(({ name }) => [name, silent(name)])),
     nodes: new Map(['a', 'b', 'c'].map((name) => [`node-${name}`, `zone-${name}`])),
+    nodeAddresses: new Map(),
     zones: ['zone-a', 'zone-b', 'zone-c'],
     isEgressRestricted: false,
     acl: { state: 'open' },
