@@ -355,6 +355,32 @@ test('changed pod settings replace a job only if it has a problem', async () => 
   expect(podTemplate(BACKUP_JOB)).toMatchObject(HAS_LIMIT);
 });
 
+test('a delayed job is replaced when it starts after a resharding, but not once it has captured the shards', async () => {
+  const setSlots = (slots: string): void => {
+    const shop = JSON.stringify(at('MemoryCluster', 'shop'));
+    put('MemoryCluster', JSON.parse(shop.replace(/"slots":\[[^\]]*\]/, `"slots":["${slots}"]`)));
+  };
+  const jobUid = () => at('Job', BACKUP_JOB)?.metadata.uid;
+  await reconcile();
+  const first = jobUid();
+  const state = { waiting: { reason: 'ErrImagePull' } };
+  pod('pod-1', { phase: 'Pending', containerStatuses: [{ name: CONTAINERS.backupJob, state }] });
+  setSlots('0-99');
+  await reconcile();
+  expect(jobUid()).toBe(first);
+  pod('pod-1', RUNNING);
+  await reconcile();
+  await reconcile();
+  const second = jobUid();
+  expect([first, undefined]).not.toContain(second);
+  pod('pod-2', RUNNING);
+  await reconcile();
+  writeLog('{"type":"progress","doneBytes":1,"totalBytes":2}\n');
+  setSlots('0-199');
+  await reconcile();
+  expect(jobUid()).toBe(second);
+});
+
 test("a Snapshot keeps the cluster's pod settings after the cluster is deleted", async () => {
   setBackupPods(LIMITED);
   await reconcile();

@@ -15,7 +15,7 @@ import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
-import { podHash, senderReference } from '#operator/resources/backup-job.ts';
+import { podHash, senderReference, taskHash } from '#operator/resources/backup-job.ts';
 import type { BackupJobRequest, PodInputs } from '#operator/resources/backup-job.ts';
 import { planSnapshot } from './plan.ts';
 import type { SnapshotPlan } from './plan.ts';
@@ -63,10 +63,11 @@ export class SnapshotController {
     await applier.patchStatus(object, plan.status);
     for (const event of plan.events) await recorder.record(object, event);
     if (repair !== undefined) await this.#backupJobs.repair(namespace, repair);
-    const isOutdated = needsOtherPod(found, () => {
-      const { send } = planSnapshot({ ...observed, backupJob: NO_BACKUP_JOB.job }, now);
-      return send === null ? undefined : podHash(this.#podInputs(observed, send));
-    });
+    const { send: wanted } = planSnapshot({ ...observed, backupJob: NO_BACKUP_JOB.job }, now);
+    const isOutdated =
+      wanted !== null &&
+      (needsOtherPod(found, () => podHash(this.#podInputs(observed, wanted))) ||
+        (task === 'backup' && isCapturing(job) && found.taskHash !== taskHash(wanted.task)));
     await this.#deleteFinishedJobs(object, plan.dismiss || isOutdated ? null : task);
     return plan.requeueAfterMs;
   }
@@ -169,6 +170,14 @@ export class SnapshotController {
       await this.#backupJobs.delete(namespace, name);
     }
   }
+}
+
+/**
+ * Returns true if the job has no problem and has not captured the shards yet. Its task must then name the current
+ * shards, slots and members, which may have changed while a problem delayed the job.
+ */
+function isCapturing(job: BackupJobState): boolean {
+  return job.state === 'busy' && job.problem === '' && job.percentage === null;
 }
 
 function nameOf({ metadata }: KubeObject, task: SnapshotTask): string {
