@@ -158,6 +158,10 @@ test('under default-deny, the cluster fails over and is backed up with narrowed 
     client.exec(['redis-cli', '-c', '-h', 'shop', '--tls', '--cacert', '/ca/ca.crt', ...words]);
   await expect.poll(() => redis('set', 'key', 'kept'), { timeout: 60_000 }).toBe('OK\n');
   const old = await primary();
+  // A replica redirects to the primary, as it does for `kubectl holdfast connect`.
+  const replica = old.endsWith('001') ? 'shop-0001-002-0' : 'shop-0001-001-0';
+  const inPod = ['timeout', '20', 'redis-cli', '-c', '--tls', '--cacert', '/tls/client/ca.crt'];
+  expect(await namespace.kubectl('exec', replica, '--', ...inPod, 'get', 'key')).toBe('kept\n');
   await namespace.kubectl('delete', 'pod', `${old}-0`, '--grace-period=0', '--force');
   await replaced(old);
   await expect.poll(() => redis('get', 'key'), { timeout: 60_000 }).toBe('kept\n');

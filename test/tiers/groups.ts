@@ -78,6 +78,7 @@ const E2E_IN_OWN_NAMESPACE = [
   'backup',
   'bad-manifests',
   'deletion',
+  'external',
   'how-to',
   'reshape',
   'users-and-acl',

@@ -204,6 +204,15 @@ test('a cluster with one shard exposes the Sentinel port, unless that is its cli
   expect(open({ access: { from: [] } })).toEqual([[6379, 26379], []]);
 });
 
+test('with access.from, redis-cli in a member pod can still follow redirects', () => {
+  const policy = networkPolicy(context({ access: { from: [{ namespaceSelector: {} }] } }));
+  const { ingress } = policy['spec'] as { ingress: object[] };
+  expect(ingress).toContainEqual({
+    ports: [{ port: 6379, protocol: 'TCP' }],
+    from: [{ podSelector: { matchLabels: { 'holdfast.dev/cluster': 'shop' } } }],
+  });
+});
+
 test('the disruption budget allows one unavailable voter per shard', () => {
   expect(disruptionBudget(context(), '0001', 3)).toMatchInlineSnapshot(`
     {

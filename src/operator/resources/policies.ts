@@ -54,7 +54,7 @@ export function networkPolicy(
   isEgressRestricted = false,
   isExposed = false,
 ): Manifest {
-  const { egressRules = 'Auto' } = context.spec.access;
+  const { egressRules = 'Auto', from = [] } = context.spec.access;
   const hasEgress = egressRules === 'Auto' ? isEgressRestricted : egressRules === 'Always';
   const members = { podSelector: { matchLabels: clusterSelector(context.name) } };
   const clients = clientPeers(context.spec);
@@ -62,12 +62,17 @@ export function networkPolicy(
   const ingress = [
     ...(clients === 'none' ? [] : clientPorts.map((port) => allow(port, clients))),
     ...(isExposed ? [allow(externalPort(context.spec.port), [])] : []),
+    // `kubectl holdfast connect` runs redis-cli in a member's pod, and redis-cli follows redirects to other members.
+    ...(from.length === 0 ? [] : [allow(context.spec.port, [members])]),
     allow(PEER_PORT, [members]),
     allow(HEARTBEAT_PORT, [members]),
     allow(METRICS_PORT, []),
     allow(ADMIN_PORT, adminPeers(context)),
   ];
-  const peerPorts = [PEER_PORT, HEARTBEAT_PORT].map((port) => ({ port, protocol: 'TCP' }));
+  const memberPorts = [PEER_PORT, HEARTBEAT_PORT, context.spec.port].map((port) => ({
+    port,
+    protocol: 'TCP',
+  }));
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
@@ -80,7 +85,7 @@ export function networkPolicy(
       podSelector: { matchLabels: clusterSelector(context.name) },
       policyTypes: hasEgress ? ['Ingress', 'Egress'] : ['Ingress'],
       ingress,
-      ...(hasEgress ? { egress: [{ ports: peerPorts, to: [members] }, DNS_EGRESS] } : {}),
+      ...(hasEgress ? { egress: [{ ports: memberPorts, to: [members] }, DNS_EGRESS] } : {}),
     },
   };
 }

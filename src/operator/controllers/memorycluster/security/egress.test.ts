@@ -52,7 +52,7 @@ test('the members get egress rules only if their egress is restricted, unless th
   const withRules = {
     policyTypes: ['Ingress', 'Egress'],
     egress: [
-      { ports: [{ port: 16379 }, { port: 16380 }], to: members },
+      { ports: [{ port: 16379 }, { port: 16380 }, { port: 6379 }], to: members },
       { ports: expect.arrayContaining([{ port: 53, protocol: 'UDP' }]) as unknown },
     ],
   };
