@@ -24,8 +24,8 @@ async function start(name: string, spec: object): Promise<Namespace> {
   await namespace.apply(
     secret('app', { password: PASSWORD }),
     user('app', 'on ~* &* +@all', ['app']),
-    acl('apps', ['app']),
-    memoryCluster('shop', { aclName: 'apps', ...spec }),
+    acl('applications', ['app']),
+    memoryCluster('shop', { aclName: 'applications', ...spec }),
   );
   await namespace.ready('shop');
   return namespace;

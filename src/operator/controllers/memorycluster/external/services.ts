@@ -113,7 +113,8 @@ export function allocationOf(
   service: KubeObject | undefined,
   { port, external }: MemoryClusterSpec,
 ): Allocation {
-  if (service === undefined || stringAt(service, 'spec', 'type') !== external?.type) {
+  const isGone = service === undefined || service.metadata.deletionTimestamp !== undefined;
+  if (isGone || stringAt(service, 'spec', 'type') !== external?.type) {
     return { port: 0, ingress: [] };
   }
   if (external.type === 'NodePort') {
