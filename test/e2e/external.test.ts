@@ -9,6 +9,7 @@ import { blockOf } from '../docs/excerpts.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { Terminal } from './pasted.ts';
 import { eventually } from './shell.ts';
+import { IS_FULL } from './size.ts';
 
 const PASSWORD = 'app-password-0123456789';
 const EXTERNAL = 'holdfast.dev/external';
@@ -23,8 +24,8 @@ async function start(name: string, spec: object): Promise<Namespace> {
   const namespace = await Namespace.create(name);
   await namespace.apply(
     secret('app', { password: PASSWORD }),
-    user('app', 'on ~* &* +@all', ['app']),
-    acl('applications', ['app']),
+    user('app-user', 'on ~* &* +@all', ['app']),
+    acl('applications', ['app-user']),
     memoryCluster('shop', { aclName: 'applications', ...spec }),
   );
   await namespace.ready('shop');
@@ -54,7 +55,7 @@ async function settingsOf(namespace: Namespace) {
     host: atob(data['externalHost']),
     port: Number(atob(data['externalPort'])),
     tls: { ca: atob(data['ca.crt']) },
-    username: 'app',
+    username: 'app-user',
     password: PASSWORD,
   };
 }
@@ -150,6 +151,36 @@ test('an outside cluster client loses no acknowledged write across a failover an
   expect(primaries).toHaveLength(2);
   expect(new Set(slots.map(([, , [host, port]]) => `${host}:${port}`))).toEqual(new Set(primaries));
 });
+
+test.runIf(IS_FULL)(
+  'a new shard without node ports gets no slots, and removed shards lose their Services',
+  async () => {
+    const scale = (numShards: number): Promise<string> =>
+      sharded.kubectl(
+        'patch',
+        'memorycluster',
+        'shop',
+        '--type=merge',
+        '-p',
+        JSON.stringify({ spec: { numShards } }),
+      );
+    const status = async () => (await sharded.cluster('shop')).status;
+    await sharded.kubectl('create', 'quota', 'ports', '--hard=services.nodeports=5');
+    await scale(3);
+    await exposure(sharded, 'False', 'ServiceRefused');
+    await expect.poll(async () => (await status()).shards.at(2)?.state, PATIENCE).toBe('available');
+    const progress = async () =>
+      (await status()).conditions.find(({ type }) => type === 'Reconciling')?.message;
+    await expect.poll(progress, PATIENCE).toContain('has an external address');
+    expect((await status()).shards[2].slots).toEqual([]);
+    await sharded.kubectl('delete', 'quota', 'ports');
+    await exposure(sharded, 'True', 'Exposed');
+    await expect.poll(async () => (await status()).shards[2].slots, PATIENCE).not.toEqual([]);
+    await scale(1);
+    await expect.poll(() => sharded.list('services', EXTERNAL), PATIENCE).toHaveLength(3);
+    await exposure(sharded, 'True', 'Exposed');
+  },
+);
 
 test('in standalone mode, an outside client writes through the bootstrap address and through every member', async () => {
   await exposure(standalone, 'True', 'Exposed');

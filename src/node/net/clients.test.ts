@@ -481,6 +481,37 @@ describe.each([
     expect(await readExactly(anonymous, 2)).toBe('ok');
   });
 
+  test('a second port checks client certificates, and admits no handshake that ends after it has closed', async () => {
+    const ca = await makeCa();
+    const leaf = await issue(ca);
+    const directory = writeTls(leaf);
+    cleanups.push(() => rmSync(directory, { recursive: true, force: true }));
+    const echo = new Echo();
+    const tls = filesOf(directory);
+    const { listener, port } = await start(echo, { tls, clientAuth: 'required' });
+    const unused = await start(new Echo());
+    unused.listener.stopAccepting();
+    await listener.openSecondPort('external', unused.port);
+    const credentials = { ca: ca.pem, cert: leaf.cert, key: leaf.key };
+    const refused = (options: TlsConnectionOptions): Promise<unknown> => {
+      const socket = tlsConnect({ host: '127.0.0.1', ca: ca.pem, ...options });
+      cleanups.push(() => socket.destroy());
+      return closed(socket.on('error', () => undefined).resume());
+    };
+    const late = await dial(unused.port);
+    await refused({ port: unused.port });
+    const sockets: Socket[] = [];
+    for (const one of [port, unused.port]) {
+      sockets.push(await dialTls(one, credentials));
+      await echo.until(() => echo.opened.length === sockets.length);
+    }
+    listener.closeSecondPort();
+    await Promise.all([closed(sockets[1].resume()), refused({ socket: late, ...credentials })]);
+    expect(echo.opened.map((connection) => connection.listener)).toEqual(['client', 'external']);
+    sockets[0].write('in');
+    expect(await readExactly(sockets[0], 2)).toBe('in');
+  });
+
   test('a renewed certificate is used for new connections without a restart; an invalid one is ignored', async () => {
     const ca = await makeCa();
     const directory = writeTls(await issue(ca, [], 10));

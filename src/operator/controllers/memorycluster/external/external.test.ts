@@ -218,6 +218,10 @@ test('a load balancer is advertised once it has an address, and not after it has
   expect(conditionOf(done)).toMatch(/^Exposed/);
   expect(namesOf(done)).toEqual(['198.51.100.1', '2001:db8::2', 'one.lb.example.com']);
   expect(addressOf(allocated(done), FIRST)).toBe('');
+  const key = `Service/${FIRST}-external`;
+  const service = done.live.get(key) as KubeObject;
+  const deleted = { ...service, metadata: { ...service.metadata, deletionTimestamp: NOW } };
+  expect(addressOf({ ...done, live: new Map(done.live).set(key, deleted) }, FIRST)).toBe('');
 });
 
 test("the names that the user's certificate lacks are reported and not advertised", () => {
