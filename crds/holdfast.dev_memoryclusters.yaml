@@ -770,6 +770,20 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                    imagePullSecrets:
+                      description: Secrets for pulling the image. Defaults to those of the members.
+                      type: array
+                      maxItems: 10
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: A Secret in the same namespace.
+                        type: object
+                        properties:
+                          name:
+                            description: The name of the Secret.
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     env:
                       description: Environment variables, such as HTTPS_PROXY. The credentials of a backup location take precedence.
                       type: array

@@ -69,6 +69,13 @@ const fields = {
       priorityClassName: objectName('The PriorityClass of the pods.'),
     }),
   ),
+  imagePullSecrets: present(
+    list(
+      'Secrets for pulling the image. Defaults to those of the members.',
+      object('A Secret in the same namespace.', { name: objectName('The name of the Secret.') }),
+      10,
+    ),
+  ),
   env: present(
     listByKey(
       'Environment variables, such as HTTPS_PROXY. The credentials of a backup location take precedence.',

@@ -91,7 +91,7 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
   clusterName: text('The cluster that was backed up.', { maxLength: USER_NAME.maxLength }),
   backups: optionalBackupLocation,
   backupPods: backupPods(
-    'A copy of spec.backupPods of the cluster. It applies after the cluster is deleted.',
+    'A copy of spec.backupPods of the cluster, with the defaults from its members. It applies after the cluster is deleted.',
   ),
   place: text('The location of the backup in human-readable form.', { maxLength: 1024 }),
   manifest: text(

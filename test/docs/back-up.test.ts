@@ -34,7 +34,6 @@ test('the settings in backupPods reach the pod', () => {
     backups: spec.backups,
     visits: null,
     image: 'holdfast:1',
-    surroundings: spec,
     settings: spec.backupPods,
     userId: null,
   }).at(-1);

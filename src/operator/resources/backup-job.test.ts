@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { BackupLocation } from '#api/backups.ts';
 import { backupJobName } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { backupJobObjects } from './backup-job.ts';
+import { podSettings, backupJobObjects } from './backup-job.ts';
 import type { BackupJobRequest } from './backup-job.ts';
 import { accessTo } from './backup-location.ts';
 
@@ -27,7 +27,6 @@ function request(backups: BackupLocation): BackupJobRequest {
     backups,
     visits: { cluster: 'shop', identity: { certificate: 'C', key: 'K', ca: 'A' } },
     image: 'holdfast:1',
-    surroundings: null,
     userId: 1000,
   };
 }
@@ -195,7 +194,7 @@ function requestIn(spec: object): BackupJobRequest {
   });
   if (!cluster.ok) throw new Error(JSON.stringify(cluster.errors));
   const made = request(location({ s3: { bucket: 'b', secretName: 'keys' } }));
-  return { ...made, surroundings: cluster.value.spec, settings: cluster.value.spec.backupPods };
+  return { ...made, settings: podSettings(cluster.value.spec) };
 }
 
 test('backupPods adds metadata and variables, and overrides scheduling field by field', () => {

@@ -44,9 +44,6 @@ const HELD_COPIES = 3;
 const MAX_HELD_MIB = 4096;
 const TASK_FILE = 'task.json';
 
-/** The settings that a pod needs to run where the cluster's own pods run. */
-export type PodPlacement = Pick<MemoryClusterSpec, 'imagePullSecrets' | 'scheduling'>;
-
 export interface BackupJobRequest {
   /** The name of all of the job's objects. */
   readonly name: string;
@@ -64,7 +61,7 @@ export interface BackupJobRequest {
   /** The egress rules that reach object stores. If absent, a job that uses a bucket may connect anywhere. */
   readonly storeEgress?: readonly object[] | undefined;
   readonly image: string;
-  readonly surroundings: PodPlacement | null;
+  /** The result of {@link podSettings}. */
   readonly settings?: BackupPods | undefined;
   readonly userId: number | null;
 }
@@ -74,15 +71,34 @@ export function taskHash(task: Task): string {
   return contentHash('nowMs' in task ? { ...task, nowMs: 0 } : task);
 }
 
-export type PodInputs = Pick<
-  BackupJobRequest,
-  'backups' | 'source' | 'image' | 'surroundings' | 'settings'
->;
+export type PodInputs = Pick<BackupJobRequest, 'backups' | 'source' | 'image' | 'settings'>;
 
 /** Hashes the settings of the job's pod. A Job is immutable, so it must be replaced before a correction applies. */
-export function podHash({ backups, source, image, surroundings, settings }: PodInputs): string {
-  const { imagePullSecrets, scheduling } = surroundings ?? {};
-  return contentHash({ backups, source, image, imagePullSecrets, scheduling, settings });
+export function podHash({ backups, source, image, settings }: PodInputs): string {
+  return contentHash({ backups, source, image, settings });
+}
+
+/** Returns `spec.backupPods` with the defaults that come from the members; undefined if there are no settings. */
+export function podSettings(spec: MemoryClusterSpec): BackupPods | undefined {
+  const { backupPods, imagePullSecrets } = spec;
+  const { nodeSelector, tolerations } = spec.scheduling;
+  const inherited = withoutEmpty({ nodeSelector, tolerations, imagePullSecrets });
+  if (backupPods === undefined && Object.keys(inherited).length === 0) return undefined;
+  return {
+    podMetadata: { labels: {}, annotations: {} },
+    resources: { requests: {}, limits: {} },
+    env: [],
+    ...backupPods,
+    imagePullSecrets: backupPods?.imagePullSecrets.length
+      ? backupPods.imagePullSecrets
+      : imagePullSecrets,
+    scheduling: {
+      nodeSelector,
+      tolerations,
+      priorityClassName: '',
+      ...withoutEmpty(backupPods?.scheduling ?? {}),
+    },
+  };
 }
 
 /** Returns the owner reference by which the job's objects are deleted with their owner. */
@@ -230,12 +246,7 @@ function job(request: BackupJobRequest): Manifest {
 }
 
 function podSpec(request: BackupJobRequest): object {
-  const { name, backups, source, image, surroundings, settings, userId } = request;
-  const scheduling = {
-    ...surroundings?.scheduling,
-    priorityClassName: '',
-    ...withoutEmpty(settings?.scheduling ?? {}),
-  };
+  const { name, backups, source, image, settings, userId } = request;
   const locations =
     source === undefined
       ? [locationParts(backups, 'only')]
@@ -248,10 +259,10 @@ function podSpec(request: BackupJobRequest): object {
     terminationGracePeriodSeconds: 10,
     securityContext: podSecurity(userId),
     ...withoutEmpty({
-      imagePullSecrets: surroundings?.imagePullSecrets.filter((secret) => secret.name !== ''),
-      nodeSelector: scheduling.nodeSelector,
-      tolerations: scheduling.tolerations?.map(withoutEmpty),
-      priorityClassName: scheduling.priorityClassName,
+      imagePullSecrets: settings?.imagePullSecrets.filter((secret) => secret.name !== ''),
+      nodeSelector: settings?.scheduling.nodeSelector,
+      tolerations: settings?.scheduling.tolerations.map(withoutEmpty),
+      priorityClassName: settings?.scheduling.priorityClassName,
     }),
     containers: [
       {

@@ -24,7 +24,7 @@ import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { senderReference } from '#operator/resources/backup-job.ts';
+import { podSettings, senderReference } from '#operator/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -379,8 +379,7 @@ class Run implements Outcome {
       sender: senderReference('MemoryCluster', { name, uid }),
       visits: { cluster: name, identity },
       image: spec.image || this.#observed.operator.image,
-      surroundings: spec,
-      settings: spec.backupPods,
+      settings: podSettings(spec),
       userId,
     });
   }

@@ -326,8 +326,9 @@ test("deleting a backup job keeps another owner's object of the same name", asyn
   expect(at('Secret', BACKUP_JOB)).toBeDefined();
 });
 
-function setBackupPods(backupPods: object): void {
-  const observed = serving({ spec: { backups: { volumeClaim: { name: 'backups' } }, backupPods } });
+function setBackupPods(backupPods: object, others: object = {}): void {
+  const backups = { volumeClaim: { name: 'backups' } };
+  const observed = serving({ spec: { backups, backupPods, ...others } });
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
 }
 
@@ -382,7 +383,9 @@ test('a delayed job is replaced when it starts after a resharding, but not once 
 });
 
 test("a Snapshot keeps the cluster's pod settings after the cluster is deleted", async () => {
-  setBackupPods(LIMITED);
+  const imagePullSecrets = [{ name: 'registry' }];
+  const tolerations = [{ key: 'database', operator: 'Exists' }];
+  setBackupPods(LIMITED, { imagePullSecrets, scheduling: { tolerations } });
   await reconcile();
   pod('pod-1', ended(0, 'Completed', JSON.stringify(REPORT)));
   await reconcile();
@@ -391,5 +394,7 @@ test("a Snapshot keeps the cluster's pod settings after the cluster is deleted",
   if (monday === undefined) throw new Error('there is no Snapshot');
   put('Snapshot', { ...monday, spec: { clusterName: 'shop', verify: true } });
   await reconcile();
-  expect(podTemplate('monday-verify-12345678')).toMatchObject(HAS_LIMIT);
+  expect(podTemplate('monday-verify-12345678')).toMatchObject({
+    spec: { ...HAS_LIMIT.spec, imagePullSecrets, tolerations },
+  });
 });

@@ -145,7 +145,6 @@ export class SnapshotController {
     return {
       ...jobInput,
       image: of?.spec.image || this.#operator.image || (of?.status?.effective?.image ?? ''),
-      surroundings: of?.spec ?? null,
       settings: podSettingsOf(observed),
     };
   }

@@ -9,7 +9,7 @@ import type { BackupTaskKind } from '#api/names.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
-import { clusterAccess, identitiesOf } from '#operator/resources/backup-job.ts';
+import { clusterAccess, identitiesOf, podSettings } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import { parseSlotRange } from '#operator/topology/slots.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
@@ -147,7 +147,7 @@ export function podSettingsOf({
   snapshot,
   source,
 }: ObservedSnapshot): BackupPods | undefined {
-  if (cluster?.ok === true) return cluster.value.spec.backupPods;
+  if (cluster?.ok === true) return podSettings(cluster.value.spec);
   const recorded = (of: Parsed<Snapshot> | null) =>
     of?.ok === true ? of.value.status?.backupPods : undefined;
   return recorded(snapshot) ?? recorded(source);

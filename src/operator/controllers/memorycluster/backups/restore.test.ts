@@ -173,8 +173,7 @@ test('a restore job that Kubernetes would not continue is repaired', () => {
 
 test('a restore job with a problem is replaced when its pod settings change', () => {
   const observed = waiting();
-  const surroundings = observed.cluster.ok ? observed.cluster.value.spec : null;
-  const inputs = { ...requestedJob(observed), image: observed.operator.image, surroundings };
+  const inputs = { ...requestedJob(observed), image: observed.operator.image };
   const changes = (problem: string, spec: object): readonly string[] => {
     const job = {
       ...backupJob({ state: 'busy', percentage: null, problem }),

@@ -11,7 +11,7 @@ import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
-import { clusterAccess, podHash, taskHash } from '#operator/resources/backup-job.ts';
+import { clusterAccess, podHash, podSettings, taskHash } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { commonInitialSnapshot } from '#operator/topology/formation.ts';
@@ -220,7 +220,7 @@ export function restoreActions(
     if (!cluster.ok) return undefined;
     const { spec } = cluster.value;
     const image = spec.image || operator.image;
-    return podHash({ ...jobRequest, image, surroundings: spec, settings: spec.backupPods });
+    return podHash({ ...jobRequest, image, settings: podSettings(spec) });
   };
   const isOther =
     runningHash !== taskHash(jobRequest.task) || needsOtherPod(restore.backupJob, wantedPod);
