@@ -4,7 +4,9 @@ import type { StoreLocation } from './task.ts';
 export const BUCKET_URL_FORMS =
   's3://BUCKET/PREFIX, gs://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX';
 
-const SCHEME = /^[a-z][a-z0-9+]*:\/\//i;
+/** Also matches a bucket URL that lacks a slash, so that the typo does not create a folder. */
+const SCHEME = /^(?:[a-z][a-z0-9+]*:\/\/|(?:s3|gs|azure):\/)/i;
+const DOT_SEGMENT = /\/\.\.?(?:\/|$)/;
 const S3 = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*?))?\/?$/;
 const GCS = /^gs:\/\/([a-z0-9][a-z0-9._-]{1,220}[a-z0-9])(?:\/(.*?))?\/?$/;
 const AZURE = /^azure:\/\/([a-z0-9]{3,24})\/([a-z0-9][a-z0-9-]{1,61}[a-z0-9])(?:\/(.*?))?\/?$/;
@@ -22,6 +24,7 @@ export function parseLocation(
   { endpoint, region }: BucketOptions,
 ): StoreLocation | null {
   if (!SCHEME.test(text)) return { kind: 'folder', path: text };
+  if (DOT_SEGMENT.test(text)) return null;
   const gcs = GCS.exec(text);
   if (gcs !== null) {
     const [, bucket, prefix = ''] = gcs;

@@ -14,6 +14,7 @@ import {
   rdbNameOf,
 } from '#backup/catalog/names.ts';
 import type { ListedBackup } from '#backup/catalog/task.ts';
+import { MAGIC_TEXT } from '#backup/store/encrypted-format.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#node/snapshot/format.ts';
 import type { SnapshotReader } from '#node/snapshot/reader.ts';
@@ -36,6 +37,10 @@ export async function readManifest(store: Store, object: string): Promise<Manife
   for await (const piece of store.read(object)) {
     text += decoder.decode(piece, { stream: true });
     if (text.length > MAX_MANIFEST_BYTES) break;
+  }
+  if (text.startsWith(MAGIC_TEXT)) {
+    const fix = 'set encryption in the backup location, or pass --key-file';
+    throw new StoreError('Denied', `${object} in ${store.location} is encrypted: ${fix}`);
   }
   const manifest = decodeManifest(text);
   if (typeof manifest !== 'string') return manifest;

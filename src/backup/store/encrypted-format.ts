@@ -12,7 +12,9 @@ import {
   randomBytes,
 } from 'node:crypto';
 
-const MAGIC = Buffer.from('HOLDSEAL');
+/** The first bytes of every encrypted object. */
+export const MAGIC_TEXT = 'HOLDSEAL';
+const MAGIC = Buffer.from(MAGIC_TEXT);
 const VERSION = 1;
 export const HEADER_BYTES = 128;
 const VERSION_AT = 8;

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { readManifest } from '#backup/job/stored-backups.ts';
 import { openStore } from './open.ts';
 import { digestOf, noise, pieces, textOf } from './testing/content.ts';
 
@@ -30,6 +31,11 @@ async function open(...lines: string[]) {
     encryptionKeyFile,
   });
 }
+
+test('a manifest that is read without a key is reported as encrypted, not as damaged', async () => {
+  await (await open(OLD)).create('a', 10, noise(1, 10));
+  await expect(readManifest(await open(), 'a')).rejects.toThrow(/is encrypted: .*--key-file/);
+});
 
 test.each([0, 1, FRAME - 1, FRAME, FRAME + 1, 3 * FRAME])(
   'an object of %i bytes has the documented size and can be read from any offset',

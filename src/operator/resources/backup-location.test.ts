@@ -26,9 +26,16 @@ test.for([
   );
 });
 
-test.for(['gcs://backups', 'az://backups', 'azure://shop', 'https://host/backups', 'gs://'])(
-  '%s is rejected instead of being used as a folder',
-  (url) => expect(parseLocation(url, { endpoint: '', region: '' })).toBeNull(),
+test.for([
+  'gcs://backups',
+  'az://backups',
+  'azure://shop',
+  'https://host/backups',
+  'gs://',
+  's3:/backups',
+  's3://backups/a/../b',
+])('%s is rejected instead of being used as a folder', (url) =>
+  expect(parseLocation(url, { endpoint: '', region: '' })).toBeNull(),
 );
 
 test.for([{ gcs: GCS }, { azure: AZURE }])(

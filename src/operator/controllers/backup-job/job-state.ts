@@ -141,7 +141,7 @@ export function failureOf(pod: KubeObject): string {
   return last === '' ? how : `${how}: ${last}`;
 }
 
-/** Describes the failure of an injected init container or native sidecar that has not recovered; '' if there is none. */
+/** Describes the failure of an injected init container or native sidecar; '' if there is none, or it recovered. */
 export function initFailure(pod: KubeObject): string {
   for (const container of listAt(pod, 'status', 'initContainerStatuses')) {
     if (fieldAt(container, 'started') === true) continue;
