@@ -181,8 +181,10 @@ export class FakeApiServer {
         const items = [...this.#objects]
           .filter(([key]) => key.slice(0, key.lastIndexOf('/')) === path)
           .map(([, item]) => item);
-        // Collection names are plural. Tests use object names that do not end in "s".
-        if (!path.endsWith('s')) return fail(response, 404, 'NotFound');
+        // Collection names are plural. Outside namespaces, tests use object names that do not end in "s".
+        if (!path.endsWith('s') || /\/namespaces(\/[^/]+){3}$/.test(path)) {
+          return fail(response, 404, 'NotFound', `${path.split('/').at(-1) ?? ''} not found`);
+        }
         return reply(response, 200, {
           kind: 'List',
           metadata: { resourceVersion: String(this.#version) },
@@ -254,7 +256,9 @@ function withManagedFields(object: KubeObject, seen: SeenRequest): KubeObject {
     ),
   });
   const entry = { manager: seen.query.get('fieldManager') ?? '', operation: 'Apply', fieldsV1 };
-  return { ...object, metadata: { ...object.metadata, managedFields: [entry] } };
+  // An apply removes the keys of `data` that it omits.
+  const data = rest['data'] === undefined ? {} : { data: rest['data'] };
+  return { ...object, ...data, metadata: { ...object.metadata, managedFields: [entry] } };
 }
 
 function reply(response: ServerResponse, status: number, body: unknown): void {
@@ -263,6 +267,11 @@ function reply(response: ServerResponse, status: number, body: unknown): void {
 }
 
 /** Answers with a Kubernetes Status. */
-export function fail(response: ServerResponse, code: number, reason: string): void {
-  reply(response, code, { kind: 'Status', status: 'Failure', code, reason, message: reason });
+export function fail(
+  response: ServerResponse,
+  code: number,
+  reason: string,
+  message = reason,
+): void {
+  reply(response, code, { kind: 'Status', status: 'Failure', code, reason, message });
 }
