@@ -13,6 +13,7 @@ import { recover } from '#cli/commands/recover.ts';
 import { report } from '#cli/commands/report.ts';
 import { restart } from '#cli/commands/restart.ts';
 import { restore } from '#cli/commands/restore.ts';
+import { rotateCa } from '#cli/commands/rotate-ca.ts';
 import { status } from '#cli/commands/status.ts';
 import { top } from '#cli/commands/top.ts';
 import { users } from '#cli/commands/users.ts';
@@ -44,6 +45,7 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['backups', backups],
   ['restore', restore],
   ['export', exportRdb],
+  ['rotate-ca', rotateCa],
   ['completion', completion],
 ]);
 

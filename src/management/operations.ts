@@ -1,7 +1,7 @@
 /**
- * Requests a failover, restart, rebuild or immediate update by annotating the MemoryCluster with `<argument>@<token>`.
- * The token is a new string for each request. The operator runs each token once and reports the result in
- * `status.commands`.
+ * Requests a failover, restart, rebuild, CA rotation or immediate update by annotating the MemoryCluster with
+ * `<argument>@<token>`. The token is a new string for each request. The operator runs each token once and reports the
+ * result in `status.commands`.
  */
 import type { COMMANDS } from '#api/names.ts';
 import { PATCH } from '#kube/client.ts';
@@ -93,6 +93,58 @@ export async function requestRebuild(
 /** Requests that pending updates start without waiting for the maintenance window. */
 export function requestApplyNow(kube: Kube, cluster: KubeObject): Promise<OperationRequest> {
   return annotate(kube, cluster, 'apply-now', '');
+}
+
+/** Requests a rotation of `ca`, which is `peer` or `client`, or of both CAs if it is empty. */
+export async function requestCaRotation(
+  kube: Kube,
+  cluster: KubeObject,
+  ca: string,
+): Promise<OperationRequest> {
+  if (!['', 'peer', 'client'].includes(ca)) {
+    throw new ManagementError('invalid-argument', `there is no CA ${ca}; choose peer or client`);
+  }
+  return await annotate(kube, cluster, 'rotate-ca', ca);
+}
+
+/**
+ * Waits for a CA rotation, and returns its entry of `status.commands`.
+ *
+ * @param onProgress receives each new state of a CA.
+ */
+export async function waitForCaRotation(
+  kube: Kube,
+  { cluster, name, token }: OperationRequest,
+  onProgress: (text: string) => void,
+): Promise<unknown> {
+  let untilMs = performance.now() + RESULT_TIMEOUT_MS;
+  let states: readonly string[] = [];
+  while (performance.now() < untilMs) {
+    const object = await findCluster(kube, cluster);
+    const run = listAt(object, 'status', 'commands').find(
+      (one) => stringAt(one, 'name') === name && stringAt(one, 'token') === token,
+    );
+    if (run !== undefined) return run;
+    const before = states;
+    states = listAt(object, 'status', 'certificates', 'rotations').map((one) => {
+      const [ca, phase, waitingFor] = ['ca', 'phase', 'waitingFor'].map((key) =>
+        stringAt(one, key),
+      );
+      return `${ca} CA: ${phase}${waitingFor === '' ? '' : `, waiting for ${waitingFor}`}`;
+    });
+    for (const state of states.filter((one) => !before.includes(one))) {
+      untilMs = performance.now() + MEMBER_TIMEOUT_MS;
+      onProgress(state);
+    }
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+  }
+  throw new ManagementError(
+    'timeout',
+    states.length > 0
+      ? `the rotation has not advanced for ${MEMBER_TIMEOUT_MS / 60_000} minutes, but it continues: ${states.join('; ')}`
+      : `the operator reported no result within ${RESULT_TIMEOUT_MS / 60_000} minutes: check that it is running`,
+    cluster,
+  );
 }
 
 /** Validates the member names in `asked`. Returns all members if `asked` is empty. */

@@ -5,6 +5,7 @@ import { applyNow } from './apply-now.ts';
 import { failover } from './failover.ts';
 import { rebuild } from './rebuild.ts';
 import { restart } from './restart.ts';
+import { rotateCa } from './rotate-ca.ts';
 
 let kube: Kubernetes;
 
@@ -123,4 +124,15 @@ test('a refused rebuild fails with the message from the operator', async () => {
   operatorReports('rebuild', { result: 'Refused: shard 0001 cannot spare shop-0001-002 now' });
   const run = kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
   await expect(run).rejects.toThrow('cannot spare shop-0001-002 now');
+});
+
+test('rotate-ca reports the result, and rejects an unknown CA', async () => {
+  operatorReports('rotate-ca', { result: 'Done' });
+  const { stdout } = await kube.run(rotateCa, ['shop', 'peer'], { yes: true });
+  expect(stdout).toBe('the rotation is complete\n');
+  operatorReports('rotate-ca', { result: 'Refused: the cluster is not formed yet' });
+  await expect(kube.run(rotateCa, ['shop'], { yes: true })).rejects.toThrow('not formed yet');
+  await expect(kube.run(rotateCa, ['shop', 'root'], { yes: true })).rejects.toThrow(
+    'there is no CA root; choose peer or client',
+  );
 });
