@@ -1229,7 +1229,7 @@ spec:
                   type: object
                   properties:
                     issuerRef:
-                      description: The cert-manager issuer that signs the server certificate. Accepted, but has no effect yet.
+                      description: The cert-manager issuer that signs the server certificate. It must provide ca.crt.
                       type: object
                       required:
                         - name
@@ -1265,6 +1265,13 @@ spec:
                         minLength: 1
                         maxLength: 253
                         pattern: ^[-*a-zA-Z0-9.:]+$
+                    caOverlapSeconds:
+                      description: How long a new CA is published to clients before it signs the server certificate, in a requested rotation or a change of the issuer. An automatic rotation waits at least 180 days.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 31536000
+                      default: 120
                     clientAuth:
                       description: Whether clients must present a certificate.
                       type: string
@@ -1928,7 +1935,7 @@ spec:
                       format: int64
                       minimum: 0
                 certificates:
-                  description: The expiry times of the certificates.
+                  description: The expiry times of the certificates, and the CA rotations in progress.
                   type: object
                   properties:
                     servingNotAfter:
@@ -1941,6 +1948,46 @@ spec:
                       type: string
                       maxLength: 64
                       format: date-time
+                    clientCaNotAfter:
+                      description: The expiry time of the cluster's client CA, if it is in use.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    peerCaNotAfter:
+                      description: The expiry time of the peer CA.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    rotations:
+                      description: The CA rotations in progress.
+                      type: array
+                      maxItems: 2
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: The rotation of one CA.
+                        type: object
+                        required:
+                          - ca
+                          - phase
+                          - waitingFor
+                        properties:
+                          ca:
+                            description: The CA.
+                            type: string
+                            enum:
+                              - peer
+                              - client
+                          phase:
+                            description: "trusting: the new CA is published. switching: the new CA signs. dropping: the old CA is being removed."
+                            type: string
+                            enum:
+                              - trusting
+                              - switching
+                              - dropping
+                          waitingFor:
+                            description: The reason that the phase has not ended.
+                            type: string
+                            maxLength: 2048
                 pendingUpdates:
                   description: Changes that are pending or in progress.
                   type: object

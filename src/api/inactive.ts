@@ -17,7 +17,6 @@ const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> =
   backupCopies: (spec) => hasLocation(spec.backupCopies) && !makesSnapshots(spec),
   snapshotVerifyDays: (spec) => spec.snapshotVerifyDays > 0 && !makesSnapshots(spec),
   finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !hasLocation(spec.backups),
-  'tls.issuerRef': (spec) => spec.tls.issuerRef !== undefined,
 };
 
 function makesSnapshots({ snapshotRetentionLimit, backups }: MemoryClusterSpec): boolean {

@@ -184,9 +184,25 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
       }),
     ),
   }),
-  certificates: object('The expiry times of the certificates.', {
+  certificates: object('The expiry times of the certificates, and the CA rotations in progress.', {
     servingNotAfter: timestamp('The expiry time of the certificate that is presented to clients.'),
     peerNotAfter: timestamp('The earliest expiry time of the certificates used between members.'),
+    clientCaNotAfter: timestamp("The expiry time of the cluster's client CA, if it is in use."),
+    peerCaNotAfter: timestamp('The expiry time of the peer CA.'),
+    rotations: list(
+      'The CA rotations in progress.',
+      object('The rotation of one CA.', {
+        ca: required(choice('The CA.', ['peer', 'client'])),
+        phase: required(
+          choice(
+            'trusting: the new CA is published. switching: the new CA signs. dropping: the old CA is being removed.',
+            ['trusting', 'switching', 'dropping'],
+          ),
+        ),
+        waitingFor: required(text('The reason that the phase has not ended.', { maxLength: 2048 })),
+      }),
+      2,
+    ),
   }),
   pendingUpdates: object('Changes that are pending or in progress.', {
     resharding: object('The slot migration in progress.', {

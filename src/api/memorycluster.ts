@@ -364,7 +364,7 @@ const accessFields = {
   tls: present(
     object('TLS settings for client connections.', {
       issuerRef: object(
-        'The cert-manager issuer that signs the server certificate. Accepted, but has no effect yet.',
+        'The cert-manager issuer that signs the server certificate. It must provide ca.crt.',
         {
           name: required(text('The name of the issuer.', { minLength: 1, maxLength: 253 })),
           kind: defaulted(text('Issuer or ClusterIssuer.', { maxLength: 63 }), 'Issuer'),
@@ -387,6 +387,14 @@ const accessFields = {
           }),
           20,
         ),
+      ),
+      caOverlapSeconds: defaulted(
+        integer(
+          'How long a new CA is published to clients before it signs the server certificate, in a requested rotation ' +
+            'or a change of the issuer. An automatic rotation waits at least 180 days.',
+          { minimum: 0, maximum: 31_536_000 },
+        ),
+        120,
       ),
       clientAuth: defaulted(
         choice('Whether clients must present a certificate.', ['None', 'Optional', 'Required']),

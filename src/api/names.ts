@@ -55,6 +55,8 @@ export const LABELS = {
 export const ANNOTATIONS = {
   /** On pods: a hash of the inputs of their template. */
   specHash: 'holdfast.dev/spec-hash',
+  /** On pods: identifies the newest certificates. A change makes the kubelet update the mounted Secrets. */
+  certificates: 'holdfast.dev/certificates',
   /** On the Jobs of backup jobs: a hash of the settings of their pod. */
   podHash: 'holdfast.dev/pod-hash',
   /** On claims: the cluster and member that own the data, and the zone of the volume. */
@@ -134,6 +136,11 @@ export function claimGeneration(member: string, claim: string): number | undefin
 /** The Secret with the certificate that is presented to clients. */
 export function servingSecretName(cluster: string): string {
   return `${cluster}-tls`;
+}
+
+/** The cert-manager Certificate of a cluster with `tls.issuerRef`, and the Secret that cert-manager writes. */
+export function issuedSecretName(cluster: string): string {
+  return `${cluster}-tls-issued`;
 }
 
 export function caSecretName(cluster: string, ca: 'client' | 'peer'): string {

@@ -31,6 +31,9 @@ export const KINDS = {
   Lease: row('Lease', 'coordination.k8s.io/v1', 'leases'),
   PodDisruptionBudget: row('PodDisruptionBudget', 'policy/v1', 'poddisruptionbudgets'),
   NetworkPolicy: row('NetworkPolicy', 'networking.k8s.io/v1', 'networkpolicies'),
+  Certificate: row('Certificate', 'cert-manager.io/v1', 'certificates'),
+  Issuer: row('Issuer', 'cert-manager.io/v1', 'issuers'),
+  ClusterIssuer: row('ClusterIssuer', 'cert-manager.io/v1', 'clusterissuers', false),
 } as const satisfies Readonly<Record<string, KindInfo>>;
 
 export type KindName = keyof typeof KINDS;

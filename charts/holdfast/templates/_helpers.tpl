@@ -116,6 +116,13 @@ seccompProfile:
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: [get, list, watch, create, patch, delete]
+# For tls.issuerRef. These rules need no CRDs.
+- apiGroups: [cert-manager.io]
+  resources: [certificates]
+  verbs: [get, create, patch, delete]
+- apiGroups: [cert-manager.io]
+  resources: [issuers]
+  verbs: [get]
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create, patch]

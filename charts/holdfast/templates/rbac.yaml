@@ -15,6 +15,10 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [storageclasses]
   verbs: [get, list]
+# To report why the issuer in tls.issuerRef is not ready.
+- apiGroups: [cert-manager.io]
+  resources: [clusterissuers]
+  verbs: [get]
 {{- if not .Values.watchNamespaces }}
 {{ include "holdfast.namespacedRules" . }}
 {{- else }}

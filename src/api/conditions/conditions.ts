@@ -3,6 +3,7 @@
  * never renamed. `npm run generate` creates docs/reference/conditions.md from these tables.
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
+import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
 
 /** The meaning of a reason, with a remedy if the user can act on it. Both are Markdown. */
@@ -258,30 +259,7 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
-  TLSReady: {
-    meaning: 'All certificates exist and are valid.',
-    reasons: {
-      Issued: 'All certificates exist and are valid.',
-      Issuing: ['Certificates are being issued.', 'Wait a few seconds.'],
-      SecretNotFound: [
-        'The Secret named in `tls.secretName` does not exist.',
-        'Create the Secret.',
-      ],
-      SecretInvalid: [
-        'The Secret named in `tls.secretName` has no valid certificate.',
-        'Put `tls.crt`, the matching `tls.key` and `ca.crt` in the Secret.',
-      ],
-      Expired: [
-        'The certificate in `tls.secretName` has expired, so clients reject it (`certificate has expired`).',
-        'Renew `tls.crt` and `tls.key` in that Secret. Members load them within a minute or two, without a restart.',
-      ],
-      Disabled: 'Clients connect without TLS; the links between members are still encrypted.',
-      IssuerNotSupported: [
-        '`tls.issuerRef` is not supported yet. The CA of the cluster signs the certificate instead.',
-        'Remove the field, or provide your own certificate with `tls.secretName`.',
-      ],
-    },
-  },
+  TLSReady: TLS_READY,
   ExternalReady: EXTERNAL_READY,
   MembersReachable: {
     meaning: 'The operator can reach every member.',

@@ -116,6 +116,7 @@ test('a minimal cluster gets every documented default', () => {
       },
       "suspend": false,
       "tls": {
+        "caOverlapSeconds": 120,
         "clientAuth": "None",
         "extraNames": [],
         "secretName": "",

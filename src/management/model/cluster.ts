@@ -111,13 +111,7 @@ export const PROBLEMS = [
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread'];
 /** Reasons that are transient or expected, and therefore not problems. */
-const TRANSIENT_REASONS = new Set([
-  'Applying',
-  'Exposing',
-  'Issuing',
-  'Bootstrapping',
-  'IssuerNotSupported',
-]);
+const TRANSIENT_REASONS = new Set(['Applying', 'Exposing', 'Issuing', 'Bootstrapping']);
 
 /** The reasons of problem conditions whose remedy is to wait. Waiting does not help while the cluster is stalled. */
 export const WAIT_REASONS: ReadonlySet<string> = new Set([

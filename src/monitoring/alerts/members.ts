@@ -306,7 +306,7 @@ or (
     description: `After it expires, connections to the {{ $labels.listener }} listener fail (client: your applications; peer: other members). Its renewal is overdue. Check the TLSReady condition: ${DESCRIBE}`,
     runbook: {
       meaning:
-        'The operator renews its certificates halfway through their lifetime, and members load them without a restart. A certificate that expires within a week was not renewed.',
+        'The operator renews its certificates 30 days before they expire, and members load them without a restart. A certificate that expires within a week was not renewed, or it expires with its CA, whose rotation is stalled.',
       diagnose: [
         'Run `kubectl describe memorycluster <cluster>` and read the `TLSReady` condition.',
         'If `tls.secretName` is set, the operator does not renew the certificate. Check the tool that does, such as cert-manager.',
@@ -314,6 +314,7 @@ or (
       ],
       fix: [
         'If `tls.secretName` is set, renew that Secret. Members load it within a minute or two.',
+        'If `TLSReady` names an issuer, or something that a CA rotation waits for, fix that.',
         'Otherwise, make sure that the operator is running, and search its log for the name of the cluster.',
       ],
       whenToIgnore: 'If the cluster will be deleted before the certificate expires.',

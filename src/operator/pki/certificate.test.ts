@@ -172,3 +172,20 @@ test('each part of a user-supplied certificate is validated, with LF or CRLF lin
   expect(pairProblem({ ...leaf, certificate: 'x' }, ca.certificate)).toMatch(/^tls.crt holds no/);
   expect(pairProblem(leaf, 'x')).toMatch(/^ca.crt holds no/);
 });
+
+test.each([10, 0.1])(
+  'certificates that replace each other within a second have distinct expiry times, under a CA with %s years left',
+  async (years) => {
+    const nowMs = Date.now();
+    const ca = await createCa('ca', { years, nowMs });
+    const ends = new Set<number>();
+    let replaces = '';
+    for (let count = 0; count < 4; count++) {
+      const request = { ca, commonName: 'x', dnsNames: ['x'], nowMs, replaces };
+      replaces = (await issue(request)).certificate;
+      ends.add(inspect(replaces).notAfter.getTime());
+    }
+    expect(ends.size).toBe(4);
+    expect(Math.max(...ends)).toBeLessThanOrEqual(inspect(ca.certificate).notAfter.getTime());
+  },
+);

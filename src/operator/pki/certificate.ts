@@ -5,7 +5,7 @@
  * {@link operatorUri}, and code that verifies a chain must also check that URI.
  */
 import './reflection.ts';
-import { webcrypto } from 'node:crypto';
+import { randomBytes, webcrypto } from 'node:crypto';
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -13,6 +13,7 @@ import {
   ExtendedKeyUsageExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
+  type Name,
   PemConverter,
   SubjectAlternativeNameExtension,
   SubjectKeyIdentifierExtension,
@@ -25,6 +26,9 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 const DAY_MS = 86_400_000;
 /** Certificates are backdated by this much, because the clocks of machines differ. */
 const CLOCK_SKEW_MS = 5 * 60_000;
+
+/** Expiry times that are at most this far apart differ only to identify their certificates. */
+export const SAME_EXPIRY_MS = 3_600_000;
 
 export const CA_YEARS = 10;
 export const LEAF_DAYS = 90;
@@ -52,6 +56,8 @@ export interface IssueRequest extends SubjectNames {
   readonly usages?: readonly ('server' | 'client')[];
   /** Milliseconds since the Unix epoch; default now. */
   readonly nowMs?: number;
+  /** The certificate that this one replaces. The new one gets another expiry time, by which members identify it. */
+  readonly replaces?: string;
 }
 
 /** The SAN URI of every member of a cluster, on peer and admin links. */
@@ -69,26 +75,69 @@ export function backupJobUri(clusterId: string): string {
   return `holdfast://${clusterId}/courier`;
 }
 
-/** A self-signed CA that may sign leaves only. `nowMs` is milliseconds since the Unix epoch. */
+/**
+ * Creates a self-signed CA that may sign only leaves and, with `mayCrossSign`, its successor. `nowMs` is milliseconds
+ * since the Unix epoch.
+ */
 export async function createCa(
-  name: string,
-  options: { readonly years?: number; readonly nowMs?: number } = {},
+  name: string | Name,
+  options: {
+    readonly years?: number;
+    readonly nowMs?: number;
+    readonly mayCrossSign?: boolean;
+  } = {},
 ): Promise<KeyPair> {
-  const { years = CA_YEARS, nowMs = Date.now() } = options;
+  const { years = CA_YEARS, nowMs = Date.now(), mayCrossSign = false } = options;
   const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
   const certificate = await X509CertificateGenerator.createSelfSigned({
-    name: [{ CN: [name] }],
+    name: typeof name === 'string' ? [{ CN: [name] }] : name,
     keys,
     notBefore: new Date(nowMs - CLOCK_SKEW_MS),
     notAfter: new Date(nowMs + years * 365.25 * DAY_MS),
     signingAlgorithm: ALGORITHM,
     extensions: [
-      new BasicConstraintsExtension(true, 0, true),
+      new BasicConstraintsExtension(true, mayCrossSign ? 1 : 0, true),
       new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
       await SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
   return { certificate: pem(certificate), key: await exportKey(keys.privateKey) };
+}
+
+/**
+ * Creates the CA that replaces another. Its name gets a random suffix, because a certificate without a key identifier
+ * selects its CA by name. The exception is the successor of a `crossSigner` that may sign only leaves: it takes the
+ * same name, because the path length limit does not count a certificate whose subject is its issuer (RFC 5280, 6.1).
+ */
+export function createSuccessor(name: string, crossSigner: KeyPair | null): Promise<KeyPair> {
+  const old = parse(crossSigner?.certificate ?? '');
+  const isLimited = old?.getExtension(BasicConstraintsExtension)?.pathLength === 0;
+  const unique = `${name} ${randomBytes(4).toString('hex')}`;
+  return createCa(isLimited ? old.subjectName : unique, { mayCrossSign: crossSigner !== null });
+}
+
+/**
+ * Signs the name and key of the CA `successor` with `ca`. A server that sends the result after its own certificate is
+ * accepted by clients that trust either CA, until `ca` expires.
+ */
+export async function crossSign(successor: string, ca: KeyPair): Promise<string> {
+  const [next, authority] = [successor, ca.certificate].map((text) => new X509Certificate(text));
+  const certificate = await X509CertificateGenerator.create({
+    subject: next.subjectName,
+    issuer: authority.subjectName,
+    publicKey: next.publicKey,
+    signingKey: await importKey(ca.key),
+    signingAlgorithm: ALGORITHM,
+    notBefore: next.notBefore,
+    notAfter: authority.notAfter,
+    extensions: [
+      new BasicConstraintsExtension(true, 0, true),
+      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+      await AuthorityKeyIdentifierExtension.create(authority.publicKey),
+      await SubjectKeyIdentifierExtension.create(next.publicKey),
+    ],
+  });
+  return pem(certificate);
 }
 
 /** Generates a key and a certificate for it, signed by `request.ca`. Rejects if the CA has expired. */
@@ -102,7 +151,7 @@ export async function issue(request: IssueRequest): Promise<KeyPair> {
     });
   }
   const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
-  const notAfterMs = Math.min(nowMs + days * DAY_MS, authority.notAfter.getTime());
+  const notAfterMs = expiryOf(nowMs + days * DAY_MS, authority, parse(request.replaces ?? ''));
   const certificate = await X509CertificateGenerator.create({
     subject: [{ CN: [commonName] }],
     issuer: authority.subjectName,
@@ -121,6 +170,27 @@ export async function issue(request: IssueRequest): Promise<KeyPair> {
     ],
   });
   return { certificate: pem(certificate), key: await exportKey(keys.privateKey) };
+}
+
+/**
+ * Caps the expiry time at that of the CA, and keeps it distinct from those of recently replaced certificates: times
+ * only increase below the cap, and only decrease at it. A certificate stores whole seconds.
+ */
+function expiryOf(wantedMs: number, ca: X509Certificate, replaced: X509Certificate | null): number {
+  const capMs = ca.notAfter.getTime();
+  const cappedMs = Math.min(wantedMs, capMs);
+  const beforeMs = replaced?.notAfter.getTime() ?? 0;
+  if (Math.abs(cappedMs - beforeMs) > SAME_EXPIRY_MS) return cappedMs;
+  const laterMs = Math.max(wantedMs, beforeMs + 1000);
+  return laterMs < capMs ? laterMs : Math.min(beforeMs, capMs) - 1000;
+}
+
+function parse(text: string): X509Certificate | null {
+  try {
+    return new X509Certificate(text);
+  } catch {
+    return null;
+  }
 }
 
 function extendedUsages(usages: readonly ('server' | 'client')[]): ExtendedKeyUsage[] {

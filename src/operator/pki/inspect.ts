@@ -3,7 +3,8 @@
  * library that writes them, so that the two check each other.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { KeyPair, SubjectNames } from './certificate.ts';
+import { type KeyPair, SAME_EXPIRY_MS, type SubjectNames } from './certificate.ts';
+import { splitBundle } from './rotation.ts';
 
 const DAY_MS = 86_400_000;
 /** A 90-day certificate is renewed after 60 days. The remainder leaves time to notice a failing renewal. */
@@ -64,6 +65,28 @@ export function pairProblem({ certificate, key }: KeyPair, ca: string): string |
   }
 }
 
+/** Returns when the first certificate in `pem` expires, in milliseconds since the Unix epoch; 0 if there is none. */
+export function expiryMs(pem: string): number {
+  try {
+    return new X509Certificate(pem).validToDate.getTime();
+  } catch {
+    return 0;
+  }
+}
+
+/** Returns the CA in `bundle` that signed a certificate of `chain`, or null. It prefers the one that expires last. */
+export function signerOf(chain: string, bundle: string): string | null {
+  const signers = splitBundle(bundle).filter((ca) => {
+    try {
+      const { publicKey } = new X509Certificate(ca);
+      return splitBundle(chain).some((pem) => new X509Certificate(pem).verify(publicKey));
+    } catch {
+      return false;
+    }
+  });
+  return signers.toSorted((one, other) => expiryMs(one) - expiryMs(other)).at(-1) ?? null;
+}
+
 /** True if the certificate is valid for this host name, exactly or by a wildcard for its first label. */
 export function isNamed({ dnsNames }: Pick<CertificateInfo, 'dnsNames'>, host: string): boolean {
   return dnsNames.includes(host) || dnsNames.includes(host.replace(/^[^.]+/, '*'));
@@ -100,7 +123,10 @@ export function renewalReason(
     sameSet([...info.ipAddresses, ...optional], addresses) &&
     sameSet(info.uris, names.uris ?? []);
   if (!same) return 'NamesChanged';
-  return needsRenewal(pem, nowMs) ? 'Expiring' : null;
+  if (!needsRenewal(pem, nowMs)) return null;
+  // A renewal cannot extend a certificate that already expires with its CA.
+  const isCapped = expiryMs(caPem) - info.notAfter.getTime() <= SAME_EXPIRY_MS;
+  return isCapped ? null : 'Expiring';
 }
 
 function sameSet(a: readonly string[], b: readonly string[]): boolean {

@@ -4,12 +4,12 @@ import { createCa, issue } from './certificate.ts';
 import {
   adoptNext,
   beginRotation,
-  bundleFingerprints,
   type CaState,
   caPhase,
   finishRotation,
   splitBundle,
   trustBundle,
+  withoutBundle,
 } from './rotation.ts';
 
 test('every step of a rotation trusts the leaves of that step and of the adjacent steps', async () => {
@@ -49,9 +49,9 @@ test('repeating a step changes nothing', async () => {
   expect(finishRotation(trusting)).toEqual(trusting);
 });
 
-test('a bundle contains each certificate once and has a fingerprint for each', async () => {
+test('a bundle contains each certificate once', async () => {
   const [first, second] = [await createCa('one'), await createCa('two')];
   const bundle = trustBundle({ current: first, next: second, previous: first.certificate });
   expect(splitBundle(bundle)).toEqual([first.certificate, second.certificate]);
-  expect(bundleFingerprints(bundle)).toHaveLength(2);
+  expect(withoutBundle(bundle, first.certificate)).toBe(second.certificate);
 });

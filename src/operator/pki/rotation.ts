@@ -9,7 +9,6 @@
  *
  * The functions only compute the next state; the caller must do the waiting. Each function is idempotent.
  */
-import { X509Certificate } from 'node:crypto';
 import type { KeyPair } from './certificate.ts';
 
 export interface CaState {
@@ -52,9 +51,9 @@ export function trustBundle(state: CaState): string {
   return joinBundle(certificates);
 }
 
-/** Concatenates PEM certificates without duplicates. */
+/** Concatenates PEM certificates or bundles without duplicates. */
 export function joinBundle(certificates: readonly string[]): string {
-  return [...new Set(certificates.map((pem) => `${pem.trim()}\n`))].join('');
+  return [...new Set(certificates.flatMap(splitBundle))].join('');
 }
 
 /** The certificates of a bundle, in order. */
@@ -63,11 +62,8 @@ export function splitBundle(bundle: string): string[] {
   return blocks.map((block) => `${block}\n`);
 }
 
-/**
- * Returns the sorted SHA-256 fingerprints of a bundle's certificates, for comparison with those that a member reports.
- */
-export function bundleFingerprints(bundle: string): string[] {
-  return splitBundle(bundle)
-    .map((pem) => new X509Certificate(pem).fingerprint256)
-    .sort();
+/** Returns the certificates of `bundle` that are not in `others`. */
+export function withoutBundle(bundle: string, others: string): string {
+  const excluded = new Set(splitBundle(others));
+  return joinBundle(splitBundle(bundle).filter((pem) => !excluded.has(pem)));
 }

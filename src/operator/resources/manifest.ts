@@ -9,11 +9,15 @@ import type { ClusterDnsScope } from '#api/names.ts';
 import type { OwnerReference } from '#api/object.ts';
 import type { Member } from '#operator/topology/members.ts';
 
-/** The cluster details from which its objects are built. */
-export interface ClusterContext extends ClusterDnsScope {
+/** A cluster's identity and spec. */
+export interface ClusterScope extends ClusterDnsScope {
   readonly uid: string;
   /** The accepted spec, which may be older than the one in the API server. */
   readonly spec: MemoryClusterSpec;
+}
+
+/** The cluster details from which its objects are built. */
+export interface ClusterContext extends ClusterScope {
   /** Namespace of the operator's pods; '' when it does not run in this Kubernetes. */
   readonly operatorNamespace: string;
   /** The user and group ID of the pods; null lets the platform assign one, as OpenShift does. */
@@ -97,7 +101,7 @@ export function ownerReference({
 
 /** The metadata of an owned object. `labels` defaults to those of the cluster. */
 export function ownedMetadata(
-  context: ClusterContext,
+  context: ClusterScope,
   name: string,
   more: Pick<ManifestMetadata, 'annotations'> & { readonly labels?: Labels } = {},
 ): ManifestMetadata {

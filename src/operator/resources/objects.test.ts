@@ -448,7 +448,7 @@ test('Secrets hold certificates and connection details, but no password', () => 
   const member = { name: 'shop-0001-001', shard: '0001', kind: 'data', ordinal: 1 } as const;
   const secrets = [
     caSecret(context(), 'peer', pair),
-    servingSecret(context(), identity),
+    servingSecret(context(), { ...identity, isCopy: false, otherCa: '', since: '' }),
     peerTlsSecret(context(), member, identity),
     connectionSecret(context(), 'CA'),
     connectionSecret(context({ numShards: 2, tlsEnabled: false }), ''),

@@ -11,8 +11,8 @@ import {
 } from '#api/names.ts';
 import type { Json } from '#api/object.ts';
 import type { Member } from '#operator/topology/members.ts';
-import type { ClusterContext, Manifest } from './manifest.ts';
-import { memberLabels, ownedMetadata, shardLabels } from './manifest.ts';
+import type { ClusterContext, ClusterScope, Manifest } from './manifest.ts';
+import { memberLabels, ownedMetadata, shardLabels, withoutEmpty } from './manifest.ts';
 import { primaryHost } from './services.ts';
 
 /** A certificate and its key, PEM. */
@@ -34,9 +34,23 @@ export function caSecret(context: ClusterContext, ca: 'client' | 'peer', pair: P
   });
 }
 
-/** The certificate that clients see. */
-export function servingSecret(context: ClusterContext, identity: PemIdentity): Manifest {
-  return tlsSecret(context, servingSecretName(context.name), identityData(identity));
+/** The certificate that clients see, with the state of a change of its signer. */
+export interface ServingIdentity extends PemIdentity {
+  /** True if the cluster's own CA did not sign the certificate. */
+  readonly isCopy: boolean;
+  /** The CAs of the next or the former signer, which clients should also trust; '' outside a change. */
+  readonly otherCa: string;
+  /** When `otherCa` last changed (RFC 3339); '' outside a change. */
+  readonly since: string;
+}
+
+export function servingSecret(context: ClusterScope, identity: ServingIdentity): Manifest {
+  const { isCopy, otherCa, since } = identity;
+  const state = { source: isCopy ? 'copy' : '', 'other-ca.crt': otherCa, 'other-ca-since': since };
+  return tlsSecret(context, servingSecretName(context.name), {
+    ...identityData(identity),
+    ...withoutEmpty(state),
+  });
 }
 
 /** The certificate of a member for peer and admin connections. */
@@ -117,7 +131,7 @@ function identityData({ certificate, key, ca }: PemIdentity): Readonly<Record<st
 }
 
 function tlsSecret(
-  context: ClusterContext,
+  context: ClusterScope,
   name: string,
   content: Readonly<Record<string, string>>,
   labels?: Readonly<Record<string, string>>,

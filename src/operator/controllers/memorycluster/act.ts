@@ -26,10 +26,8 @@ import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { podSettings, senderReference } from '#operator/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
-import type { Member } from '#operator/topology/members.ts';
 import { divide } from '#operator/topology/slot-assignment.ts';
-import type { Action, CommandRun } from './actions.ts';
+import type { Action, CertificateAction, CommandRun } from './actions.ts';
 import { phaseOf } from './actions.ts';
 import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
@@ -57,6 +55,7 @@ const MAX_CONCURRENCY = 50;
 /** Actions whose target object may be deleted by another party at any time. */
 const MAY_TARGET_DELETED_OBJECT: ReadonlySet<Action['type']> = new Set([
   'label-pod',
+  'refresh-pod',
   'restart-pod',
   'delete-snapshot',
   'verify-snapshot',
@@ -152,6 +151,7 @@ class Run implements Outcome {
 
   #exists(action: Action, object: string): boolean {
     if (action.type === 'issue') return action.why !== 'Missing' && action.why !== 'Unreadable';
+    if (action.type === 'change-signer') return this.#observed.certificates.shown !== null;
     const live = this.#observed.live.get(object);
     return live !== undefined && this.#ours(live.kind)(live);
   }
@@ -179,24 +179,23 @@ class Run implements Outcome {
   }
 
   async #do(action: Action): Promise<void> {
-    const { certificates, env } = this.#tools;
+    const { env } = this.#tools;
     const { namespace } = this.#context;
     switch (action.type) {
       case 'make-ca':
-        await certificates.makeCa(this.#context, action.ca, action.clusterId);
-        this.progressed = true;
-        return;
       case 'keep-ca':
-        await certificates.keepClientCa(this.#context, action.claims);
-        return;
+      case 'rotate-ca':
       case 'issue':
-        await certificates.issue(
-          this.#context,
-          memberNamed(action.member),
-          this.#allMembers(),
-          certificateAddresses(this.#observed, this.#allMembers()),
-        );
-        this.progressed = true;
+      case 'change-signer':
+      case 'request-certificate':
+      case 'withdraw-certificate':
+        await this.#certify(action);
+        return;
+      case 'refresh-pod':
+        await env.applier.patchMetadata('Pod', namespace, action.pod, {
+          uid: action.uid,
+          annotations: { [ANNOTATIONS.certificates]: action.version },
+        });
         return;
       case 'store-settings':
         await this.#apply(settingsSecret(this.#context, action.settings));
@@ -331,13 +330,12 @@ class Run implements Outcome {
     this.progressed = true;
   }
 
-  /**
-   * Returns the members that the serving certificate names. The list must match observe.ts, or every reconcile would
-   * reissue the certificate.
-   */
-  #allMembers(): readonly Member[] {
-    const { cluster } = this.#observed;
-    return cluster.ok ? memberListOf(this.#observed, cluster.value.spec) : [];
+  async #certify(action: CertificateAction): Promise<void> {
+    const { cluster, live } = this.#observed;
+    const members = cluster.ok ? memberListOf(this.#observed, cluster.value.spec) : [];
+    const addresses = certificateAddresses(this.#observed, members);
+    await this.#tools.certificates.perform(this.#context, action, { members, addresses, live });
+    if (action.type !== 'keep-ca' && action.type !== 'request-certificate') this.progressed = true;
   }
 
   async #apply(manifest: Manifest): Promise<void> {
@@ -446,10 +444,6 @@ async function exists(answer: Promise<unknown>): Promise<boolean> {
     if (isNotFound(error)) return false;
     throw error;
   }
-}
-
-function memberNamed(name: string | null) {
-  return name === null ? null : (parseMemberName(name) ?? null);
 }
 
 /** Returns the command result for a member's permanent refusal. Rethrows any other error. */

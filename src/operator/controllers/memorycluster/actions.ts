@@ -15,14 +15,40 @@ import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import type { Owner } from '#operator/topology/balance.ts';
+import type { CaName, SignerStep } from './observed.ts';
 
-export type Action =
+/** One write to a CA's Secret; see security/ca-rotation.ts. */
+export interface RotationStep {
+  readonly type: 'rotate-ca';
+  readonly ca: CaName;
+  readonly step: 'begin' | 'confirm' | 'adopt' | 'drop' | 'end';
+  /** The token of the command that requested the rotation; '' if it is automatic. */
+  readonly token: string;
+  /** RFC 3339. */
+  readonly time: string;
+}
+
+export type CertificateAction =
   /** Create a CA and store it in its Secret. An existing CA is never replaced. */
-  | { readonly type: 'make-ca'; readonly ca: 'peer' | 'client'; readonly clusterId: string }
+  | { readonly type: 'make-ca'; readonly ca: CaName; readonly clusterId: string }
   /** Make these claims owners of the client CA, so that a cluster that adopts them gets the same CA. */
   | { readonly type: 'keep-ca'; readonly claims: readonly ClaimReference[] }
+  | RotationStep
   /** Issue a member's peer certificate or, if `member` is null, the serving certificate for clients. */
   | { readonly type: 'issue'; readonly member: string | null; readonly why: string }
+  | { readonly type: 'change-signer'; readonly step: SignerStep; readonly time: string }
+  /** Apply or delete the cert-manager Certificate. */
+  | { readonly type: 'request-certificate' | 'withdraw-certificate' };
+
+export type Action =
+  | CertificateAction
+  /** Annotate the pod, so that the kubelet updates its mounted Secrets. */
+  | {
+      readonly type: 'refresh-pod';
+      readonly pod: string;
+      readonly uid: string;
+      readonly version: string;
+    }
   | { readonly type: 'apply'; readonly manifest: Manifest }
   /** Create the object and never overwrite it: the first writer wins. */
   | { readonly type: 'create'; readonly manifest: Manifest }
@@ -150,7 +176,11 @@ export interface CommandRun {
  */
 const PHASES: Readonly<Record<Action['type'], number>> = {
   'make-ca': 0,
+  'rotate-ca': 0,
   'keep-ca': 1,
+  'change-signer': 1,
+  'request-certificate': 1,
+  'withdraw-certificate': 1,
   issue: 1,
   'store-settings': 1,
   apply: 2,
@@ -160,6 +190,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   bootstrap: 4,
   join: 4,
   'label-pod': 4,
+  'refresh-pod': 4,
   'start-backup-job': 4,
   'repair-backup-job': 4,
   'delete-backup-job': 4,

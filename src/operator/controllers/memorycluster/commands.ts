@@ -19,6 +19,7 @@ export const IMPLEMENTED_COMMANDS = [
   'restart',
   'rebuild',
   'apply-now',
+  'rotate-ca',
   RECOVER,
 ] as const satisfies readonly (typeof COMMANDS)[number][];
 /** Maximum number of entries in `status.commands`. */

@@ -5,6 +5,7 @@
 import {
   caSecretName,
   disruptionBudgetName,
+  issuedSecretName,
   peerTlsSecretName,
   podName,
   servingSecretName,
@@ -27,6 +28,7 @@ export interface Need {
 export function objectOf(action: Action, cluster: string): string {
   switch (action.type) {
     case 'make-ca':
+    case 'rotate-ca':
       return `Secret/${caSecretName(cluster, action.ca)}`;
     case 'keep-ca':
       return `Secret/${caSecretName(cluster, 'client')}`;
@@ -34,6 +36,11 @@ export function objectOf(action: Action, cluster: string): string {
       return action.member === null
         ? `Secret/${servingSecretName(cluster)}`
         : `Secret/${peerTlsSecretName(cluster, action.member)}`;
+    case 'change-signer':
+      return `Secret/${servingSecretName(cluster)}`;
+    case 'request-certificate':
+    case 'withdraw-certificate':
+      return `Certificate/${issuedSecretName(cluster)}`;
     case 'store-settings':
       return `Secret/${settingsSecretName(cluster)}`;
     case 'apply':
@@ -42,6 +49,7 @@ export function objectOf(action: Action, cluster: string): string {
     case 'divide-slots':
       return `ConfigMap/${slotsConfigMapName(cluster)}`;
     case 'label-pod':
+    case 'refresh-pod':
       return `Pod/${action.pod}`;
     case 'start-backup-job':
       return `BackupJob/${cluster}`;

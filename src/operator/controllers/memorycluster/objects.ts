@@ -39,7 +39,6 @@ import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 /** Returns the actions for all objects except certificates and rollout updates. */
 export function objectActions(view: ClusterView): readonly Action[] {
   const { context, observed, shards } = view;
-  const { certificates } = observed;
   const manifests: Manifest[] = [
     ...services(context),
     networkPolicy(context, observed.isEgressRestricted, view.external !== null),
@@ -49,7 +48,7 @@ export function objectActions(view: ClusterView): readonly Action[] {
   for (const shard of shards) {
     manifests.push(disruptionBudget(context, shard.name, votersToProtect(shard)));
   }
-  const ca = certificates.given?.ca ?? certificates.clientCa?.certificate ?? '';
+  const ca = observed.certificates.trusted;
   if (!context.spec.tlsEnabled || ca !== '')
     manifests.push(withExternalEndpoint(view, connectionSecret(context, ca)));
   if (context.spec.tlsEnabled && ca !== '') manifests.push(caConfigMap(context, ca));

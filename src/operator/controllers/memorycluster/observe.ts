@@ -100,13 +100,9 @@ export async function observe(
     { cluster, live, nodeAddresses, object, previous },
     memberList,
   );
-  const certificates = await tools.certificates.state(
-    object,
-    cluster,
-    memberList,
-    running,
-    addresses,
-  );
+  const spec = cluster.ok ? cluster.value.spec : null;
+  const holders = { members: memberList, addresses, live };
+  const certificates = await tools.certificates.state(object, spec, holders);
   const poll = async (): Promise<ReadonlyMap<string, ObservedMember>> => {
     const asked = names.map((member) => {
       const pod = pods.get(podName(member));
@@ -173,6 +169,7 @@ function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): 
     readySince: stringAt(condition('Ready'), 'lastTransitionTime'),
     deleting: deletionTimestamp !== undefined,
     specHash: annotations[ANNOTATIONS.specHash] ?? '',
+    certificatesVersion: annotations[ANNOTATIONS.certificates] ?? '',
     claim: claimsOf(pod).at(0) ?? '',
     roleLabel: labels[LABELS.role] ?? '',
     zone: nodes.get(stringAt(pod, 'spec', 'nodeName'))?.zone ?? '',

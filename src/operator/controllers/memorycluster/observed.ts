@@ -43,15 +43,66 @@ export interface CertificateState {
   readonly notAfter: string | null;
 }
 
+export type CaName = 'peer' | 'client';
+
+/** The state of one of the cluster's CAs. Times are RFC 3339. */
+export interface ObservedCa {
+  readonly phase: 'stable' | 'trusting' | 'switching' | 'dropping';
+  /** The expiry time of the CA that signs; 1970 if its certificate is unreadable. */
+  readonly notAfter: string;
+  /** The expiry time of the oldest CA that is still trusted. */
+  readonly oldestNotAfter: string;
+  /** The token of the last `rotate-ca` command; '' if the last rotation was automatic. */
+  readonly token: string;
+  /** When the phase began; '' in the phase `stable`. */
+  readonly since: string;
+  /** When all members were first seen with the certificates of this phase; '' until then. */
+  readonly loadedAt: string;
+}
+
+/**
+ * A write to the server certificate's Secret; see security/serving-certificate.ts. `copy` stores a certificate without
+ * an overlap, and `keep` stores the one from the Secret that the members are leaving.
+ */
+export type SignerStep = 'keep' | 'copy' | 'announce' | 'switch' | 'drop';
+
+/** Why cert-manager has not issued a complete and current certificate. */
+export interface IssuerProblem {
+  readonly reason:
+    | 'Issuing'
+    | 'IssuerNotSupported'
+    | 'IssuerNotFound'
+    | 'IssuerNotReady'
+    | 'IssuerRefused'
+    | 'IssuerCaMissing'
+    | 'SecretInvalid'
+    | 'Expired';
+  readonly message: string;
+}
+
 /** The cluster's CAs and leaf certificates. Private keys are never passed to plan(). */
 export interface Certificates {
   /** null if not created yet. */
   readonly peerCa: { readonly clusterId: string } | null;
   readonly clientCa: {
-    readonly certificate: string;
     /** UIDs of the claims that own the CA's Secret and keep it after the cluster is deleted. */
     readonly keptBy: readonly string[];
   } | null;
+  readonly authorities: Readonly<Record<CaName, ObservedCa | null>>;
+  /** The CAs that clients should trust (PEM); '' while there is none. */
+  readonly trusted: string;
+  /** The source of the server certificate. */
+  readonly signer: {
+    /** True if the cluster's client CA signs the certificate, or is about to. */
+    readonly usesOwnCa: boolean;
+    /** The next write that brings the certificate in line with the spec or with cert-manager. */
+    readonly step: SignerStep | null;
+    /** The time of the last `announce` or `switch` (RFC 3339); '' outside a change of the signer. */
+    readonly since: string;
+    readonly problem: IssuerProblem | null;
+    /** Whether the cert-manager Certificate must be applied or deleted. */
+    readonly certificate: 'current' | 'outdated' | 'unwanted';
+  };
   readonly serving: CertificateState;
   /** By member name. */
   readonly peers: ReadonlyMap<string, CertificateState>;
@@ -59,6 +110,10 @@ export interface Certificates {
   readonly shown: {
     /** True if the certificate is also valid for the members' Services. */
     readonly namesMembers: boolean;
+    /** With an issuer, whose certificate follows scaling late: the members whose Services it is valid for. */
+    readonly named?: readonly string[];
+    /** The expiry time of the CA that verifies the certificate (RFC 3339), if known. */
+    readonly caNotAfter?: string;
     /** RFC 3339. */
     readonly notAfter: string;
   } | null;
@@ -79,6 +134,8 @@ export interface ObservedPod {
   readonly readySince: string;
   readonly deleting: boolean;
   readonly specHash: string;
+  /** Identifies the certificates for which the operator last asked the kubelet to update the pod's Secrets. */
+  readonly certificatesVersion?: string;
   /** The name of the claim that the pod mounts. */
   readonly claim: string;
   readonly roleLabel: string;

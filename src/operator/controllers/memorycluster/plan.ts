@@ -8,23 +8,25 @@ import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import { phaseOf } from './actions.ts';
-import type { Action, ClaimReference } from './actions.ts';
+import type { Action } from './actions.ts';
 import { restoreActions } from './backups/restore.ts';
 import { automaticSnapshots } from './backups/snapshots.ts';
-import { claimOf, viewCluster } from './cluster-view.ts';
+import { viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
 import { externalActions } from './external/actions.ts';
 import { formationActions, peerActions, planSettings } from './membership/member-requests.ts';
 import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { recoveryActions } from './membership/recovery.ts';
-import { foreignClaims, objectActions } from './objects.ts';
+import { objectActions } from './objects.ts';
 import type { Observed } from './observed.ts';
 import { migrationActions, reshardingEvents } from './resharding/migration.ts';
 import type { UpgradeState } from './rollout/fleet.ts';
 import { planOperations } from './rollout/requested-operations.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
 import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
+import { planRotation, rotationEvents } from './security/ca-rotation.ts';
+import { certificateActions } from './security/certificate-plan.ts';
 import { spreadOf } from './status/conditions.ts';
 import { report, reportUnreadable } from './status/report.ts';
 import { planDeletion } from './storage/deletion.ts';
@@ -76,8 +78,9 @@ export function plan(observed: Observed, now: string): Plan {
   const rollout = planRollout(view, operations.restarts, now);
   const upgrade = planUpgrade(view, rollout, now);
   const upgradeState = upgradeStateOf(view, rollout, upgrade);
+  const rotation = planRotation(view, now);
   const status = report(
-    { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion },
+    { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion, rotation },
     now,
   );
   const follows = upgrade.image !== view.intent.image;
@@ -101,7 +104,7 @@ export function plan(observed: Observed, now: string): Plan {
   const actions = [
     ...gone.map(replacementOf),
     ...volumes.actions,
-    ...certificateActions(view),
+    ...certificateActions(view, rotation, now),
     ...settings.actions,
     ...objectActions(view),
     ...restoreActions(observed, view.restoration, now),
@@ -118,53 +121,6 @@ export function plan(observed: Observed, now: string): Plan {
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const requeueAfterMs = follows ? BUSY_MS : requeueAfter(view, status);
   return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
-}
-
-function certificateActions(view: ClusterView): readonly Action[] {
-  const { observed, context } = view;
-  const { certificates } = observed;
-  const { spec } = context;
-  // Another cluster's volumes exist. Create no CA until the user adopts or deletes them, because adoption reuses their
-  // cluster ID and client CA.
-  if (view.clusterId === '' && foreignClaims(view).length > 0) return [];
-  const actions: Action[] = [];
-  if (view.clusterId === '') {
-    actions.push({ type: 'make-ca', ca: 'peer', clusterId: view.wantedClusterId });
-  } else {
-    for (const member of view.members) {
-      const why = certificates.peers.get(member.name)?.renew ?? null;
-      if (why !== null) actions.push({ type: 'issue', member: member.name, why });
-    }
-  }
-  if (!spec.tlsEnabled || certificates.given !== null) return actions;
-  if (certificates.clientCa === null) {
-    actions.push({ type: 'make-ca', ca: 'client', clusterId: view.wantedClusterId });
-  } else {
-    if (certificates.serving.renew !== null) {
-      actions.push({ type: 'issue', member: null, why: certificates.serving.renew });
-    }
-    const claims = keepersOfCa(view);
-    const kept = new Set(certificates.clientCa.keptBy);
-    if (claims.length !== kept.size || !claims.every(({ uid }) => kept.has(uid))) {
-      actions.push({ type: 'keep-ca', claims });
-    }
-  }
-  return actions;
-}
-
-/**
- * Returns the claims that keep the client CA after the cluster is deleted. The first shard's data claims are enough,
- * and their number is small.
- */
-function keepersOfCa({ observed, members, claimGenerations, context }: ClusterView) {
-  if (context.spec.storage.reclaimPolicy === 'Delete') return [];
-  const [first] = members;
-  return members.flatMap((member): ClaimReference[] => {
-    if (member.shard !== first.shard || member.kind !== 'data') return [];
-    const claim = claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
-    const { name = '', uid = '' } = claim?.metadata ?? {};
-    return uid === '' ? [] : [{ name, uid }];
-  });
 }
 
 function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
@@ -231,6 +187,7 @@ function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly
     return event === null ? [] : [event];
   });
   events.push(...reshardingEvents(observed.previous, status));
+  events.push(...rotationEvents(observed.previous, status));
   const notBefore = status.pendingUpdates?.notBefore;
   if (notBefore !== undefined && notBefore !== observed.previous?.pendingUpdates?.notBefore) {
     const note = `restarts are deferred until the maintenance window at ${notBefore}; set the annotation holdfast.dev/apply-now to start them now`;

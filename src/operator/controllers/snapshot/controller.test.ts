@@ -13,7 +13,7 @@ import { emptyCaches } from '#operator/controllers/caches.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
-import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
+import { Authorities } from '#operator/controllers/memorycluster/security/authorities.ts';
 import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
 import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { inspect } from '#operator/pki/inspect.ts';
@@ -37,7 +37,7 @@ beforeEach(async () => {
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
   const context = viewCluster(observed, NOW)?.context;
   if (context === undefined) throw new Error('the spec cannot be read');
-  await new CertificateStore(env, 'cluster.local').makeCa(context, 'peer', '');
+  await new Authorities(env).make(context, 'peer', '');
   put('Snapshot', {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'Snapshot',

@@ -43,8 +43,7 @@ export function memberServiceActions(
 
 /** Returns the host name to advertise for `member`; undefined means its pod name. */
 export function clientHostOf(view: Seen, member: Member): string | undefined {
-  const { shown } = view.observed.certificates;
-  const named = !view.context.spec.tlsEnabled || shown?.namesMembers === true;
+  const named = !view.context.spec.tlsEnabled || isNamed(view.observed, member);
   return named && hasService(view, member)
     ? memberServiceHost(view.context, member.name)
     : undefined;
@@ -117,5 +116,9 @@ function canUseService({ observed, context }: Seen, member: Member): boolean {
   if (!context.spec.tlsEnabled) return true;
   const { shown } = observed.certificates;
   // An updated Secret reaches a running member only after a delay.
-  return shown?.namesMembers === true && status.certificates?.clientNotAfter === shown.notAfter;
+  return isNamed(observed, member) && status.certificates?.clientNotAfter === shown?.notAfter;
+}
+
+function isNamed({ certificates: { shown } }: Observed, { name }: Member): boolean {
+  return shown !== null && (shown.namesMembers || shown.named?.includes(name) === true);
 }

@@ -53,7 +53,7 @@ export class MemberPool {
     if (pod.ip === '') return nothing('the pod has no IP address yet');
     const identity = await this.#identityOf(cluster);
     if (identity === null || clusterId === undefined)
-      return nothing('the peer CA does not exist yet');
+      return nothing('the peer CA does not exist yet or has expired');
     const connection = this.#connect(`${cluster}/${name}`, pod, identity);
     try {
       const status = await connection.client.status();

@@ -1,49 +1,36 @@
 /**
- * Reads and issues a cluster's certificates, which are stored in Secrets. There are two CAs: the client CA, and the
- * peer CA for members and the operator. The peer CA's Secret also stores the cluster ID. CA keys leave this file only
- * to be written to Secrets.
+ * Reads and issues a cluster's certificates, which are stored in Secrets. This file handles those of the peer CA, and
+ * delegates the CAs to authorities.ts and the server certificate to serving-certificate.ts. Private keys leave these
+ * files only to be written to Secrets or to be used by the operator's own connections.
  */
-import { randomUUID } from 'node:crypto';
-import type { MemoryCluster } from '#api/kinds.ts';
-import {
-  ANNOTATIONS,
-  caSecretName,
-  memberDnsNames,
-  peerDnsNames,
-  peerTlsSecretName,
-  servingNames,
-  servingSecretName,
-} from '#api/names.ts';
+import { peerDnsNames, peerTlsSecretName } from '#api/names.ts';
 import type { ClusterDnsScope } from '#api/names.ts';
-import type { Parsed } from '#api/schema/parse.ts';
-import { isLeftover, ownedBy } from '#kube/apply.ts';
-import type { MetadataPatch } from '#kube/apply.ts';
-import { isConflict, LeftoverError, NameTakenError } from '#kube/errors.ts';
-import { controllerOf, splitKey } from '#kube/object.ts';
+import { ownedBy } from '#kube/apply.ts';
+import { splitKey } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import type { ClaimReference } from '#operator/controllers/memorycluster/actions.ts';
+import type { CertificateAction } from '#operator/controllers/memorycluster/actions.ts';
 import type { OperatorIdentity } from '#operator/controllers/memorycluster/membership/member-pool.ts';
 import type {
   CertificateState,
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
-import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import {
-  backupJobUri,
-  createCa,
-  issue,
-  memberUri,
-  operatorUri,
-} from '#operator/pki/certificate.ts';
-import { inspect, isNamed, pairProblem, renewalReason } from '#operator/pki/inspect.ts';
-import { splitNames } from '#operator/resources/certificate-names.ts';
-import { ownerReference, withoutEmpty } from '#operator/resources/manifest.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { caSecret, peerTlsSecret, servingSecret } from '#operator/resources/secrets.ts';
-import type { PemIdentity, PemPair } from '#operator/resources/secrets.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { secretText } from '#operator/controllers/secrets.ts';
+import { backupJobUri, issue, memberUri, operatorUri } from '#operator/pki/certificate.ts';
+import type { SubjectNames } from '#operator/pki/certificate.ts';
+import { expiryMs, renewalReason } from '#operator/pki/inspect.ts';
+import { trustBundle } from '#operator/pki/rotation.ts';
+import type { ClusterContext } from '#operator/resources/manifest.ts';
+import { peerTlsSecret } from '#operator/resources/secrets.ts';
+import type { PemIdentity } from '#operator/resources/secrets.ts';
+import { type Member, parseMemberName } from '#operator/topology/members.ts';
+import { Authorities, keepersOf, observeCa, pairOf } from './authorities.ts';
+import type { Authority, Owner } from './authorities.ts';
+import { Issuers } from './issuer.ts';
 import type { ServiceAddresses } from './service-addresses.ts';
+import { NO_SIGNER, ServingCertificate } from './serving-certificate.ts';
+import type { ServingInputs } from './serving-certificate.ts';
+import { servingSubject } from './serving-names.ts';
 
 const OPERATOR_DAYS = 2;
 /** Lifetime of a backup job's certificate. It is longer than a job may run. */
@@ -51,17 +38,28 @@ const BACKUP_JOB_DAYS = 2;
 const HALF = 0.5;
 const DAY_MS = 86_400_000;
 const MISSING: CertificateState = { renew: 'Missing', notAfter: null };
+const WITHOUT_TLS = {
+  serving: { renew: null, notAfter: null },
+  shown: null,
+  given: null,
+  trusted: '',
+  signer: NO_SIGNER,
+} as const;
 
-/** The MemoryCluster that Secrets belong to. */
-type Owner = Pick<ClusterContext, 'namespace' | 'name' | 'uid'>;
-
-interface PeerCa extends PemPair {
-  readonly clusterId: string;
+/** The parts of a cluster that determine its certificates. */
+export interface CertificateHolders {
+  readonly members: readonly Member[];
+  readonly addresses: ServiceAddresses;
+  /** The cluster's objects, by `Kind/name`. */
+  readonly live: ReadonlyMap<string, KubeObject>;
 }
 
 export class CertificateStore {
   readonly #env: ControllerEnv;
   readonly #clusterDomain: string;
+  readonly #authorities: Authorities;
+  readonly #issuers: Issuers;
+  readonly #serving: ServingCertificate;
   /** The UID of each cluster, by cluster key. */
   readonly #owners = new Map<string, string>();
   readonly #identities = new Map<string, OperatorIdentity & { readonly renewAtMs: number }>();
@@ -69,295 +67,168 @@ export class CertificateStore {
   constructor(env: ControllerEnv, clusterDomain: string) {
     this.#env = env;
     this.#clusterDomain = clusterDomain;
+    this.#authorities = new Authorities(env);
+    this.#issuers = new Issuers(env);
+    this.#serving = new ServingCertificate(env, this.#issuers);
   }
 
   /**
    * Returns the state of the cluster's certificates, including which of them must be issued again.
    *
-   * @param running the subset of `members` that may already be advertised to clients
+   * @param spec null if it cannot be parsed
    */
   async state(
-    object: KubeObject,
-    cluster: Parsed<MemoryCluster>,
-    members: readonly Member[],
-    running: readonly Member[],
-    addresses: ServiceAddresses,
+    { metadata }: KubeObject,
+    spec: ClusterContext['spec'] | null,
+    holders: CertificateHolders,
   ): Promise<Certificates> {
-    const { name, namespace = '', uid = '' } = object.metadata;
+    const { name, namespace = '', uid = '' } = metadata;
     this.#owners.set(`${namespace}/${name}`, uid);
-    const owner: Owner = { namespace, name, uid };
-    const peerCa = await this.#peerCa(owner);
-    const clientSecret = await this.#clientSecret(owner);
-    const clientCa = pairOf(clientSecret);
-    const scope: ClusterDnsScope = { name, namespace, clusterDomain: this.#clusterDomain };
+    const scope = { name, namespace, uid, clusterDomain: this.#clusterDomain };
+    const peerCa = await this.#authorities.read(scope, 'peer');
+    const clientCa = await this.#authorities.read(scope, 'client');
     const peers = new Map<string, CertificateState>();
-    for (const member of members) {
-      const secret = peerTlsSecretName(name, member.name);
-      const names = peerNames(scope, member, peerCa?.clusterId ?? '');
-      peers.set(member.name, await this.#leaf(owner, secret, names, peerCa));
+    for (const member of holders.members) {
+      peers.set(member.name, await this.#peerState(scope, member, peerCa));
     }
-    const spec = cluster.ok ? cluster.value.spec : null;
-    const hosts = memberDnsNames(scope, running);
-    const extraNames = spec?.tls.extraNames ?? [];
-    const names = {
-      ...namesOf([...servingNames(scope, members), ...addresses.all, ...extraNames]),
-      optionalAddresses: addresses.deferred,
-    };
+    const running = holders.members.filter((one) => holders.live.has(`StatefulSet/${one.name}`));
+    const context = spec?.tlsEnabled === true ? { ...scope, spec } : null;
     return {
       peerCa: peerCa === null ? null : { clusterId: peerCa.clusterId },
-      clientCa:
-        clientCa === null
-          ? null
-          : { certificate: clientCa.certificate, keptBy: keepersOf(clientSecret) },
-      serving:
-        spec === null || !spec.tlsEnabled || spec.tls.secretName !== ''
-          ? { renew: null, notAfter: null }
-          : await this.#leaf(owner, servingSecretName(name), names, clientCa),
+      clientCa: clientCa === null ? null : { keptBy: keepersOf(clientCa.secret) },
+      authorities: {
+        peer: peerCa === null ? null : observeCa(peerCa),
+        client: clientCa === null ? null : observeCa(clientCa),
+      },
       peers,
-      shown:
-        spec?.tlsEnabled === true ? await this.#shown(owner, spec.tls.secretName, hosts) : null,
-      given:
-        spec === null || !spec.tlsEnabled || spec.tls.secretName === ''
-          ? null
-          : await this.#given(namespace, spec.tls.secretName),
+      ...(context === null
+        ? WITHOUT_TLS
+        : await this.#serving.state(inputsOf(context, holders, clientCa), running)),
     };
   }
 
-  /** Generates a CA and creates its Secret. If the Secret already exists, the existing CA wins. */
-  async makeCa(context: ClusterContext, ca: 'peer' | 'client', givenId: string): Promise<void> {
-    // Members and the operator authenticate each other by the cluster ID. On the client CA, the ID identifies the
-    // cluster whose claims own it.
-    const clusterId = givenId === '' && ca === 'peer' ? randomUUID() : givenId;
-    const pair = await createCa(`${context.name} ${ca} CA`);
-    const manifest = caSecret(context, ca, pair);
-    const annotations = withoutEmpty({ [ANNOTATIONS.clusterId]: clusterId });
-    const body = { ...manifest, metadata: { ...manifest.metadata, annotations } };
-    try {
-      const made = await this.#env.client.create(body, 'holdfast-operator');
-      this.#env.secrets.wrote(made);
-    } catch (error) {
-      if (!isConflict(error)) throw error;
-      await this.#handleExistingCa(context, manifest, givenId);
-    }
-  }
-
-  /**
-   * Adds `claims` as owners of the client CA, besides the cluster. Kubernetes deletes the Secret with its last owner.
-   */
-  async keepClientCa(context: ClusterContext, claims: readonly ClaimReference[]): Promise<void> {
-    const secret = await this.#clientSecret(context);
-    const { clusterId } = (await this.#peerCa(context)) ?? {};
-    if (secret === null || clusterId === undefined) return;
-    const owners = claims.map(({ name, uid }) => ({
-      apiVersion: 'v1',
-      kind: 'PersistentVolumeClaim',
-      name,
-      uid,
-    }));
-    await this.#patch(secret, {
-      annotations: { [ANNOTATIONS.clusterId]: clusterId },
-      ownerReferences: [ownerReference(context), ...owners],
-    });
-  }
-
-  /**
-   * Issues a member's peer certificate or, if `member` is null, the serving certificate for `members` and `addresses`.
-   */
-  async issue(
+  /** @param holders must match those given to {@link state}, or every reconcile would reissue a certificate. */
+  async perform(
     context: ClusterContext,
-    member: Member | null,
-    members: readonly Member[],
-    addresses: ServiceAddresses,
+    action: CertificateAction,
+    holders: CertificateHolders,
   ): Promise<void> {
-    const { name } = context;
-    if (member === null) {
-      const ca = pairOf(await this.#clientSecret(context));
-      if (ca === null) return;
-      const { extraNames } = context.spec.tls;
-      const names = namesOf([...servingNames(context, members), ...addresses.all, ...extraNames]);
-      const pair = await issue({ ca, commonName: name, ...names });
-      await this.#write(context, servingSecret(context, { ...pair, ca: ca.certificate }));
-      return;
+    const inputs = async (): Promise<ServingInputs> =>
+      inputsOf(context, holders, await this.#authorities.read(context, 'client'));
+    switch (action.type) {
+      case 'make-ca':
+        return await this.#authorities.make(context, action.ca, action.clusterId);
+      case 'keep-ca':
+        return await this.#authorities.keepClientCa(context, action.claims);
+      case 'rotate-ca':
+        return await this.#authorities.rotate(context, action);
+      case 'issue':
+        return await (action.member === null
+          ? this.#serving.issue(await inputs())
+          : this.#issuePeer(context, action.member));
+      case 'change-signer':
+        return await this.#serving.change(await inputs(), action.step, action.time);
+      case 'request-certificate':
+        return await this.#issuers.request(context, (await inputs()).subject);
+      case 'withdraw-certificate':
+        return await this.#issuers.withdraw(context);
     }
-    const ca = await this.#peerCa(context);
-    if (ca === null) return;
-    const names = peerNames(context, member, ca.clusterId);
-    const pair = await issue({ ca, commonName: member.name, ...names });
-    await this.#write(context, peerTlsSecret(context, member, { ...pair, ca: ca.certificate }));
   }
 
-  /** Returns the operator's client certificate for a cluster. It exists only in memory and is valid for two days. */
+  /**
+   * Returns the operator's client certificate for a cluster; null while the cluster has no valid peer CA. It exists
+   * only in memory and is valid for two days.
+   */
   async identity(cluster: string): Promise<OperatorIdentity | null> {
     const uid = this.#owners.get(cluster) ?? '';
-    const ca = await this.#peerCa({ ...splitKey(cluster), uid });
+    const ca = await this.#validPeerCa({ ...splitKey(cluster), uid });
     if (ca === null) return null;
     const kept = this.#identities.get(cluster);
-    if (
-      kept?.ca === ca.certificate &&
-      kept.clusterId === ca.clusterId &&
-      Date.now() < kept.renewAtMs
-    )
+    // The bundle starts with the signer, so it changes in every phase of a rotation.
+    const bundle = trustBundle(ca);
+    if (kept?.ca === bundle && kept.clusterId === ca.clusterId && Date.now() < kept.renewAtMs)
       return kept;
     const pair = await issue({
-      ca,
+      ca: ca.current,
       commonName: 'holdfast-operator',
       uris: [operatorUri(ca.clusterId)],
       days: OPERATOR_DAYS,
     });
-    const identity = {
-      clusterId: ca.clusterId,
-      certificate: pair.certificate,
-      key: pair.key,
-      ca: ca.certificate,
-      renewAtMs: Date.now() + OPERATOR_DAYS * HALF * DAY_MS,
-    };
+    const renewAtMs = Date.now() + OPERATOR_DAYS * HALF * DAY_MS;
+    const identity = { ...pair, clusterId: ca.clusterId, ca: bundle, renewAtMs };
     this.#identities.set(cluster, identity);
     return identity;
   }
 
   /**
-   * Issues the certificate with which a backup job connects to a cluster's members; null while the cluster has no peer
-   * CA.
+   * Issues the certificate with which a backup job connects to a cluster's members; null while the cluster has no valid
+   * peer CA.
    */
   async backupJobIdentity(owner: Owner): Promise<PemIdentity | null> {
-    const ca = await this.#peerCa(owner);
+    const ca = await this.#validPeerCa(owner);
     if (ca === null) return null;
-    const uris = [backupJobUri(ca.clusterId)];
-    const pair = await issue({ ca, commonName: 'holdfast-courier', uris, days: BACKUP_JOB_DAYS });
-    return { ...pair, ca: ca.certificate };
+    const pair = await issue({
+      ca: ca.current,
+      commonName: 'holdfast-courier',
+      uris: [backupJobUri(ca.clusterId)],
+      days: BACKUP_JOB_DAYS,
+    });
+    return { ...pair, ca: trustBundle(ca) };
   }
 
   forget(cluster: string): void {
     this.#identities.delete(cluster);
     this.#owners.delete(cluster);
+    this.#issuers.forget(cluster);
   }
 
-  /**
-   * Handles a CA Secret that already exists. A CA that another operator replica created is kept and gets the requested
-   * ID. A CA that only claims own is adopted if its ID matches; otherwise it is expected to be deleted with the claims.
-   * Any other Secret is a name conflict.
-   */
-  async #handleExistingCa(
-    context: ClusterContext,
-    manifest: Manifest,
-    givenId: string,
-  ): Promise<void> {
-    const { namespace, name } = manifest.metadata;
-    const live = await this.#env.secrets.read(namespace, name, 0);
-    if (live === null) return;
-    const id = live.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
-    if (ownedBy(context.uid)(live)) {
-      const annotations = { [ANNOTATIONS.clusterId]: givenId };
-      if (givenId !== '' && id !== givenId) await this.#patch(live, { annotations });
-      return;
-    }
-    const isKept = controllerOf(live) === undefined && keepersOf(live).length > 0;
-    if (isKept && id !== '' && id === givenId) {
-      const owners = live.metadata.ownerReferences ?? [];
-      await this.#patch(live, { ownerReferences: [ownerReference(context), ...owners] });
-      return;
-    }
-    if (isKept || isLeftover(live, manifest)) throw new LeftoverError('Secret', name);
-    throw new NameTakenError('Secret', name);
+  async #validPeerCa(owner: Owner): Promise<Authority | null> {
+    const ca = await this.#authorities.read(owner, 'peer');
+    return ca !== null && expiryMs(ca.current.certificate) > Date.now() ? ca : null;
   }
 
-  async #patch({ metadata }: KubeObject, change: Omit<MetadataPatch, 'uid'>): Promise<void> {
+  async #issuePeer(context: ClusterContext, name: string): Promise<void> {
     const { applier, secrets } = this.#env;
-    const { name, namespace = '', uid = '' } = metadata;
-    secrets.wrote(await applier.patchMetadata('Secret', namespace, name, { uid, ...change }));
+    const member = parseMemberName(name);
+    const ca = await this.#validPeerCa(context);
+    if (ca === null || member === undefined) return;
+    const live = await secrets.read(context.namespace, peerTlsSecretName(context.name, name), 0);
+    const pair = await issue({
+      ca: ca.current,
+      commonName: name,
+      ...peerNames(context, member, ca),
+      replaces: secretText(live, 'tls.crt'),
+    });
+    const manifest = peerTlsSecret(context, member, { ...pair, ca: trustBundle(ca) });
+    secrets.wrote((await applier.apply(manifest, live ?? undefined, ownedBy(context.uid))).object);
   }
 
-  async #write(context: ClusterContext, manifest: Manifest): Promise<void> {
-    const { applier, secrets } = this.#env;
-    const { namespace, name } = manifest.metadata;
-    const live = (await secrets.read(namespace, name, 0)) ?? undefined;
-    const { object } = await applier.apply(manifest, live, ownedBy(context.uid));
-    secrets.wrote(object);
-  }
-
-  async #peerCa(owner: Owner): Promise<PeerCa | null> {
-    const name = caSecretName(owner.name, 'peer');
-    const secret = await this.#env.secrets.readOwned(owner.namespace, name, owner.uid);
-    const clusterId = secret?.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
-    const pair = pairOf(secret);
-    return pair === null || clusterId === '' ? null : { ...pair, clusterId };
-  }
-
-  #clientSecret(owner: Owner): Promise<KubeObject | null> {
-    const name = caSecretName(owner.name, 'client');
-    return this.#env.secrets.readOwned(owner.namespace, name, owner.uid);
-  }
-
-  async #leaf(
-    owner: Owner,
-    name: string,
-    names: Names,
-    ca: PemPair | null,
+  async #peerState(
+    scope: Owner & ClusterDnsScope,
+    member: Member,
+    ca: Authority | null,
   ): Promise<CertificateState> {
-    const secret = await this.#env.secrets.readOwned(owner.namespace, name, owner.uid);
+    const name = peerTlsSecretName(scope.name, member.name);
+    const secret = await this.#env.secrets.readOwned(scope.namespace, name, scope.uid);
     const pair = pairOf(secret);
     if (ca === null || pair === null) return MISSING;
-    const renew = renewalReason(pair.certificate, names, ca.certificate, Date.now());
-    const trusts = secretText(secret, 'ca.crt').includes(ca.certificate.trim());
+    const names = peerNames(scope, member, ca);
+    const renew = renewalReason(pair.certificate, names, ca.current.certificate, Date.now());
     if (renew === 'Unreadable') return { renew, notAfter: null };
-    const notAfter = inspect(pair.certificate).notAfter.toISOString();
+    const notAfter = new Date(expiryMs(pair.certificate)).toISOString();
+    const trusts = secretText(secret, 'ca.crt') === trustBundle(ca);
     return { renew: renew ?? (trusts ? null : 'OtherIssuer'), notAfter };
   }
-
-  /** @param given the name of the user-supplied Secret, or '' */
-  async #shown(
-    { namespace, name, uid }: Owner,
-    given: string,
-    hosts: readonly string[],
-  ): Promise<Certificates['shown']> {
-    const { secrets } = this.#env;
-    const secret =
-      given === ''
-        ? await secrets.readOwned(namespace, servingSecretName(name), uid)
-        : await secrets.read(namespace, given, REFERENCED_SECRET_MS);
-    try {
-      const state = inspect(secretText(secret, 'tls.crt'));
-      const namesMembers = hosts.length > 0 && hosts.every((host) => isNamed(state, host));
-      return { namesMembers, notAfter: state.notAfter.toISOString() };
-    } catch {
-      return null;
-    }
-  }
-
-  async #given(namespace: string, name: string): Promise<Certificates['given']> {
-    const secret = await this.#env.secrets.read(namespace, name, REFERENCED_SECRET_MS);
-    if (secret === null) return { problem: 'SecretNotFound', ca: '' };
-    const pair = pairOf(secret);
-    const ca = secretText(secret, 'ca.crt');
-    if (pair !== null && pairProblem(pair, ca) === null) return { problem: null, ca };
-    return { problem: 'SecretInvalid', ca: '' };
-  }
 }
 
-interface Names {
-  readonly dnsNames: readonly string[];
-  readonly ipAddresses: readonly string[];
-  readonly uris: readonly string[];
+function inputsOf(
+  context: ServingInputs['context'],
+  { members, addresses, live }: CertificateHolders,
+  ca: Authority | null,
+): ServingInputs {
+  return { context, subject: servingSubject(context, members, addresses), ca, live };
 }
 
-function peerNames(scope: ClusterDnsScope, member: Pick<Member, 'name'>, clusterId: string): Names {
-  return { dnsNames: peerDnsNames(scope, member), ipAddresses: [], uris: [memberUri(clusterId)] };
-}
-
-/** Drops invalid names. accept.ts reports them. */
-function namesOf(names: readonly string[]): Names {
-  const { dnsNames, ipAddresses } = splitNames(names);
-  return { dnsNames, ipAddresses, uris: [] };
-}
-
-/** Returns the UIDs of the claims that own `secret`. */
-function keepersOf(secret: KubeObject | null): readonly string[] {
-  const owners = secret?.metadata.ownerReferences ?? [];
-  return owners.filter(({ kind }) => kind === 'PersistentVolumeClaim').map(({ uid }) => uid);
-}
-
-function pairOf(secret: KubeObject | null): PemPair | null {
-  const certificate = secretText(secret, 'tls.crt');
-  const key = secretText(secret, 'tls.key');
-  return certificate === '' || key === '' ? null : { certificate, key };
+function peerNames(scope: ClusterDnsScope, member: Member, { clusterId }: Authority): SubjectNames {
+  return { dnsNames: peerDnsNames(scope, member), uris: [memberUri(clusterId)] };
 }

@@ -41,6 +41,8 @@ import {
 import { backupHealth } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/upgrade.ts';
 import { externalReady } from '#operator/controllers/memorycluster/external/status.ts';
+import type { RotationPlan } from '#operator/controllers/memorycluster/security/ca-rotation.ts';
+import { tlsReady } from './certificates.ts';
 import { nodesDown } from './outages.ts';
 import { hasMajority, isBootstrapped, quorum } from './quorum.ts';
 
@@ -55,6 +57,7 @@ export interface Findings {
   readonly spread: SpreadResult;
   readonly upgrade: UpgradePlan;
   readonly deletion: DeletionPlan;
+  readonly rotation: RotationPlan;
 }
 
 /** Returns the conditions for a spec that cannot be parsed. */
@@ -78,7 +81,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     zones(findings),
     storage(findings),
     acl(findings),
-    tls(findings, now),
+    { type: 'TLSReady', ...tlsReady(view, findings.rotation, now) },
     externalReady(view),
     reachable(findings),
     { type: 'BackupHealthy', ...backupHealth(view, now) },
@@ -268,48 +271,6 @@ function acl({ view, settings }: Findings): ClusterIntent {
     }
   }
   return { type, status: 'True', reason: 'Synced', message: 'all members have applied the users' };
-}
-
-function tls({ view }: Findings, now: string): ClusterIntent {
-  const type = 'TLSReady';
-  const { spec } = view.context;
-  const { certificates } = view.observed;
-  const peers = [...certificates.peers.values()];
-  const issuing = certificates.peerCa === null || peers.some(({ renew }) => renew !== null);
-  if (spec.tlsEnabled && certificates.given !== null) {
-    const { problem } = certificates.given;
-    const name = spec.tls.secretName;
-    if (problem === 'SecretNotFound') {
-      return { type, status: 'False', reason: problem, message: `Secret ${name} not found` };
-    }
-    if (problem !== null) {
-      const message = `Secret ${name} must contain a valid tls.crt, tls.key and ca.crt`;
-      return { type, status: 'False', reason: problem, message };
-    }
-    const { notAfter = now } = certificates.shown ?? {};
-    if (Date.parse(notAfter) < Date.parse(now)) {
-      const message = `the certificate in Secret ${name} expired at ${notAfter}; renew it`;
-      return { type, status: 'False', reason: 'Expired', message };
-    }
-  }
-  if (spec.tlsEnabled && spec.tls.issuerRef !== undefined) {
-    const message =
-      "tls.issuerRef is not supported yet; the certificate is signed by the cluster's own CA";
-    return { type, status: 'False', reason: 'IssuerNotSupported', message };
-  }
-  const serving = spec.tlsEnabled && certificates.given === null;
-  if (issuing || (serving && certificates.serving.renew !== null)) {
-    return { type, status: 'False', reason: 'Issuing', message: 'certificates are being issued' };
-  }
-  if (!spec.tlsEnabled) {
-    return { type, status: 'True', reason: 'Disabled', message: 'clients connect without TLS' };
-  }
-  return {
-    type,
-    status: 'True',
-    reason: 'Issued',
-    message: 'all certificates are issued and valid',
-  };
 }
 
 function reachable({ view }: Findings): ClusterIntent {

@@ -23,6 +23,7 @@ import { primaryHost } from '#operator/resources/services.ts';
 import { type Member, shardName } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
+import { reportCertificates } from './certificates.ts';
 import { evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
 import { isBootstrapped } from './quorum.ts';
@@ -79,7 +80,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
       appliedRevision: settings.applied,
       desiredRevision: settings.settings.revision,
     },
-    ...certificates(view),
+    certificates: reportCertificates(view, findings.rotation),
     ...pendingUpdates(findings, now),
     ...reportRestore(observed),
     inactiveFields: [...inactiveFields(spec), ...inactiveParameters(spec.parameters)],
@@ -96,12 +97,13 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
 }
 
 function commandsRun(
-  { view, operations, upgrade }: Findings,
+  { view, operations, upgrade, rotation }: Findings,
   time: string,
 ): MemoryClusterStatus['commands'] {
   const before = view.observed.previous?.commands ?? [];
   const ended = [
     ...operations.ended,
+    ...rotation.ended,
     ...endedCommands(view),
     ...endedRecoveries(view),
     ...(upgrade.command === null ? [] : [upgrade.command]),
@@ -232,19 +234,6 @@ function memberState(
   const answers = (observedMember?.status ?? null) !== null;
   if (answers || before === undefined || before.state === 'creating') return 'creating';
   return 'unreachable';
-}
-
-function certificates(view: ClusterView): Pick<MemoryClusterStatus, 'certificates'> {
-  const { serving, peers, given } = view.observed.certificates;
-  const ends = [...peers.values()].flatMap(({ notAfter }) => (notAfter === null ? [] : [notAfter]));
-  const [peerNotAfter] = ends.toSorted();
-  const servingNotAfter = view.context.spec.tlsEnabled && given === null ? serving.notAfter : null;
-  return {
-    certificates: {
-      ...(servingNotAfter === null ? {} : { servingNotAfter }),
-      ...(peerNotAfter === undefined ? {} : { peerNotAfter }),
-    },
-  };
 }
 
 /**

@@ -79,7 +79,7 @@ test('the client CA is owned by the claims and is adopted with them', () => {
   });
   expect(plannedChanges(plan(withUids, NOW))).toEqual(['keep-ca shop-0001-001-1 shop-0001-002-1']);
   const keptBy = ['uid-shop-0001-001-1', 'uid-shop-0001-002-1'];
-  const certificates = { ...base.certificates, clientCa: { certificate: 'CA', keptBy } };
+  const certificates = { ...base.certificates, clientCa: { keptBy } };
   expect(plannedChanges(plan({ ...withUids, certificates }, NOW))).toEqual([]);
   const short = withSpec({ ...withUids, certificates }, { storage: { reclaimPolicy: 'Delete' } });
   expect(plannedChanges(plan(short, NOW))).toEqual(['keep-ca ']);

@@ -71,6 +71,16 @@ export function created(input: ClusterInput = {}): Observed {
     certificates: {
       peerCa: null,
       clientCa: null,
+      authorities: { peer: null, client: null },
+      trusted: '',
+      signer: {
+        usesOwnCa:
+          cluster.ok && cluster.value.spec.tlsEnabled && cluster.value.spec.tls.secretName === '',
+        step: null,
+        since: '',
+        problem: null,
+        certificate: 'current',
+      },
       serving: MISSING,
       peers: new Map(members.map(({ name }) => [name, MISSING])),
       shown: null,
@@ -138,8 +148,10 @@ export function running(input: ClusterInput = {}): Observed {
   const issued: Observed = {
     ...bare,
     certificates: {
+      ...bare.certificates,
       peerCa: { clusterId: CLUSTER_ID },
-      clientCa: { certificate: 'CA', keptBy: [] },
+      clientCa: { keptBy: [] },
+      trusted: 'CA',
       serving: GOOD,
       peers: new Map(members.map(({ name }) => [name, GOOD])),
       shown: { namesMembers: true, notAfter: GOOD.notAfter ?? '' },
@@ -349,7 +361,14 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'repair-backup-job':
       case 'delete-backup-job':
       case 'divide-slots':
+      case 'request-certificate':
+      case 'withdraw-certificate':
         return action.type;
+      case 'rotate-ca':
+      case 'change-signer':
+        return `${action.type} ${action.step}`;
+      case 'refresh-pod':
+        return `${action.type} ${action.pod}`;
       default:
         return `${action.type} ${action.member}`;
     }

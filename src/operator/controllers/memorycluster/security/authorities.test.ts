@@ -12,7 +12,7 @@ import {
   NOW,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { CertificateStore } from './certificates.ts';
+import { Authorities } from './authorities.ts';
 
 const SECRETS = '/api/v1/namespaces/app/secrets';
 const CLIENT_CA = `${SECRETS}/shop-client-ca`;
@@ -21,13 +21,13 @@ const CLAIM = { name: 'shop-0001-001-1', uid: 'uid-claim' };
 
 let server: FakeApiServer;
 let client: KubeClient;
-let store: CertificateStore;
+let store: Authorities;
 
 beforeEach(async () => {
   server = new FakeApiServer();
   await server.start();
   client = new KubeClient({ config: server.config() });
-  store = new CertificateStore(envWithClient(client), 'cluster.local');
+  store = new Authorities(envWithClient(client));
 });
 
 afterEach(async () => {
@@ -60,8 +60,8 @@ function deleteCluster(): void {
 }
 
 async function makeFirst(): Promise<void> {
-  await store.makeCa(shop('uid-1'), 'peer', CLUSTER_ID);
-  await store.makeCa(shop('uid-1'), 'client', '');
+  await store.make(shop('uid-1'), 'peer', CLUSTER_ID);
+  await store.make(shop('uid-1'), 'client', '');
   await store.keepClientCa(shop('uid-1'), [CLAIM]);
 }
 
@@ -70,7 +70,7 @@ test('a cluster that adopts the claims reuses the client CA, and the claims rema
   const before = stringAt(secret(CLIENT_CA), 'data', 'tls.crt');
   expect(owners(CLIENT_CA)).toEqual(['uid-1', CLAIM.uid]);
   deleteCluster();
-  await store.makeCa(shop('uid-2'), 'client', CLUSTER_ID);
+  await store.make(shop('uid-2'), 'client', CLUSTER_ID);
   expect(stringAt(secret(CLIENT_CA), 'data', 'tls.crt')).toBe(before);
   expect(owners(CLIENT_CA)).toEqual(['uid-2', CLAIM.uid]);
 });
@@ -78,18 +78,18 @@ test('a cluster that adopts the claims reuses the client CA, and the claims rema
 test('a cluster that starts empty waits until the old client CA is deleted with its claims', async () => {
   await makeFirst();
   deleteCluster();
-  await expect(store.makeCa(shop('uid-2'), 'client', '')).rejects.toMatchObject({
+  await expect(store.make(shop('uid-2'), 'client', '')).rejects.toMatchObject({
     code: 'Leftover',
   });
   server.remove(SECRETS, 'shop-client-ca');
-  await store.makeCa(shop('uid-2'), 'client', '');
+  await store.make(shop('uid-2'), 'client', '');
   expect(owners(CLIENT_CA)).toEqual(['uid-2']);
 });
 
 test('an existing peer CA is annotated with a cluster ID that is specified later', async () => {
-  await store.makeCa(shop('uid-1'), 'peer', '');
+  await store.make(shop('uid-1'), 'peer', '');
   const before = stringAt(secret(PEER_CA), 'data', 'tls.crt');
-  await store.makeCa(shop('uid-1'), 'peer', CLUSTER_ID);
+  await store.make(shop('uid-1'), 'peer', CLUSTER_ID);
   expect(secret(PEER_CA).metadata.annotations).toEqual({ 'holdfast.dev/cluster-id': CLUSTER_ID });
   expect(stringAt(secret(PEER_CA), 'data', 'tls.crt')).toBe(before);
 });
