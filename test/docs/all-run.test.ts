@@ -30,6 +30,9 @@ const NOT_RUN = {
     excerpt('block', 'docs/how-to/backup-stores.md', 'gcs:'),
     excerpt('block', 'docs/how-to/backup-stores.md', 'azure:'),
   ],
+  'needs cert-manager; test/e2e/cert-manager.test.ts creates its own issuers': [
+    excerpt('block', 'docs/how-to/tls-and-encryption.md', 'issuerRef'),
+  ],
   'needs prometheus-adapter': [
     excerpt('block', 'docs/how-to/autoscale.md', 'externalRules'),
     excerpt('block', 'docs/how-to/autoscale.md', 'type: External'),
