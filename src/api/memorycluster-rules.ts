@@ -154,7 +154,7 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
       }).every(isUnreservedKey),
   }),
   rule({
-    id: 'S21',
+    id: 'S22',
     name: 'OneVariableSource',
     field: 'backupPods.env',
     cel:

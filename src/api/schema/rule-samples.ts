@@ -112,13 +112,13 @@ const ruleBroken: readonly RuleSample[] = [
         env: [{ name: 'A', value: 'a', valueFrom: { secretKeyRef: { name: 'a', key: 'a' } } }],
       },
     },
-    'S21 OneVariableSource',
+    'S22 OneVariableSource',
     'spec.backupPods.env',
   ),
   cluster(
     'a variable with an empty source',
     { backupPods: { env: [{ name: 'A', valueFrom: {} }] } },
-    'S21 OneVariableSource',
+    'S22 OneVariableSource',
     'spec.backupPods.env',
   ),
   cluster(
