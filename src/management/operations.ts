@@ -125,6 +125,10 @@ export async function waitForCaRotation(
       (one) => stringAt(one, 'name') === name && stringAt(one, 'token') === token,
     );
     if (run !== undefined) return run;
+    if (object.metadata.annotations?.[`holdfast.dev/${name}`]?.endsWith(`@${token}`) !== true) {
+      const message = 'another request has replaced this one; the status shows its progress';
+      throw new ManagementError('failed', message, cluster);
+    }
     const before = states;
     states = listAt(object, 'status', 'certificates', 'rotations').map((one) => {
       const [ca, phase, waitingFor] = ['ca', 'phase', 'waitingFor'].map((key) =>

@@ -76,6 +76,11 @@ test('connect uses no login for an open cluster and returns the exit code of red
   expect(read('recorded')).toBe('-p 6379 -c --tls --cacert /tls/client/ca.crt get greeting\n\n');
 });
 
+test('connect warns if the cluster requires a client certificate', async () => {
+  kube.putCluster({ spec: { tls: { clientAuth: 'Required' } } });
+  expect((await kube.run(connect, ['shop', 'ping'])).stderr).toContain('tls.clientAuth: Required');
+});
+
 test('the password from the Secret reaches redis-cli but appears in no argument', async () => {
   putUser();
   await kube.run(connect, ['shop', 'ping']);

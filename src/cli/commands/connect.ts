@@ -46,6 +46,11 @@ export const connect: Subcommand = {
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
       const pod = await servingPod(kube, name);
+      if (stringAt(cluster, 'spec', 'tls', 'clientAuth') === 'Required') {
+        process.stderr.write(
+          `warning: ${name} has tls.clientAuth: Required, so it refuses a redis-cli without --cert and --key\n`,
+        );
+      }
       const login = await loginOf(kube, cluster, options['user']);
       const target = { pod, flags: kubectlFlags(kube, options) };
       const port = numberAt(cluster, 'spec', 'port') || 6379;

@@ -126,6 +126,18 @@ test('a refused rebuild fails with the message from the operator', async () => {
   await expect(run).rejects.toThrow('cannot spare shop-0001-002 now');
 });
 
+test('rotate-ca stops waiting when another request replaces its own', async () => {
+  kube.refuse = ({ method }) => {
+    const cluster = kube.server.object(`${CLUSTERS}/shop`);
+    if (method === 'GET' && cluster !== undefined) {
+      const annotations = { 'holdfast.dev/rotate-ca': 'peer@other' };
+      kube.server.put(CLUSTERS, { ...cluster, metadata: { ...cluster.metadata, annotations } });
+    }
+    return null;
+  };
+  await expect(kube.run(rotateCa, ['shop'], { yes: true })).rejects.toThrow('has replaced this');
+});
+
 test('rotate-ca reports the result, and rejects an unknown CA', async () => {
   operatorReports('rotate-ca', { result: 'Done' });
   const { stdout } = await kube.run(rotateCa, ['shop', 'peer'], { yes: true });

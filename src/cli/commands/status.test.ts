@@ -121,6 +121,14 @@ test('a user with the built-in role view or edit sees the Events through the cor
   expect(stdout).not.toContain('  events:');
 });
 
+test('a CA rotation is shown as in progress', async () => {
+  const message = 'client CA: trusting, waiting for clients';
+  kube.putCluster({}, (before) => withCondition(before, 'TLSReady', 'True', 'Rotating', message));
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout).toContain(`in progress:\n  ${message}`);
+  expect(exitCode).toBe(0);
+});
+
 test('a known root cause is in the first line, and no remedy advises waiting', async () => {
   const pull = 'shop-0001-002: Back-off pulling image "typo"';
   kube.putCluster({}, (before) => {

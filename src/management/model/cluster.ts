@@ -349,6 +349,8 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
   if (restore?.progressPercentage !== undefined && restore.progressPercentage < 100) {
     lines.push(`${restore.progressPercentage}% of the backup restored`);
   }
+  const rotation = conditions.find(({ reason }) => reason === 'Rotating');
+  if (rotation !== undefined) lines.push(rotation.message);
   if (image !== undefined) lines.push(`all members will be upgraded to the image ${image}`);
   else if (members.length > 0) lines.push(`restart pending for: ${members.join(', ')}`);
   if (waitingFor !== undefined) {
