@@ -65,7 +65,7 @@ export function withPlaceholders(template: string, values: ReadonlyMap<string, s
   return template.replace(/\{([a-z]+)\}/g, (all, name: string) => values.get(name) ?? all);
 }
 
-function isProtected({ external, tlsEnabled, aclName }: Spec): boolean {
+export function isProtected({ external, tlsEnabled, aclName }: Spec): boolean {
   return external === undefined || (tlsEnabled && aclName !== OPEN_ACCESS);
 }
 

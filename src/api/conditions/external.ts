@@ -10,7 +10,7 @@ export const EXTERNAL_READY = {
       'Wait up to two minutes. If this persists, check that the member is running and that the names [fit in the certificate](limits.md).',
     ],
     NotExposed: [
-      '`spec.external` is invalid for this cluster, so the operator ignores it. The cluster keeps running.',
+      '`spec.external` is invalid for this cluster, so the operator does not apply it. The cluster keeps running, with the external Services that it has unless it lacks TLS or an ACL.',
       'Fix the error in the message, or remove `spec.external`.',
     ],
     ServiceRefused: [

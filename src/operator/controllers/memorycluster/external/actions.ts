@@ -33,6 +33,7 @@ export function withExternalEndpoint({ external }: ClusterView, secret: Manifest
 
 /** Applies the desired Services and deletes all other external Services of the cluster. */
 function serviceActions({ context, external, members, observed }: ClusterView): readonly Action[] {
+  if (external !== null && external.refusal !== '') return [];
   const owners = [null, ...members.filter(({ kind }) => kind === 'data')];
   const manifests =
     external === null ? [] : owners.map((owner) => externalService(context, external.spec, owner));

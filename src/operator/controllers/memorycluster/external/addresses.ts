@@ -6,13 +6,13 @@
  * address stays advertised and in the certificate, if its port still belongs to the Service. Pure.
  */
 import type { ExternalAddress, ExternalHint } from '#admin-client/wire.ts';
-import type { ExternalSpec } from '#api/external.ts';
+import { type ExternalSpec, isProtected } from '#api/external.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { externalPort, externalServiceName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { acceptedExternal, allocationOf, templateHost } from './services.ts';
+import { allocationOf, externalRefusal, templateHost } from './services.ts';
 
 /** The part of the observed state that does not depend on the members' responses. */
 export type Allocated = Pick<
@@ -41,6 +41,8 @@ export interface MemberRoute extends Route {
 
 export interface ExternalAccess {
   readonly spec: ExternalSpec;
+  /** Why `spec` is invalid; '' if it is valid. While it is invalid, the Services and addresses stay as they are. */
+  readonly refusal: string;
   readonly bootstrap: Route;
   /** The bootstrap address that is published in the status. */
   readonly endpoint: ExternalAddress | undefined;
@@ -66,14 +68,14 @@ export function externalNames(
   });
 }
 
-/** Returns null if `spec.external` is not set or is refused. */
+/** Returns null if `spec.external` is not set, or is refused and nothing stays exposed. */
 export function externalAccess(
   observed: Observed,
   members: readonly NamedMember[],
 ): ExternalAccess | null {
   const routes = routesOf(observed, members);
   if (routes === null) return null;
-  const { spec, listenPort } = routes;
+  const { spec, refusal, listenPort } = routes;
   const bootstrap = withRunningNode(routes, observed);
   const evaluated = new Map<string, MemberRoute>();
   const open: (readonly string[])[] = [];
@@ -93,7 +95,7 @@ export function externalAccess(
   const host = bootstrap.wanted?.host ?? '';
   const isCertified = open.length > 0 && open.every((names) => names.includes(host));
   const endpoint = isCertified ? bootstrap.wanted : bootstrap.previous;
-  return { spec, bootstrap, endpoint, members: evaluated };
+  return { spec, refusal, bootstrap, endpoint, members: evaluated };
 }
 
 /**
@@ -113,6 +115,7 @@ function withRunningNode({ spec, bootstrap, members }: Routes, { outages }: Obse
 
 interface Routes {
   readonly spec: ExternalSpec;
+  readonly refusal: string;
   readonly listenPort: number;
   readonly bootstrap: Route;
   readonly members: ReadonlyMap<string, Route>;
@@ -123,16 +126,22 @@ function routesOf(observed: Allocated, members: readonly NamedMember[]): Routes 
   if (!cluster.ok) return null;
   const { name, namespace = '', uid = '' } = object.metadata;
   const scope = { name, namespace, spec: cluster.value.spec };
-  const spec = acceptedExternal(scope);
-  if (spec === undefined) return null;
+  const spec = scope.spec.external;
+  if (spec === undefined || !isProtected(scope.spec)) return null;
+  // A typo must not release the node ports or load balancers that clients use.
+  const refusal = externalRefusal(scope);
+  if (refusal !== '' && !live.has(`Service/${externalServiceName(name)}`)) return null;
   const routeOf = (owner: string, last: MemoryClusterStatus['endpoint'], node: string): Route => {
     const service = live.get(`Service/${externalServiceName(owner)}`);
     const isOurs = service !== undefined && ownedBy(uid)(service);
-    const { port, ingress } = allocationOf(isOurs ? service : undefined, scope.spec);
-    const kept = last?.port === port ? { host: last.address, port } : undefined;
+    const { port, ingress, nodePort } = allocationOf(isOurs ? service : undefined, scope.spec);
+    const kept =
+      last !== undefined && [port, nodePort].includes(last.port)
+        ? { host: last.address, port: last.port }
+        : undefined;
     // Every node forwards a node port, so the previous node serves while the pod has none.
     const allocated = spec.type === 'NodePort' ? node || (kept?.host ?? '') : (ingress[0] ?? '');
-    const host = templateHost(scope, spec, owner) || allocated;
+    const host = refusal === '' ? templateHost(scope, spec, owner) || allocated : '';
     return {
       port,
       wanted: port === 0 || host === '' ? undefined : { host, port },
@@ -152,6 +161,7 @@ function routesOf(observed: Allocated, members: readonly NamedMember[]): Routes 
     ]);
   return {
     spec,
+    refusal,
     listenPort: externalPort(scope.spec.port),
     bootstrap: routeOf(name, previous?.externalEndpoint, ''),
     members: new Map(routes),

@@ -200,6 +200,37 @@ test('the bootstrap endpoint leaves a node that is down', () => {
   expect(addressOf(down, FIRST)).toBe('192.0.2.1:30001');
 });
 
+test.each(['{{ .Pod }}.example.com', `{member}${'x'.repeat(51)}`, '300.1.1.1'])(
+  'the invalid hostTemplate %s exposes nothing new, and keeps existing Services and addresses',
+  (hostTemplate) => {
+    const external = { ...NODE_PORT, hostTemplate };
+    const fresh = requested(external);
+    expect([externalActionsOf(fresh), namesOf(fresh)]).toEqual([[], []]);
+    expect(hintsOf(fresh).get(FIRST)).toBeUndefined();
+    expect(JSON.stringify(manifestOf(fresh, 'NetworkPolicy/shop'))).not.toContain('"port":6380');
+    expect(conditionOf(fresh)).toMatch(/^NotExposed: nothing is exposed: external/);
+
+    const typo = withSpec(converged(allocated(requested(NODE_PORT))), { external });
+    expect(externalActionsOf(typo)).toEqual([]);
+    const after = converged(typo);
+    expect(addressOf(after, FIRST)).toBe('192.0.2.1:30001');
+    expect(plan(after, NOW).status).toMatchObject({
+      phase: 'available',
+      externalEndpoint: { address: '192.0.2.1', port: 30_000 },
+    });
+    expect(conditionOf(after)).toMatch(/^NotExposed: the previous .* kept: external.hostTemplate/);
+  },
+);
+
+test('node ports stay advertised until the load balancers that replace them have addresses', () => {
+  const before = converged(allocated(requested(NODE_PORT)));
+  const pending = converged(allocated(withSpec(before, { external: BALANCED })));
+  expect(conditionOf(pending)).toMatch(/^LoadBalancerPending/);
+  expect(addressOf(pending, FIRST)).toBe('192.0.2.1:30001');
+  const ingress = [1, 2, 3].map((last) => ({ ip: `198.51.100.${last}` }));
+  expect(addressOf(converged(allocated(pending, ingress)), FIRST)).toBe('198.51.100.2:6379');
+});
+
 test('a load balancer is advertised once it has an address, and not after it has lost it', () => {
   const ingress = [
     { ip: '198.51.100.1' },
@@ -256,15 +287,6 @@ test('a refused Service, an old member and a port in use are each reported', () 
 test.each<[string, object]>([
   ['is removed', {}],
   ['has no ACL', { external: NODE_PORT, aclName: 'open-access' }],
-  [
-    'has an unknown placeholder',
-    { external: { ...NODE_PORT, hostTemplate: '{{ .Pod }}.example.com' } },
-  ],
-  [
-    'yields a label that is too long',
-    { external: { ...NODE_PORT, hostTemplate: `{member}${'x'.repeat(51)}` } },
-  ],
-  ['yields an invalid address', { external: { ...NODE_PORT, hostTemplate: '300.1.1.1' } }],
 ])('if the field %s, the exposure ends and the cluster keeps running', (_, spec) => {
   const observed = withSpec(converged(allocated(requested(NODE_PORT))), spec);
   expect(externalActionsOf(observed)).toEqual(

@@ -34,11 +34,6 @@ export function externalRefusal(scope: Scope): string {
     : '';
 }
 
-/** Returns `spec.external` if it is set and valid. */
-export function acceptedExternal(scope: Scope): ExternalSpec | undefined {
-  return externalRefusal(scope) === '' ? scope.spec.external : undefined;
-}
-
 /**
  * Returns the host name from `hostTemplate`, or '' if there is no template.
  *
@@ -107,6 +102,8 @@ export interface Allocation {
   readonly port: number;
   /** The IP addresses and host names of its load balancer. */
   readonly ingress: readonly string[];
+  /** The node port, which a Service keeps when it becomes a load balancer; 0 for none. */
+  readonly nodePort: number;
 }
 
 export function allocationOf(
@@ -114,14 +111,13 @@ export function allocationOf(
   { port, external }: MemoryClusterSpec,
 ): Allocation {
   const isGone = service === undefined || service.metadata.deletionTimestamp !== undefined;
+  const nodePort = isGone ? 0 : numberAt(listAt(service, 'spec', 'ports')[0], 'nodePort');
   if (isGone || stringAt(service, 'spec', 'type') !== external?.type) {
-    return { port: 0, ingress: [] };
+    return { port: 0, ingress: [], nodePort };
   }
-  if (external.type === 'NodePort') {
-    return { port: numberAt(listAt(service, 'spec', 'ports')[0], 'nodePort') ?? 0, ingress: [] };
-  }
+  if (external.type === 'NodePort') return { port: nodePort, ingress: [], nodePort };
   const ingress = listAt(service, 'status', 'loadBalancer', 'ingress')
     .flatMap((one) => [stringAt(one, 'ip'), stringAt(one, 'hostname')])
     .filter((name) => name !== '');
-  return { port: ingress.length === 0 ? 0 : port, ingress };
+  return { port: ingress.length === 0 ? 0 : port, ingress, nodePort };
 }

@@ -42,6 +42,9 @@ function serviceProblem(
   { context, observed }: ClusterView,
   external: ExternalAccess,
 ): Problem | null {
+  if (external.refusal !== '') {
+    return ['NotExposed', `the previous Services and addresses are kept: ${external.refusal}`];
+  }
   const routes = [[context.name, external.bootstrap] as const, ...external.members];
   const services = new Set(routes.map(([owner]) => `Service/${externalServiceName(owner)}`));
   const refused = observed.applyErrors.find(({ object }) => services.has(object));
