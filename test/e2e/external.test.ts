@@ -207,9 +207,12 @@ test('the ACL cannot be removed from an exposed cluster', async () => {
 
 test('load balancers are advertised once they have addresses, and are deleted with the field', async () => {
   const [, terminal] = terminals;
+  const { host, port } = await settingsOf(standalone);
   await terminal.paste(blockOf('docs/how-to/connect-from-outside.md', 'type: LoadBalancer'));
   await exposure(standalone, 'False', 'LoadBalancerPending');
-  expect((await standalone.cluster('shop')).status.externalEndpoint).toBeUndefined();
+  // The node port keeps working until the load balancer replaces it.
+  const pending = (await standalone.cluster('shop')).status;
+  expect(pending.externalEndpoint).toEqual({ address: host, port });
   const services = await standalone.list('services', EXTERNAL);
   expect(services).toHaveLength(3);
   for (const [at, { metadata }] of services.entries()) {
