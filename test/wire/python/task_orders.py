@@ -17,7 +17,7 @@ from rq import Queue
 from shipping import SHIPPED_FILE
 from shop_tasks import ship
 
-MAX_OPEN = 10
+MAX_BACKLOG = 10
 #: The remaining orders count as lost if no order is shipped for this many seconds.
 PATIENCE_S = 20
 #: After stdin has ended, RQ's interrupted jobs are enqueued again if no order is shipped for this many seconds.
@@ -30,18 +30,33 @@ open_orders = {}
 rq_jobs = {}
 
 
+def publish(order: int):
+    """
+    Sends the Celery task. If the connection breaks while kombu 5.7 declares the queue, kombu reconnects but publishes
+    on the closed channel. That raises AttributeError, with any Redis, and the task is not sent.
+    """
+    try:
+        return ship.delay(order)
+    except AttributeError as error:
+        if error.obj is None and error.name == "client":
+            raise OperationalError("the channel is closed") from error
+        raise
+
+
 def take(order: int):
     """Enqueues the order and returns a function that checks whether it was shipped."""
     if program == "celery":
-        return ship.delay(order).successful
+        return publish(order).successful
     job = rq_jobs[order] = queue.enqueue("shipping.ship", order)
     return lambda: job.get_status() == "finished"
 
 
 def take_next() -> None:
-    order = next(numbers)
     try:
-        open_orders[order] = take(order)
+        # RQ's interrupted jobs stay open until the end, so they must not count toward the backlog.
+        if (queue.count if program == "rq" else len(open_orders)) < MAX_BACKLOG:
+            order = next(numbers)
+            open_orders[order] = take(order)
     except (ConnectionError, TimeoutError, OperationalError):
         # The customer sees an error and orders again.
         time.sleep(0.05)
@@ -74,7 +89,7 @@ def retry_interrupted() -> None:
 has_retried = program != "rq"
 shipped_at = time.monotonic()
 while not ending.is_set() or (open_orders and time.monotonic() - shipped_at < PATIENCE_S):
-    if not ending.is_set() and len(open_orders) < MAX_OPEN:
+    if not ending.is_set():
         take_next()
     if poll() or not ending.is_set():
         shipped_at = time.monotonic()
