@@ -23,7 +23,6 @@ import {
 } from '#backup/convert/rdb/rdb.ts';
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { bytesOf, MAX_LIBRARY_BYTES } from '#node/keyspace/libraries.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
@@ -36,6 +35,7 @@ import { readUnpacked } from './unpack.ts';
 type After = (bytes: number) => Promise<void>;
 
 export interface Content {
+  readonly kind: 'backup' | 'rdb';
   readonly totalBytes: number;
   readonly heads: readonly SourceHead[];
   /** The engine version of the cluster that was backed up, or null for RDB files. */
@@ -44,7 +44,7 @@ export interface Content {
   readonly furtherKeys: number;
   /** Descriptions of the data that is skipped because Holdfast does not support it. */
   readonly leftOut: readonly string[];
-  /** Estimates the memory in bytes for the keys of these slots. For RDB files, it assumes evenly spread keys. */
+  /** Estimates the memory in bytes for the keys of these slots. */
   memoryFor(slots: readonly SlotRange[]): number;
   streamInto(into: Resharder, after: After): Promise<void>;
 }
@@ -69,6 +69,7 @@ async function openParts(
   const heads: SourceHead[] = [];
   for (const part of manifest.parts) heads.push(await readHead(store, part));
   return {
+    kind: 'backup',
     totalBytes: totalsOf(manifest.parts).sizeBytes,
     heads,
     engineVersion: manifest.cluster.engineVersion,
@@ -137,6 +138,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   }
   const databases = plan.files.flatMap((file) => file.databases);
   return {
+    kind: 'rdb',
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     heads: [{ shardTimeMs: plan.nowMs, formatLevel: RDB_LEVEL, libraries: plan.libraries }],
     engineVersion: null,
@@ -145,8 +147,9 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
       describeLeftOut(file).map((what) => (names.length > 1 ? `${names[at]}: ${what}` : what)),
     ),
     memoryFor: (slots) =>
-      (plan.sizeBytes * slots.reduce((sum, [first, last]) => sum + last - first + 1, 0)) /
-      SLOT_COUNT,
+      slots
+        .flatMap(([first, last]) => [...plan.slotMemoryBytes.subarray(first, last + 1)])
+        .reduce((sum, bytes) => sum + bytes, libraryBytes),
     streamInto: async (into, after) => {
       const reader = into.reader();
       try {

@@ -3,10 +3,27 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { encodeManifest } from '#backup/catalog/manifest.ts';
+import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { loadableBytes } from '#node/config/budget.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const MAXMEMORY_BYTES = 192 << 20;
+
+function restoreInto(path: string, object: string, maxmemoryBytes: number) {
+  // The shard has no members, so these files are read but never used.
+  for (const name of ['tls.crt', 'tls.key', 'ca.crt']) writeFileSync(join(path, name), '');
+  const shards = [{ name: '0001', slots: [[0, 16383]], members: [] }] as const;
+  return lastReport({
+    ...folderAt(path),
+    task: 'restore',
+    manifest: object,
+    cluster: { name: 'shop', namespace: 'app', clusterId: 'new', shards, tlsDir: path },
+    clusterMode: true,
+    maxmemoryBytes,
+    expiry: 'keep',
+    nowMs: Date.now(),
+  });
+}
 
 test.each([
   [0, { type: 'restored' }],
@@ -18,20 +35,14 @@ test.each([
   const memoryBytes = (loadableBytes(MAXMEMORY_BYTES) + extraBytes) / manifest.parts.length;
   const parts = manifest.parts.map((part) => ({ ...part, memoryBytes }));
   writeFileSync(join(path, object), encodeManifest({ ...manifest, parts }));
-  // The shard has no members, so these files are read but never used.
-  for (const name of ['tls.crt', 'tls.key', 'ca.crt']) writeFileSync(join(path, name), '');
-  const shards = [{ name: '0001', slots: [[0, 16383]], members: [] }] as const;
-  const report = await lastReport({
-    ...folderAt(path),
-    task: 'restore',
-    manifest: object,
-    cluster: { name: 'shop', namespace: 'app', clusterId: 'new', shards, tlsDir: path },
-    clusterMode: true,
-    maxmemoryBytes: MAXMEMORY_BYTES,
-    expiry: 'keep',
-    nowMs: Date.now(),
-  });
-  expect(report).toMatchObject(end);
+  expect(await restoreInto(path, object, MAXMEMORY_BYTES)).toMatchObject(end);
+});
+
+test('a backup that needed less memory than its files, as streams do, fits the same memory', async () => {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const { object } = makeBackup(path, 'monday', 2, undefined, loadableBytes(1 << 20) / 3);
+  expect(await restoreInto(path, object, 1 << 20)).toMatchObject({ type: 'restored' });
 });
 
 test.each([
@@ -53,6 +64,34 @@ test.each([
     engineVersion: '7.2',
     clusterMode: true,
     maxmemoryBytes: MAXMEMORY_BYTES,
+    expiry: 'keep',
+    nowMs: Date.now(),
+  });
+  expect(report).toMatchObject(end);
+});
+
+test.each([
+  [1, { type: 'failed', code: 'DoesNotFit', message: expect.stringContaining('shard 0002') }],
+  [2, { type: 'checked' }],
+])('an RDB file whose only set needs 1.3 MiB, for two shards of %i MiB', async (mebibytes, end) => {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const members = 50_000;
+  // A set (type 2) with the one-byte name "a". The file has a quarter of its size in memory.
+  const file = new RdbFile().bytes(2, 1).op('a'.charCodeAt(0), members);
+  for (let at = 0; at < members; at++) file.string(`m${at}`);
+  writeFileSync(join(path, 'dump.rdb'), file.end());
+  const report = await lastReport({
+    ...folderAt(path),
+    task: 'check',
+    manifest: 'dump.rdb',
+    shards: [
+      { name: '0001', slots: [[0, 8191]] },
+      { name: '0002', slots: [[8192, 16383]] },
+    ],
+    engineVersion: '7.2',
+    clusterMode: true,
+    maxmemoryBytes: mebibytes << 20,
     expiry: 'keep',
     nowMs: Date.now(),
   });

@@ -7,6 +7,7 @@ import { findLaterGlobal } from '#backup/convert/library-globals.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
 import { loadableBytes } from '#node/config/budget.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
@@ -40,9 +41,10 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
     }));
     const reshape = new Resharder(shards, content.heads);
     const progress = new Progress(emit);
+    const memoryPerByte = memoryPerSnapshotByte(content);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {
-        checkFit(shard.name, totalBytes, maxmemoryBytes);
+        checkFit(content, shard.name, totalBytes * memoryPerByte, maxmemoryBytes);
       }
       await Promise.all(deliveries.map((delivery) => delivery.send(all)));
     };
@@ -73,7 +75,7 @@ function refuseUnfit(
     throw new BackupJobError('DoesNotFit', what);
   }
   for (const { name, slots } of shards) {
-    checkFit(name, content.memoryFor(slots), maxmemoryBytes);
+    checkFit(content, name, content.memoryFor(slots), maxmemoryBytes);
   }
 }
 
@@ -89,11 +91,22 @@ function refuseLaterLibraries({ heads, engineVersion }: Content): void {
   }
 }
 
+/**
+ * A backup records sizes only for groups of slots, so the restore also checks the bytes that each shard receives. They
+ * count less if the source needed less memory than its files, as streams do. RDB files were checked slot by slot.
+ */
+function memoryPerSnapshotByte(content: Content): number {
+  if (content.kind === 'rdb') return 0;
+  const memoryBytes = content.memoryFor([[0, SLOT_COUNT - 1]]);
+  return memoryBytes === 0 ? 1 : Math.min(1, memoryBytes / content.totalBytes);
+}
+
 /** A member accepts the write that crosses `maxmemory`, so the backup of a full shard is a little larger than that. */
-function checkFit(shard: string, bytes: number, maxmemoryBytes: number): void {
-  if (bytes <= maxmemoryBytes || bytes <= loadableBytes(maxmemoryBytes)) return;
+function checkFit({ kind }: Content, shard: string, bytes: number, maxmemoryBytes: number): void {
+  if (bytes <= maxmemoryBytes) return;
+  if (kind === 'backup' && bytes <= loadableBytes(maxmemoryBytes)) return;
   const what =
-    `shard ${shard} would take ${mebibytes(bytes)} of memory or more, and its members have ` +
+    `shard ${shard} would take about ${mebibytes(bytes)} of memory, and its members have ` +
     `${mebibytes(maxmemoryBytes)} for keys: more shards or more memory are needed`;
   throw new BackupJobError('DoesNotFit', what);
 }

@@ -76,7 +76,7 @@ export function isObjectName(name: string): boolean {
 export function checkName(name: string): void {
   if (isObjectName(name)) return;
   const rule =
-    'use a path relative to the backup location, with only letters, digits, "_", "-" and "." and no leading "." in each name';
+    'use a path relative to the backup location, with only letters, digits, "_", "-" and "." and no leading "." in each name; rename a file that has other characters';
   throw new StoreError('Failed', `${JSON.stringify(name)} is not a valid object name: ${rule}`);
 }
 

@@ -54,6 +54,11 @@ function classBytes(sizeClass: number): number {
   return (1 << power) + ((((sizeClass - 33) & 7) + 1) << (power - 3));
 }
 
+/** Returns the memory that an allocation of this length occupies. */
+export function blockBytes(byteLength: number): number {
+  return byteLength > LARGEST_CLASS_BYTES ? byteLength : classBytes(classOf(byteLength));
+}
+
 function slabKind(sizeClass: number): number {
   if (sizeClass <= LARGEST_OF_SMALL_SLABS) return 0;
   return sizeClass <= LARGEST_OF_MIDDLE_SLABS ? 1 : 2;

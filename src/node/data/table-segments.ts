@@ -46,6 +46,14 @@ function maxEntries(slots: number): number {
   return slots - (slots >> 2) + (slots >> 4);
 }
 
+/** Estimates the size of a table's segments, assuming that they all split at the same time. */
+export function estimateTableBytes(entries: number): number {
+  if (entries === 0) return 0;
+  const slots = 2 ** MIN_SLOTS_LOG;
+  const doublings = Math.max(0, Math.ceil(Math.log2(entries / maxEntries(slots))));
+  return 8 * slots * 2 ** doublings;
+}
+
 /** Inserts an entry into the segment at word `at`, which must have a free slot. */
 function put(words: Int32Array, at: number, hash: number, entry: number): void {
   const mask = (1 << (words[at + 1] & SLOTS_MASK)) - 1;

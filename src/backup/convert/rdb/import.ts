@@ -3,10 +3,12 @@
  * a backup. The files are read twice, because the backup store needs the size in advance and the caller needs to know
  * which data would be skipped.
  */
+import { MemoryEstimate } from '#backup/convert/memory-estimate.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
@@ -30,6 +32,8 @@ export interface RdbImportOptions {
 export interface ImportPlan extends RdbImportOptions {
   /** The size of the snapshot file. */
   readonly sizeBytes: number;
+  /** The estimated memory that the keys of each slot need in a member. */
+  readonly slotMemoryBytes: Float64Array;
   /** The content of each file, including the data that is skipped. */
   readonly files: readonly RdbContent[];
   readonly libraries: LibraryMap;
@@ -41,15 +45,16 @@ export async function planImport(
   terms: RdbImportOptions,
 ): Promise<ImportPlan> {
   const contents: RdbContent[] = [];
+  const memory = new MemoryEstimate();
   let sizeBytes = 0;
-  for await (const piece of convert(files, terms, NO_LIBRARIES, contents)) {
+  for await (const piece of convert(files, terms, NO_LIBRARIES, contents, memory)) {
     sizeBytes += piece.length;
   }
   const libraries: LibraryMap = new Map(contents.flatMap((content) => [...content.libraries]));
   const { nowMs } = terms;
   // The libraries were unknown during the pass, and they affect only the size of the snapshot's head.
   sizeBytes += headBytes(nowMs, libraries) - headBytes(nowMs, NO_LIBRARIES);
-  return { ...terms, sizeBytes, files: contents, libraries };
+  return { ...terms, sizeBytes, slotMemoryBytes: memory.bySlot(), files: contents, libraries };
 }
 
 /** Yields the snapshot file in chunks. */
@@ -65,6 +70,7 @@ async function* convert(
   { databases, nowMs, shifts }: RdbImportOptions,
   libraries: LibraryMap,
   contents: RdbContent[],
+  memory?: MemoryEstimate,
 ): AsyncGenerator<Uint8Array> {
   let pieces: Uint8Array[] = [];
   const take = (): Uint8Array[] => {
@@ -73,8 +79,9 @@ async function* convert(
     return taken;
   };
   const work = begin(nowMs, libraries, (bytes) => pieces.push(bytes.slice()));
+  const visitor = (): RecordVisitor => memory?.observe(work.visitor()) ?? work.visitor();
   for (const open of files) {
-    const reader = new RdbReader({ open: () => work.visitor(), databases, nowMs, shifts });
+    const reader = new RdbReader({ open: visitor, databases, nowMs, shifts });
     for await (const bytes of open()) {
       reader.push(bytes);
       yield* take();

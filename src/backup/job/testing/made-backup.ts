@@ -29,11 +29,13 @@ export function makeBackup(
   backup: string,
   keys = 3,
   libraries = NO_LIBRARIES,
+  minValueBytes = 0,
 ): { readonly object: string; readonly manifest: Manifest } {
   const object = manifestName('shop', 'id', backup);
   const parts = SLOTS.map((slots, at) => {
     const driver = new Driver('primary');
-    for (let i = 0; i < keys; i++) driver.set(`{${TAGS[at]}}${i}`, `value ${i}`);
+    for (let i = 0; i < keys; i++)
+      driver.set(`{${TAGS[at]}}${i}`, `value ${i}`.padEnd(minValueBytes));
     const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries });
     const { records, digest } = load(bytes);
     const name = partName(object, '0123456789ab', `000${at + 1}`);

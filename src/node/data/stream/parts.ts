@@ -20,7 +20,7 @@ import { ANY_CONSUMER } from './pending-entries.ts';
 import type { Stream } from './stream.ts';
 
 export const PART = { ids: 0, group: 1, consumer: 2, pending: 3, entry: 4 } as const;
-const ID_BYTES = 16;
+export const ID_BYTES = 16;
 
 /** Receives a part, which is valid until the next call. */
 type PartVisitor = (part: ByteRange) => void;
