@@ -359,7 +359,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       Refused: [
         'The API server rejects an object that the cluster needs. Only the steps that depend on this object are blocked.',
-        'Fix the quota, policy or operator permission named in the message. The operator retries within 30 s.',
+        'Fix the spec value, quota, policy or operator permission named in the message. The operator retries within 30 s.',
       ],
       DeletionProtected: [
         'The cluster or its CRD was deleted while `deletionProtection` was set. The cluster keeps running.',

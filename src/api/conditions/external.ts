@@ -9,6 +9,7 @@ export const EXTERNAL_READY = {
       'A member waits for its address, or for a certificate with that address.',
       'Wait up to two minutes. If this persists, check that the member is running and that the names [fit in the certificate](limits.md).',
     ],
+    Suspended: 'The cluster is suspended. It keeps its external Services and their addresses.',
     NotExposed: [
       '`spec.external` is invalid for this cluster, so the operator does not apply it. The cluster keeps running, with the external Services that it has unless it lacks TLS or an ACL.',
       'Fix the error in the message, or remove `spec.external`.',

@@ -102,12 +102,18 @@ export function externalAccess(
  * Returns the bootstrap route. A node port without a host name uses the node of a data member, which the certificate
  * names already. The node is kept until no data member runs on it or it is down.
  */
-function withRunningNode({ spec, bootstrap, members }: Routes, { outages }: Observed): Route {
+function withRunningNode(routes: Routes, { outages, nodeAddresses }: Observed): Route {
+  const { spec, refusal, bootstrap, members } = routes;
   const { port, previous } = bootstrap;
-  if (spec.type !== 'NodePort' || spec.hostTemplate !== '' || port === 0) return bootstrap;
+  // A refused template has no effect, so the previous address shows whether clients use a node's address.
+  const usesNode =
+    refusal === ''
+      ? spec.hostTemplate === ''
+      : nodeAddresses.values().some((one) => one === previous?.host);
+  if (spec.type !== 'NodePort' || !usesNode || port === 0) return bootstrap;
   const down = new Set(outages.map(({ member }) => member));
-  const hosts = [...members].flatMap(([name, { wanted }]) =>
-    down.has(name) ? [] : (wanted?.host ?? []),
+  const hosts = [...members].flatMap(([name, route]) =>
+    down.has(name) ? [] : ((route.wanted ?? route.previous)?.host ?? []),
   );
   const host = hosts.find((one) => one === previous?.host) ?? hosts.at(0);
   return host === undefined ? bootstrap : { ...bootstrap, wanted: { host, port } };

@@ -76,7 +76,7 @@ function converged(start: Observed, lacking: readonly string[] = []): Observed {
   for (let round = 0; round < 3; round++) {
     const previous = plan(observed, NOW).status;
     for (const [name, hint] of hintsOf(observed)) {
-      if (hint === undefined) continue;
+      if (hint === undefined || observed.members.get(name)?.status === null) continue;
       const { listenPort, names, address = null } = hint;
       const certifiedNames = names.filter((one) => !lacking.includes(one));
       const external = { listenPort, error: '', certifiedNames, address };
@@ -190,15 +190,28 @@ test('a moved pod keeps its previous address, also in the certificate, until the
   expect(namesOf(done)).toEqual(['192.0.2.2', '192.0.2.3']);
 });
 
-test('the bootstrap endpoint leaves a node that is down', () => {
-  const before = converged(allocated(requested(NODE_PORT)));
-  const down = withMember(
-    { ...before, outages: [{ member: FIRST, kind: 'node', name: 'node-a' }] },
-    { ...changed(before, FIRST, {}), status: null },
-  );
-  expect(plan(down, NOW).status.externalEndpoint?.address).toBe('192.0.2.2');
-  expect(addressOf(down, FIRST)).toBe('192.0.2.1:30001');
+test('a suspended cluster is not reported as exposed, and keeps its Services', () => {
+  const suspended = withSpec(converged(allocated(requested(NODE_PORT))), {
+    external: NODE_PORT,
+    suspend: true,
+  });
+  expect(conditionOf(suspended)).toMatch(/^Suspended/);
+  expect(plan(suspended, NOW).actions.map(({ type }) => type)).not.toContain('remove-object');
 });
+
+test.each(['', '300.1.1.1'])(
+  'the bootstrap endpoint leaves a node that is down (hostTemplate %j)',
+  (hostTemplate) => {
+    const external = { ...NODE_PORT, hostTemplate };
+    const before = withSpec(converged(allocated(requested(NODE_PORT))), { external });
+    const down = withMember(
+      { ...before, outages: [{ member: FIRST, kind: 'node', name: 'node-a' }] },
+      { ...changed(before, FIRST, {}), status: null },
+    );
+    expect(plan(converged(down), NOW).status.externalEndpoint?.address).toBe('192.0.2.2');
+    expect(addressOf(down, FIRST)).toBe('192.0.2.1:30001');
+  },
+);
 
 test.each(['{{ .Pod }}.example.com', `{member}${'x'.repeat(51)}`, '300.1.1.1'])(
   'the invalid hostTemplate %s exposes nothing new, and keeps existing Services and addresses',

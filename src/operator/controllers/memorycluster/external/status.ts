@@ -64,6 +64,7 @@ function memberProblem(
   { context, observed }: ClusterView,
   external: ExternalAccess,
 ): Problem | null {
+  if (context.spec.suspend) return ['Suspended', 'the cluster is suspended'];
   const members = [...external.members].map(([name, route]) => {
     const status = observed.members.get(name)?.status ?? null;
     return { name, ...route, responds: status !== null, reported: status?.external };
