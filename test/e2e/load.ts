@@ -73,6 +73,8 @@ export async function underLoad(
     ...settings,
     PREFIX: `py-${run}`,
     WORKERS: '3',
+    // By default, Python reads all system CAs for each connection, which takes CPU from a recovering cluster.
+    SSL_CERT_FILE: '/ca/ca.crt',
   });
   // Skip the probe in the full-size tests, which change most of the members and slots that it discovers at startup.
   const probe = standalone || IS_FULL ? null : pod.start(['node', 'probe.mjs'], settings);

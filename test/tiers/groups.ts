@@ -77,6 +77,7 @@ const E2E_IN_OWN_NAMESPACE = [
   'apply-errors',
   'backup',
   'bad-manifests',
+  'connecting',
   'deletion',
   'external',
   'how-to',
