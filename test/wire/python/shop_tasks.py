@@ -8,4 +8,6 @@ from celery import Celery
 # Celery requires an explicit certificate verification mode.
 URL = os.environ["REDIS_URL"] + "?ssl_cert_reqs=required"
 app = Celery("shop", broker=URL, backend=URL)
+# A producer only writes to its result subscription, so it notices a deleted pod by this timeout. The default is 120 s.
+app.conf.redis_socket_timeout = 10
 ship = app.task(shipping.ship)
