@@ -1,7 +1,8 @@
+/** Compares the memory that a restore estimates for an RDB file with that of the loaded keyspace. */
 import { expect, test } from 'vitest';
+import { planImport } from '#backup/convert/rdb/import.ts';
+import { exportRdb, loadRdb } from '#backup/convert/testing/rdb-file.ts';
 import { TestHost } from '#node/session/testing/host.ts';
-import { planImport } from './rdb/import.ts';
-import { exportRdb, loadRdb } from './testing/rdb-file.ts';
 
 const COMMANDS: Record<string, (key: string, value: string, at: number) => string> = {
   strings: (_, value, at) => `SET key:${at} ${value}`,
