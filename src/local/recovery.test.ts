@@ -19,11 +19,12 @@ test('an advised recovery that is requested while the cluster is stopped runs at
   const directory = mkdtempSync(join(tmpdir(), 'holdfast data-'));
   const [definition] = defineClusters(parseManifests('test', MANIFEST));
   let advice = '';
-  const create = (): LocalCluster =>
+  const create = (nodeOptions = {}): LocalCluster =>
     new LocalCluster({
       definition,
       directory,
       basePort: 0,
+      nodeOptions,
       onEvent: (event) => {
         if (event.type === 'waiting') advice = event.why;
       },
@@ -47,11 +48,13 @@ test('an advised recovery that is requested while the cluster is stopped runs at
   await cluster.stop();
   for (const { name } of lost) rmSync(join(directory, 'shop', name, 'data'), { recursive: true });
 
-  cluster = create();
+  // With this timeout, the survivor is still within its first election timeout when its status is read.
+  cluster = create({ electionTimeoutMs: 60_000 });
   const starting = cluster.start().catch(() => {});
   await expect.poll(() => advice, { timeout: 50_000 }).toContain('holdfast recover');
   const [, argument, data] = /holdfast recover shop (\S+) --data ('.*?')/.exec(advice) ?? [];
   expect(data).toBe(`'${directory}'`);
+  expect(await cluster.statusOf(survivor ?? '')).toMatchObject({ quorum: false });
   await cluster.stop();
   await starting;
 

@@ -219,6 +219,8 @@ export class Node implements AdminNode {
     if (member === null) return false;
     if (member.raft.role === 'leader') return member.leaseHolds();
     const contactMs = Math.max(member.leaderContactMs, member.heartbeatContactMs);
+    // 0 means no contact. The clock starts with the process, so at first 0 would count as recent.
+    if (contactMs === 0) return false;
     return clock.monotonicMs() - contactMs < this.#options.electionTimeoutMs * 2;
   }
 
