@@ -76,7 +76,7 @@ function converged(start: Observed, lacking: readonly string[] = []): Observed {
   for (let round = 0; round < 3; round++) {
     const previous = plan(observed, NOW).status;
     for (const [name, hint] of hintsOf(observed)) {
-      if (hint === undefined || observed.members.get(name)?.status === null) continue;
+      if (hint === undefined) continue;
       const { listenPort, names, address = null } = hint;
       const certifiedNames = names.filter((one) => !lacking.includes(one));
       const external = { listenPort, error: '', certifiedNames, address };
@@ -208,7 +208,7 @@ test.each(['', '300.1.1.1'])(
       { ...before, outages: [{ member: FIRST, kind: 'node', name: 'node-a' }] },
       { ...changed(before, FIRST, {}), status: null },
     );
-    expect(plan(converged(down), NOW).status.externalEndpoint?.address).toBe('192.0.2.2');
+    expect(plan(down, NOW).status.externalEndpoint?.address).toBe('192.0.2.2');
     expect(addressOf(down, FIRST)).toBe('192.0.2.1:30001');
   },
 );
