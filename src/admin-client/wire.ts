@@ -193,8 +193,20 @@ export interface UserSetting {
   readonly passwordSha256: readonly string[];
   readonly noPassword: boolean;
   readonly accessString: string;
+  /** The `sub` claims of the tokens that log in as this user. Absent for a user without token login. */
+  readonly tokenSubjects?: readonly string[];
   /** UID of the source User object. Only the operator uses it; members ignore it. */
   readonly uid?: string;
+}
+
+/** The public values with which members verify login tokens. */
+export interface TokenTrust {
+  readonly issuer: string;
+  readonly audience: string;
+  /** The cluster's name, which is the host in a presigned token. */
+  readonly clusterName: string;
+  /** The issuer's public keys as JSON Web Keys. */
+  readonly keys: readonly Readonly<Record<string, string>>[];
 }
 
 /** PUT /v1/settings: becomes an entry of the shard's log. */
@@ -202,6 +214,8 @@ export interface Settings {
   readonly revision: number;
   readonly users: readonly UserSetting[];
   readonly parameters: Readonly<Record<string, string>>;
+  /** Absent if no user has token login. */
+  readonly tokenTrust?: TokenTrust;
 }
 
 export interface SettingsResult {

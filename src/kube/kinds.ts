@@ -17,6 +17,8 @@ export const KINDS = {
   User: row('User', 'holdfast.dev/v1alpha1', 'users'),
   ACL: row('ACL', 'holdfast.dev/v1alpha1', 'acls'),
   Snapshot: row('Snapshot', 'holdfast.dev/v1alpha1', 'snapshots'),
+  ParameterGroup: row('ParameterGroup', 'holdfast.dev/v1alpha1', 'parametergroups'),
+  SubnetGroup: row('SubnetGroup', 'holdfast.dev/v1alpha1', 'subnetgroups'),
   StatefulSet: row('StatefulSet', 'apps/v1', 'statefulsets'),
   Job: row('Job', 'batch/v1', 'jobs'),
   Pod: row('Pod', 'v1', 'pods'),
