@@ -19,6 +19,7 @@
  */
 import {
   closeSync,
+  existsSync,
   fsyncSync,
   linkSync,
   mkdirSync,
@@ -26,7 +27,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -126,12 +127,18 @@ export function createFile(path: string, content: string): boolean {
   }
 }
 
+/** Durably deletes a file, if it exists. */
+export function removeFile(path: string): void {
+  rmSync(path, { force: true });
+  if (existsSync(dirname(path))) syncDirectory(dirname(path));
+}
+
 function writeBeside(path: string, content: string, mode: number): string {
   mkdirSync(dirname(path), { recursive: true });
   const beside = `${path}.${process.pid}.tmp`;
   const file = openSync(beside, 'w', mode);
   try {
-    writeSync(file, content);
+    writeFileSync(file, content);
     fsyncSync(file);
   } finally {
     closeSync(file);
