@@ -114,7 +114,7 @@ spec:
                     - "7.3"
                   default: "7.2"
                 parameterGroupName:
-                  description: The name of a parameter group. Accepted, but has no effect yet.
+                  description: The ParameterGroup in the same namespace whose parameters apply. spec.parameters overrides them.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
@@ -129,6 +129,22 @@ spec:
                       - type: string
                     x-kubernetes-int-or-string: true
                     maxLength: 256
+                subnetGroupName:
+                  description: The SubnetGroup in the same namespace that selects the zones of new members. The built-in group default selects all zones. Ignored if topology.zones is set.
+                  type: string
+                  maxLength: 253
+                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                securityGroupIds:
+                  description: Keys of the chart value securityGroups. If set, only their peers and those in access.from can connect.
+                  type: array
+                  maxItems: 20
+                  x-kubernetes-list-type: set
+                  items:
+                    description: A security group ID.
+                    type: string
+                    minLength: 1
+                    maxLength: 63
+                    pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
                 port:
                   description: The port for clients. Cannot be changed.
                   type: integer
@@ -1672,7 +1688,7 @@ spec:
                   type: string
                   maxLength: 253
                 reachableFrom:
-                  description: The sources that can connect, as determined by spec.access and spec.aclName.
+                  description: The sources that can connect, as determined by spec.access, spec.securityGroupIds and spec.aclName.
                   type: string
                   maxLength: 1024
                 effective:
@@ -1779,6 +1795,26 @@ spec:
                       enum:
                         - sync
                         - async
+                    groupParameters:
+                      description: The last valid parameters of the ParameterGroup.
+                      type: object
+                      maxProperties: 100
+                      additionalProperties:
+                        description: The value of the parameter, as a string or an integer.
+                        anyOf:
+                          - type: integer
+                          - type: string
+                        x-kubernetes-int-or-string: true
+                        maxLength: 256
+                    groupZones:
+                      description: The last valid zones of the SubnetGroup.
+                      type: array
+                      maxItems: 20
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: A zone.
+                        type: string
+                        maxLength: 63
                 availabilityMode:
                   description: MultiAZ if the current placement of the members survives the loss of one zone; otherwise SingleAZ.
                   type: string
@@ -1931,6 +1967,22 @@ spec:
                       minimum: 0
                     desiredRevision:
                       description: The revision of the users and parameters that all members should apply.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                parameterGroup:
+                  description: The ParameterGroup that all members have applied.
+                  type: object
+                  required:
+                    - name
+                    - generation
+                  properties:
+                    name:
+                      description: The name of the group.
+                      type: string
+                      maxLength: 253
+                    generation:
+                      description: The applied generation of the group.
                       type: integer
                       format: int64
                       minimum: 0

@@ -36,6 +36,10 @@ spec:
           type: string
           jsonPath: .status.accessString
           priority: 1
+        - name: Login
+          type: string
+          jsonPath: .spec.authenticationMode.type
+          priority: 1
       subresources:
         status: {}
       schema:
@@ -70,11 +74,12 @@ spec:
                     - type
                   properties:
                     type:
-                      description: "password: with one of the listed passwords. no-password: with the user name alone."
+                      description: "password: with one of the listed passwords. no-password: with the user name alone. iam: with a ServiceAccount token."
                       type: string
                       enum:
                         - password
                         - no-password
+                        - iam
                     passwords:
                       description: Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long.
                       type: array
@@ -99,12 +104,26 @@ spec:
                             minLength: 1
                             maxLength: 253
                             pattern: ^[-._a-zA-Z0-9]+$
+                    serviceAccounts:
+                      description: With type iam, the ServiceAccounts in the same namespace that can log in. Defaults to the one with the name of the user.
+                      type: array
+                      maxItems: 20
+                      x-kubernetes-list-type: set
+                      items:
+                        description: The name of a ServiceAccount.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               x-kubernetes-validations:
                 - rule: "!self.accessString.matches('(?i)(^|[ (])([><#!]|(nopass|resetpass|reset)($|[ )]))')"
                   message: "accessString must not set passwords: remove nopass, resetpass, reset and rules that start with > < # or !, and use authenticationMode"
                   fieldPath: .accessString
                 - rule: (self.authenticationMode.type == 'password') == (self.authenticationMode.?passwords.orValue([]).size() > 0)
-                  message: authenticationMode.passwords is required for type password and not allowed for type no-password
+                  message: authenticationMode.passwords is required for type password and not allowed for other types
+                  fieldPath: .authenticationMode
+                - rule: self.authenticationMode.type == 'iam' || self.authenticationMode.?serviceAccounts.orValue([]).size() == 0
+                  message: authenticationMode.serviceAccounts requires type iam
                   fieldPath: .authenticationMode
             status:
               description: The observed state of the user.
@@ -148,6 +167,17 @@ spec:
                     minLength: 1
                     maxLength: 40
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                gatewaySecrets:
+                  description: The password Secrets that the AWS gateway created. Each is deleted once the spec no longer references it.
+                  type: array
+                  maxItems: 20
+                  x-kubernetes-list-type: set
+                  items:
+                    description: The name of a Secret.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 conditions:
                   description: The current conditions of the object.
                   type: array

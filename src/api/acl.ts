@@ -1,5 +1,5 @@
 /** Declares the ACL resource, which lists the users that can connect to a cluster. */
-import { conditions, observedGeneration, USER_NAME } from './schema/blocks.ts';
+import { conditions, DISPLAY_TEXT, observedGeneration, USER_NAME } from './schema/blocks.ts';
 import { nameRule, rule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';
 import { choice, object, present, set, text } from './schema/schema.ts';
@@ -7,9 +7,6 @@ import type { ValueOf } from './schema/schema.ts';
 
 /** The built-in ACL, which has no object. It allows every client to run every command. */
 export const OPEN_ACCESS = 'open-access';
-
-/** Fits the output of `truncatedList`, with a margin. */
-const DISPLAY_TEXT = { maxLength: 1024 };
 
 const userName = text('The name of a User.', USER_NAME);
 

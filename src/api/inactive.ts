@@ -8,7 +8,7 @@ import type { MemoryClusterSpec } from './memorycluster.ts';
 
 /** For each field path, a function that returns whether the field is set but has no effect. */
 const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> = {
-  parameterGroupName: (spec) => spec.parameterGroupName !== '',
+  subnetGroupName: (spec) => spec.subnetGroupName !== '' && spec.topology.zones.length > 0,
   snapshotRetentionLimit: (spec) => spec.snapshotRetentionLimit > 0 && !hasLocation(spec.backups),
   snapshotWindow: (spec) =>
     spec.snapshotWindow !== '' && (!hasLocation(spec.backups) || spec.snapshotSchedule !== ''),

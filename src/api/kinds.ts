@@ -1,5 +1,5 @@
 /**
- * Defines the four custom resource kinds: their names, printer columns, rules and subresources. All code takes kind
+ * Defines the custom resource kinds: their names, printer columns, rules and subresources. All code takes kind
  * names, plurals and short names from this file.
  */
 import { aclRootRules, aclSpec, aclStatus } from './acl.ts';
@@ -10,11 +10,25 @@ import { memoryClusterRules } from './memorycluster-rules.ts';
 import { memoryClusterStatus } from './memorycluster-status.ts';
 import type { MemoryClusterStatus } from './memorycluster-status.ts';
 import type { Resource } from './object.ts';
+import {
+  parameterGroupRootRules,
+  parameterGroupRules,
+  parameterGroupSpec,
+  parameterGroupStatus,
+} from './parameter-group.ts';
+import type { ParameterGroupSpec, ParameterGroupStatus } from './parameter-group.ts';
 import { nameRule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';
 import type { Node } from './schema/schema.ts';
 import { snapshotRules, snapshotSpec, snapshotStatus } from './snapshot.ts';
 import type { SnapshotSpec, SnapshotStatus } from './snapshot.ts';
+import {
+  subnetGroupRootRules,
+  subnetGroupRules,
+  subnetGroupSpec,
+  subnetGroupStatus,
+} from './subnet-group.ts';
+import type { SubnetGroupSpec, SubnetGroupStatus } from './subnet-group.ts';
 import { userRootRules, userRules, userSpec, userStatus } from './user.ts';
 import type { UserSpec, UserStatus } from './user.ts';
 
@@ -28,12 +42,16 @@ export type MemoryCluster = Resource<'MemoryCluster', MemoryClusterSpec, MemoryC
 export type User = Resource<'User', UserSpec, UserStatus>;
 export type Acl = Resource<'ACL', AclSpec, AclStatus>;
 export type Snapshot = Resource<'Snapshot', SnapshotSpec, SnapshotStatus>;
+export type ParameterGroup = Resource<'ParameterGroup', ParameterGroupSpec, ParameterGroupStatus>;
+export type SubnetGroup = Resource<'SubnetGroup', SubnetGroupSpec, SubnetGroupStatus>;
 
 export interface ResourceOf {
   readonly MemoryCluster: MemoryCluster;
   readonly User: User;
   readonly ACL: Acl;
   readonly Snapshot: Snapshot;
+  readonly ParameterGroup: ParameterGroup;
+  readonly SubnetGroup: SubnetGroup;
 }
 
 export type Kind = keyof ResourceOf;
@@ -71,6 +89,7 @@ const ready: Column = {
   jsonPath: '.status.conditions[?(@.type=="Ready")].status',
 };
 const phase: Column = { name: 'Phase', type: 'string', jsonPath: '.status.phase' };
+const clusters: Column = { name: 'Clusters', type: 'string', jsonPath: '.status.display.clusters' };
 const age: Column = { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' };
 
 const memoryCluster: KindDefinition = {
@@ -118,6 +137,7 @@ const user: KindDefinition = {
     { name: 'Passwords', type: 'integer', jsonPath: '.status.passwordCount' },
     age,
     { name: 'Access', type: 'string', jsonPath: '.status.accessString', wide: true },
+    { name: 'Login', type: 'string', jsonPath: '.spec.authenticationMode.type', wide: true },
   ],
 };
 
@@ -135,7 +155,7 @@ const acl: KindDefinition = {
     ready,
     phase,
     { name: 'Users', type: 'string', jsonPath: '.status.display.users' },
-    { name: 'Clusters', type: 'string', jsonPath: '.status.display.clusters' },
+    clusters,
     age,
   ],
 };
@@ -161,11 +181,44 @@ const snapshot: KindDefinition = {
   ],
 };
 
+const parameterGroup: KindDefinition = {
+  kind: 'ParameterGroup',
+  plural: 'parametergroups',
+  singular: 'parametergroup',
+  shortName: 'hfpg',
+  description: 'Engine parameters that several clusters share.',
+  spec: parameterGroupSpec,
+  status: parameterGroupStatus,
+  rootRules: parameterGroupRootRules,
+  specRules: parameterGroupRules,
+  columns: [ready, { name: 'Family', type: 'string', jsonPath: '.spec.family' }, clusters, age],
+};
+
+const subnetGroup: KindDefinition = {
+  kind: 'SubnetGroup',
+  plural: 'subnetgroups',
+  singular: 'subnetgroup',
+  shortName: 'hfsg',
+  description: 'The zones in which the members of a cluster are placed.',
+  spec: subnetGroupSpec,
+  status: subnetGroupStatus,
+  rootRules: subnetGroupRootRules,
+  specRules: subnetGroupRules,
+  columns: [
+    ready,
+    { name: 'Zones', type: 'string', jsonPath: '.status.display.zones' },
+    clusters,
+    age,
+  ],
+};
+
 export const KINDS: Readonly<Record<Kind, KindDefinition>> = {
   MemoryCluster: memoryCluster,
   User: user,
   ACL: acl,
   Snapshot: snapshot,
+  ParameterGroup: parameterGroup,
+  SubnetGroup: subnetGroup,
 };
 
 export function isKind(kind: string): kind is Kind {

@@ -6,7 +6,13 @@
  * depend on it. `effective` holds the last accepted values and the operator's one-time choices. If it is lost, the
  * operator derives the image, the resources and the zone policy from the members' StatefulSets.
  */
-import { conditions, timestamp, observedGeneration, resources } from './schema/blocks.ts';
+import {
+  conditions,
+  timestamp,
+  observedGeneration,
+  parameterMap,
+  resources,
+} from './schema/blocks.ts';
 import {
   choice,
   decimal,
@@ -20,6 +26,7 @@ import {
   text,
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
+import { MAX_SUBNETS } from './subnet-group.ts';
 
 const word = { maxLength: 63 };
 const reference = { maxLength: 253 };
@@ -104,6 +111,12 @@ const effective = object(
       'Disabled',
     ]),
     durability: choice('The durability mode of writes.', ['sync', 'async']),
+    groupParameters: parameterMap('The last valid parameters of the ParameterGroup.'),
+    groupZones: list(
+      'The last valid zones of the SubnetGroup.',
+      text('A zone.', word),
+      MAX_SUBNETS,
+    ),
   },
 );
 
@@ -158,7 +171,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   ),
   connectionSecretName: text('The Secret with hosts, port, URIs and CA for clients.', reference),
   reachableFrom: text(
-    'The sources that can connect, as determined by spec.access and spec.aclName.',
+    'The sources that can connect, as determined by spec.access, spec.securityGroupIds and spec.aclName.',
     {
       maxLength: 1024,
     },
@@ -183,6 +196,10 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
         minimum: 0,
       }),
     ),
+  }),
+  parameterGroup: object('The ParameterGroup that all members have applied.', {
+    name: required(text('The name of the group.', reference)),
+    generation: required(integer('The applied generation of the group.', { minimum: 0 })),
   }),
   certificates: object('The expiry times of the certificates, and the CA rotations in progress.', {
     servingNotAfter: timestamp('The expiry time of the certificate that is presented to clients.'),

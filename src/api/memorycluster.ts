@@ -8,8 +8,10 @@ import { external } from './external.ts';
 import {
   annotations,
   labels,
+  NETWORK_ID,
   networkPeer,
   objectName,
+  parameterMap,
   resources,
   toleration,
 } from './schema/blocks.ts';
@@ -19,7 +21,6 @@ import {
   flag,
   integer,
   list,
-  map,
   object,
   present,
   quantity,
@@ -68,16 +69,24 @@ const memoryDbFields = {
     ),
     '7.2',
   ),
-  parameterGroupName: objectName('The name of a parameter group. Accepted, but has no effect yet.'),
+  parameterGroupName: objectName(
+    'The ParameterGroup in the same namespace whose parameters apply. spec.parameters overrides them.',
+  ),
   parameters: present(
-    map(
+    parameterMap(
       'Engine parameters by name, such as slowlog-max-len. An invalid value is rejected, and the applied value stays. ' +
         'status.inactiveFields lists unknown names.',
-      text('The value of the parameter, as a string or an integer.', {
-        maxLength: 256,
-        acceptsInteger: true,
-      }),
-      100,
+    ),
+  ),
+  subnetGroupName: objectName(
+    'The SubnetGroup in the same namespace that selects the zones of new members. The built-in group default selects ' +
+      'all zones. Ignored if topology.zones is set.',
+  ),
+  securityGroupIds: present(
+    set(
+      'Keys of the chart value securityGroups. If set, only their peers and those in access.from can connect.',
+      text('A security group ID.', NETWORK_ID),
+      20,
     ),
   ),
   port: defaulted(

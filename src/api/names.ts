@@ -71,7 +71,22 @@ export const ANNOTATIONS = {
   stopped: 'holdfast.dev/stopped',
   /** On pods: the container that `kubectl logs` and `kubectl exec` select. */
   defaultContainer: 'kubectl.kubernetes.io/default-container',
+  /** With the value {@link MANAGED_BY_GATEWAY}, the AWS gateway may change the object. */
+  managedBy: 'holdfast.dev/managed-by',
+  /** The object's AWS tags, as JSON. */
+  awsTags: 'holdfast.dev/aws-tags',
+  /** The ID of the AWS call that created the object, by which the gateway recognizes a retry. */
+  awsInvocation: 'holdfast.dev/aws-invocation',
+  /** On Snapshots: the configuration of the cluster, as JSON. */
+  awsConfiguration: 'holdfast.dev/aws-configuration',
 } as const;
+
+export const MANAGED_BY_GATEWAY = 'gateway';
+
+/** Returns the audience that a ServiceAccount token needs to log in to the cluster. */
+export function tokenAudience(namespace: string, cluster: string): string {
+  return `holdfast.dev/${namespace}/${cluster}`;
+}
 
 /** MemoryCluster annotations that request an operation. The value is `<argument>@<token>`; each token runs once. */
 export const COMMANDS = [

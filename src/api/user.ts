@@ -2,7 +2,14 @@
  * Declares the User resource. The object's name is the Redis user name, and passwords come only from Secrets. This file
  * checks only that the access string contains no password; the controller validates its ACL rules.
  */
-import { conditions, observedGeneration, secretKey, USER_NAME } from './schema/blocks.ts';
+import type { ObjectMeta } from './object.ts';
+import {
+  conditions,
+  observedGeneration,
+  requiredName,
+  secretKey,
+  USER_NAME,
+} from './schema/blocks.ts';
 import { nameRule, rule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';
 import { choice, integer, list, object, present, required, set, text } from './schema/schema.ts';
@@ -21,8 +28,8 @@ export const userSpec = object('The desired state of the user.', {
     object('How the user authenticates.', {
       type: required(
         choice(
-          'password: with one of the listed passwords. no-password: with the user name alone.',
-          ['password', 'no-password'],
+          'password: with one of the listed passwords. no-password: with the user name alone. iam: with a ServiceAccount token.',
+          ['password', 'no-password', 'iam'],
         ),
       ),
       passwords: present(
@@ -32,11 +39,32 @@ export const userSpec = object('The desired state of the user.', {
           2,
         ),
       ),
+      serviceAccounts: present(
+        set(
+          'With type iam, the ServiceAccounts in the same namespace that can log in. Defaults to the one with the name of the user.',
+          requiredName('The name of a ServiceAccount.'),
+          20,
+        ),
+      ),
     }),
   ),
 });
 
 export type UserSpec = ValueOf<typeof userSpec>;
+
+/** Returns the `sub` claims of the tokens that log in as the user; empty unless its type is `iam`. */
+export function tokenSubjects({
+  metadata,
+  spec,
+}: {
+  readonly metadata: Pick<ObjectMeta, 'name' | 'namespace'>;
+  readonly spec: UserSpec;
+}): readonly string[] {
+  const { type, serviceAccounts } = spec.authenticationMode;
+  if (type !== 'iam') return [];
+  const names = serviceAccounts.length === 0 ? [metadata.name] : serviceAccounts.toSorted();
+  return names.map((name) => `system:serviceaccount:${metadata.namespace ?? 'default'}:${name}`);
+}
 
 export const userStatus = object('The observed state of the user.', {
   observedGeneration,
@@ -54,6 +82,11 @@ export const userStatus = object('The observed state of the user.', {
     maxLength: 16,
   }),
   aclNames: present(set('The ACLs that include the user.', text('An ACL.', USER_NAME), 500)),
+  gatewaySecrets: set(
+    'The password Secrets that the AWS gateway created. Each is deleted once the spec no longer references it.',
+    requiredName('The name of a Secret.'),
+    20,
+  ),
   conditions,
 });
 
@@ -84,9 +117,18 @@ export const userRules: readonly Rule<UserSpec>[] = [
       "(self.authenticationMode.type == 'password') == " +
       '(self.authenticationMode.?passwords.orValue([]).size() > 0)',
     message:
-      'authenticationMode.passwords is required for type password and not allowed for type no-password',
+      'authenticationMode.passwords is required for type password and not allowed for other types',
     check: (self) =>
       (self.authenticationMode.type === 'password') ===
       self.authenticationMode.passwords.length > 0,
+  }),
+  rule({
+    id: 'U4',
+    name: 'ServiceAccountsMatchType',
+    field: 'authenticationMode',
+    cel: "self.authenticationMode.type == 'iam' || self.authenticationMode.?serviceAccounts.orValue([]).size() == 0",
+    message: 'authenticationMode.serviceAccounts requires type iam',
+    check: ({ authenticationMode: { type, serviceAccounts } }) =>
+      type === 'iam' || serviceAccounts.length === 0,
   }),
 ];

@@ -190,3 +190,18 @@ export const conditions = present(
 export const observedGeneration = integer('The spec generation that this status is based on.', {
   minimum: 0,
 });
+
+/** The ID of a subnet or a security group. */
+export const NETWORK_ID = { minLength: 1, maxLength: 63, pattern: '^[a-zA-Z0-9][-._a-zA-Z0-9]*$' };
+
+/** Fits the output of `truncatedList`, with a margin. */
+export const DISPLAY_TEXT = { maxLength: 1024 };
+
+/** Engine parameters by name. */
+export function parameterMap(description: string) {
+  const value = text('The value of the parameter, as a string or an integer.', {
+    maxLength: 256,
+    acceptsInteger: true,
+  });
+  return map(description, value, 100);
+}

@@ -66,5 +66,12 @@ test('every kubectl get column is a scalar, because lists and objects would prin
 });
 
 test('short names are the documented ones and are unique', () => {
-  expect(Object.values(KINDS).map((kind) => kind.shortName)).toEqual(['hfc', 'hfu', 'hfa', 'hfs']);
+  expect(Object.values(KINDS).map((kind) => kind.shortName)).toEqual([
+    'hfc',
+    'hfu',
+    'hfa',
+    'hfs',
+    'hfpg',
+    'hfsg',
+  ]);
 });

@@ -95,6 +95,7 @@ test('a minimal cluster gets every documented default', () => {
         "priorityClassName": "",
         "tolerations": [],
       },
+      "securityGroupIds": [],
       "service": {
         "annotations": {},
         "labels": {},
@@ -114,6 +115,7 @@ test('a minimal cluster gets every documented default', () => {
         "reclaimPolicy": "Retain",
         "size": "1Gi",
       },
+      "subnetGroupName": "",
       "suspend": false,
       "tls": {
         "caOverlapSeconds": 120,
@@ -195,12 +197,13 @@ test('a list declares its maximum length', () => {
 test('fields without effect are reported when they are set', () => {
   expect(inactiveFields(cluster({}).spec)).toEqual([]);
   const { spec } = cluster({
-    parameterGroupName: 'mine',
+    subnetGroupName: 'mine',
+    topology: { zones: ['a'] },
     snapshotRetentionLimit: 7,
     snapshotWindow: '03:00-04:00',
   });
   expect(inactiveFields(spec)).toEqual([
-    'parameterGroupName',
+    'subnetGroupName',
     'snapshotRetentionLimit',
     'snapshotWindow',
   ]);

@@ -3,7 +3,8 @@
  * increases. The caller stores them before it sends them to any shard, so every shard gets the same content for the
  * same revision, even if the operator is killed. The functions are pure, and both the operator and local mode use them.
  */
-import type { MemberStatus, Settings, UserSetting } from '#admin-client/wire.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#admin-client/wire.ts';
 import type { ShardView } from './shard.ts';
 
 /** An existing User and its setting. */
@@ -62,6 +63,7 @@ export function settingsFor(
   parameters: Parameters,
   kept: Settings | null,
   shards: readonly Pick<ShardView, 'formation' | 'members'>[],
+  trust: TokenTrust | null = null,
 ): SettingsDecision {
   const newestOf = (some: readonly Pick<ShardView, 'members'>[]): number => {
     const members = some.flatMap((shard) => shard.members);
@@ -70,7 +72,7 @@ export function settingsFor(
   const takenOver = newestOf(shards.filter(({ formation }) => formation.step === 'record'));
   const isOutranked = kept !== null && kept.revision <= takenOver;
   const known = isOutranked ? { ...kept, revision: 0 } : kept;
-  return decideSettings(acl, known, newestOf(shards), parameters);
+  return decideSettings(acl, known, newestOf(shards), parameters, trust);
 }
 
 /** True if the member has not applied `settings` yet. The primary receives them, and replicas get them from the log. */
@@ -86,25 +88,35 @@ export function lacksSettings(
  * enabled. An invalid user keeps its last applied state. A deleted user is revoked regardless of the ACL, and a later
  * user with the same name does not inherit its permissions.
  * @param newestRevision the highest revision that any member reports
+ * @param trust the current token keys, or null to keep the stored ones. Only settings with a token user contain them.
  */
 export function decideSettings(
   acl: ObservedAcl,
   kept: Settings | null,
   newestRevision: number,
   parameters: Parameters = {},
+  trust: TokenTrust | null = null,
 ): SettingsDecision {
   const users = desiredUsers(acl, kept);
+  const tokenTrust = hasTokenUser(users) ? (trust ?? kept?.tokenTrust) : undefined;
   const asApplied =
     kept !== null &&
     kept.revision >= newestRevision &&
     sameUsers(kept.users, users) &&
+    isDeepStrictEqual(kept.tokenTrust, tokenTrust) &&
     JSON.stringify(kept.parameters) === JSON.stringify(parameters);
   if (asApplied && users.every((user) => uidIn(kept, user.name) === user.uid)) {
     return { settings: kept, changed: false };
   }
   // Members ignore uids, so the same users keep their revision.
   const revision = asApplied ? kept.revision : Math.max(kept?.revision ?? 0, newestRevision) + 1;
-  return { settings: { revision, users, parameters }, changed: true };
+  const tokens = tokenTrust === undefined ? {} : { tokenTrust };
+  return { settings: { revision, users, parameters, ...tokens }, changed: true };
+}
+
+/** True if one of the users logs in with tokens. */
+export function hasTokenUser(users: readonly UserSetting[]): boolean {
+  return users.some(({ tokenSubjects }) => tokenSubjects !== undefined);
 }
 
 /** Returns the names of the Users that `kept` was built from. */
@@ -146,6 +158,6 @@ function sameUsers(one: readonly UserSetting[], other: readonly UserSetting[]): 
 }
 
 function canonical(user: UserSetting): readonly unknown[] {
-  const { name, on, noPassword, accessString, passwordSha256 } = user;
-  return [name, on, noPassword, accessString, ...passwordSha256];
+  const { name, on, noPassword, accessString, passwordSha256, tokenSubjects } = user;
+  return [name, on, noPassword, accessString, passwordSha256, tokenSubjects];
 }

@@ -8,6 +8,7 @@ import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { User } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
+import { tokenSubjects } from '#api/user.ts';
 import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
 
@@ -66,6 +67,7 @@ export function evaluateUser(user: Parsed<User>, passwords: readonly Password[])
     passwordSha256: digests,
     noPassword: spec.authenticationMode.type === 'no-password',
     accessString: spec.accessString,
+    ...(spec.authenticationMode.type === 'iam' ? { tokenSubjects: tokenSubjects(user.value) } : {}),
   };
   const ready = on
     ? 'ready for use by ACLs'
