@@ -99,6 +99,7 @@ const MODULES: Record<string, Module> = {
     pure: false,
     may: ['#base', '#node/resp', '#node/shard/ports.ts', 'node:', 'pino'],
   },
+  'src/node/auth': { pure: false, may: ['#base', '#node/acl', 'node:', 'pino'] },
   'src/node/heartbeat': {
     pure: false,
     may: ['#base', '#node/shard/ports.ts', '#node/net', 'node:'],
@@ -109,7 +110,7 @@ const MODULES: Record<string, Module> = {
   },
   'src/node/admin': {
     pure: false,
-    may: ['#base', '#node/config', '#node/shard', 'node:', 'prom-client', 'pino'],
+    may: ['#base', '#node/acl', '#node/config', '#node/shard', 'node:', 'prom-client', 'pino'],
   },
   'src/node/main.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/server': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
@@ -169,6 +170,8 @@ const MODULES: Record<string, Module> = {
       ...PURE_OPERATOR,
       ...PURE_NODE_FOR_OPERATOR,
       '#admin-client',
+      '#node/auth',
+      '#operator/controllers',
       '#operator/pki',
       '#backup/catalog',
       '#kube/errors.ts',

@@ -1,6 +1,6 @@
 /**
  * Serves /livez, /readyz and /metrics over plain HTTP on the heartbeat thread (see `probes.ts`). /livez fails if the
- * command thread stops incrementing a counter in shared memory for too long. The other two requests are passed to the
+ * command thread stops incrementing a counter in shared memory for too long. The other requests are passed to the
  * command thread as messages.
  *
  * Only time in which this thread itself runs counts toward the /livez timeout, so a process that was paused as a whole
@@ -9,14 +9,16 @@
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
+import { METRIC_HISTORY_PATH } from '#base/metric-history.ts';
 import { createServer } from './http.ts';
-import type { ProbeAnswer, ProbeQuestion, ProbeWorkerData } from './probes.ts';
+import type { ProbeAnswer, ProbeQuestion, ProbeRequest, ProbeWorkerData } from './probes.ts';
 
 /** The number of times that the counter is checked within the liveness timeout. */
 const CHECKS = 8;
 /** The maximum number of requests that wait for the command thread. Further requests are rejected. */
 const MAX_WAITING = 64;
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+const JSON_TYPE = 'application/json';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 
 interface Waiting {
@@ -61,9 +63,12 @@ class Probes {
           return;
         }
         const path = url.split('?', 1)[0];
+        const query = url.slice(path.length);
         if (path === '/livez') this.#live(response);
-        else if (path === '/readyz') this.#ask(response, 'ready', TEXT_TYPE);
-        else if (path === '/metrics') this.#ask(response, 'metrics', METRICS_TYPE);
+        else if (path === '/readyz') this.#ask(response, { ask: 'ready' }, TEXT_TYPE);
+        else if (path === '/metrics') this.#ask(response, { ask: 'metrics' }, METRICS_TYPE);
+        else if (path === METRIC_HISTORY_PATH)
+          this.#ask(response, { ask: 'history', query }, JSON_TYPE);
         else reply(response, 404, 'only /livez, /readyz and /metrics\n');
       },
     );
@@ -93,7 +98,7 @@ class Probes {
       reply(response, 503, `the command thread has been silent for ${Math.round(silentMs)} ms\n`);
   }
 
-  #ask(response: ServerResponse, what: 'ready' | 'metrics', type: string): void {
+  #ask(response: ServerResponse, request: ProbeRequest, type: string): void {
     if (this.#waiting.size >= MAX_WAITING) {
       reply(response, 503, 'too many requests are waiting\n');
       return;
@@ -105,7 +110,7 @@ class Probes {
       reply(response, 503, `the command thread did not answer within ${answerTimeoutMs} ms\n`);
     }, answerTimeoutMs);
     this.#waiting.set(id, { response, timer, type });
-    this.#send({ id, ask: what });
+    this.#send({ id, ...request });
   }
 
   #answered({ id, status, body }: ProbeAnswer): void {

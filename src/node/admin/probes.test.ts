@@ -170,6 +170,7 @@ async function start(source: Partial<ProbeSource>, options: Partial<ProbeOptions
     {
       ready: () => ({ ready: true, reason: '' }),
       metrics: () => Promise.resolve('a 1\n'),
+      history: () => Promise.resolve(null),
       ...source,
     },
   );

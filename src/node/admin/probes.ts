@@ -30,6 +30,8 @@ export interface ProbeSource {
   /** `reason` explains why the member is not ready. */
   ready(): { readonly ready: boolean; readonly reason: string };
   metrics(): Promise<string>;
+  /** Returns the metric history as JSON, or null if the query string is invalid. */
+  history(query: string): Promise<string | null>;
 }
 
 /** The startup data of the probe worker. */
@@ -49,11 +51,16 @@ export interface ProbeWorkerSpec {
   readonly port: MessagePort;
 }
 
+/** An HTTP request that the command thread answers. */
+export type ProbeRequest =
+  | { readonly ask: 'ready' | 'metrics' }
+  | { readonly ask: 'history'; readonly query: string };
+
 /** A message from the probe worker to the command thread. */
 export type ProbeQuestion =
   | { readonly listening: number }
   | { readonly failed: string; readonly code: string }
-  | { readonly id: number; readonly ask: 'ready' | 'metrics' };
+  | ({ readonly id: number } & ProbeRequest);
 
 /** A message from the command thread to the probe worker. */
 export interface ProbeAnswer {
@@ -116,7 +123,7 @@ export class ProbeServer {
 
   #take(question: ProbeQuestion): void {
     if ('ask' in question) {
-      void this.#answer(question.id, question.ask);
+      void this.#answer(question.id, question);
     } else if ('listening' in question) {
       this.#isListening = true;
       this.#listening.resolve(question.listening);
@@ -137,8 +144,8 @@ export class ProbeServer {
     this.#expectedMs = nowMs + beatMs;
   }
 
-  async #answer(id: number, ask: 'ready' | 'metrics'): Promise<void> {
-    const answer = ask === 'ready' ? this.#ready() : await this.#metrics();
+  async #answer(id: number, request: ProbeRequest): Promise<void> {
+    const answer = request.ask === 'ready' ? this.#ready() : await this.#metrics(request);
     this.#port?.postMessage({ id, ...answer } satisfies ProbeAnswer);
   }
 
@@ -147,9 +154,12 @@ export class ProbeServer {
     return ready ? { status: 200, body: 'ok\n' } : { status: 503, body: `${reason}\n` };
   }
 
-  async #metrics(): Promise<{ status: number; body: string }> {
+  async #metrics(request: ProbeRequest): Promise<{ status: number; body: string }> {
     try {
-      return { status: 200, body: await this.#source.metrics() };
+      if (request.ask !== 'history') return { status: 200, body: await this.#source.metrics() };
+      const body = await this.#source.history(request.query);
+      if (body === null) return { status: 400, body: 'start and end must be Unix seconds\n' };
+      return { status: 200, body };
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       return { status: 500, body: `${(error as Error).message}\n` };

@@ -15,9 +15,8 @@ import { logMemberEvents } from '#node/admin/event-log.ts';
 import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
 import { MemberAdmin, type AdminNode, roleOf } from '#node/admin/member-admin.ts';
 import type { MetricsSample } from '#node/admin/metrics/metrics.ts';
-import { Metrics } from '#node/admin/metrics/registry.ts';
 import { sampleOf } from '#node/admin/metrics/sample.ts';
-import { ProbeServer } from '#node/admin/probes.ts';
+import type { ProbeServer } from '#node/admin/probes.ts';
 import { processInfo } from '#node/admin/process-info.ts';
 import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
@@ -48,6 +47,7 @@ import { Loop } from './loop.ts';
 import { luaParts } from './lua-program.ts';
 import { MemberRemovedError } from './member-removed.ts';
 import { PeerNetwork } from './peers.ts';
+import { createProbeServer } from './probe-server.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
 
@@ -151,30 +151,14 @@ export class Node implements AdminNode {
           clusterId: this.clusterId,
           shard: this.shard,
         });
-    const metrics = new Metrics(
-      { sample: () => this.#sample() },
-      {
-        labels: {
-          memorycluster: options.cluster,
-          namespace: options.namespace,
-          shard: options.shard,
-          member: options.member,
-        },
-      },
-    );
-    this.#probes = new ProbeServer(
-      {
-        onBeat: (lateMs) => {
-          metrics.loopLateNs.record(1 + Math.round(lateMs * 1e6));
-          this.#storage.checkSyncs(lateMs);
-        },
-        host: options.metricsHost,
-        port: options.metricsPort,
-        livenessSilenceMs: options.livenessSilenceMs,
-        onError: (error) => fatal(error, 'the probe server failed'),
-      },
-      { ready: () => this.#readiness(), metrics: () => metrics.text() },
-    );
+    this.#probes = createProbeServer(options, {
+      node: this,
+      clock,
+      ready: () => this.#readiness(),
+      sample: (loopLagSeconds) => this.#sample(loopLagSeconds),
+      onBeat: (lateMs) => this.#storage.checkSyncs(lateMs),
+      onError: (error) => fatal(error, 'the probe server failed'),
+    });
   }
 
   // AdminNode implementation.
@@ -506,7 +490,7 @@ export class Node implements AdminNode {
     };
   }
 
-  #sample(): MetricsSample {
+  #sample(loopLagSeconds: number): MetricsSample {
     const options = this.#options;
     const { member } = this;
     const seconds = (files: TlsFiles | null): number => (files?.current.notAfterMs ?? 0) / 1000;
@@ -533,7 +517,7 @@ export class Node implements AdminNode {
       traffic: this.#peers.links.traffic,
       droppedFrames: this.#peers.links.droppedFrames,
       droppedMessages: this.#peers.links.droppedMessages,
-      loopLagSeconds: this.#probes.takeLoopLagSeconds(),
+      loopLagSeconds,
       notAfterSeconds: { client: seconds(this.#clientTls), peer: seconds(this.#peerTls) },
       nowMs: clock.monotonicMs(),
       nameOf: (memberId) => this.nameOf(memberId) || memberId,

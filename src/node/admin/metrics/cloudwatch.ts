@@ -2,6 +2,12 @@
  * Maps the CloudWatch metrics of a MemoryDB node to PromQL over Holdfast's metrics, for users who migrate their
  * dashboards and alarms. `test/metrics` runs each expression against a real Prometheus.
  */
+import { HISTORY_METRICS } from './history-metrics.ts';
+
+/** The CloudWatch unit of each metric whose history data members keep. */
+export const CLOUDWATCH_UNITS: ReadonlyMap<string, string> = new Map(
+  Object.entries(HISTORY_METRICS).map(([name, { unit }]) => [name, unit]),
+);
 
 export interface CloudWatchRow {
   /** The CloudWatch metric names. A row has several names only if they have no equivalent. */
@@ -186,5 +192,16 @@ export function renderCloudWatch(): string[] {
       const ours = expression === null ? 'none' : `\`${expression.replaceAll('|', '\\|')}\``;
       return `| ${shown} | ${ours} | ${note} |`;
     }),
+    '',
+    '## Metric history',
+    '',
+    'Each data member also computes the metrics of this table itself and keeps one point per minute for 24 hours. The AWS gateway reads',
+    'them as JSON from `/metrics/history?names=A,B&start=SECONDS&end=SECONDS` on the metrics port. A restart clears the history.',
+    '',
+    '- The member takes a sample every 15 seconds and for each request. A gauge keeps the last sample of the minute.',
+    '- The counts of the current minute are incomplete. A minute without a sample has no point, nor has a latency without requests.',
+    '- `PrimaryLinkHealthStatus` is 1 on a primary that reaches all voters, and on a replica that has contact with its primary.',
+    '- `ReplicationLag` exists only on the primary, which reports the longest lag among its peers.',
+    '- `MaxReplicationThroughput` and the `NetworkMax…` metrics are per second, in the busiest 15 seconds of the minute.',
   ];
 }
