@@ -54,6 +54,8 @@ export interface MemberStatus {
   readonly slots: readonly string[];
   /** Revision of the users and parameters that the member has applied; 0 before the first. */
   readonly settingsRevision: number;
+  /** The applied settings have `tokenTrust`. A member without token login omits this field and drops `tokenTrust`. */
+  readonly hasTokenTrust?: boolean;
   /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */
   readonly refusedUsers?: readonly { readonly name: string; readonly message: string }[];
   readonly quorum: boolean;

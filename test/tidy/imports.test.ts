@@ -248,6 +248,7 @@ const MODULES: Record<string, Module> = {
       'node:',
       '@aws-sdk',
       '@smithy',
+      'cborg',
       'pino',
       'prom-client',
     ],

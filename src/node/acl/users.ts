@@ -25,6 +25,8 @@ export interface UserDefinition {
   readonly noPassword: boolean;
   /** The user's permissions. `on` and `off` in the string are ignored. */
   readonly accessString: string;
+  /** The `sub` claims of the tokens that log in as this user. Such a user has no password. */
+  readonly tokenSubjects?: readonly string[];
 }
 
 export class User {
@@ -35,6 +37,7 @@ export class User {
   /** The user has all permissions, so checks can be skipped. */
   readonly unrestricted: boolean;
   readonly #passwords: readonly string[];
+  readonly #tokenSubjects: readonly string[] | undefined;
 
   constructor(definition: UserDefinition, selectors: readonly [Selector, ...Selector[]]) {
     this.name = definition.name;
@@ -43,6 +46,16 @@ export class User {
     this.selectors = selectors;
     this.unrestricted = selectors.some((selector) => selector.unrestricted);
     this.#passwords = definition.passwordSha256;
+    this.#tokenSubjects = definition.tokenSubjects;
+  }
+
+  get loginMethod(): 'password' | 'no-password' | 'token' {
+    if (this.#tokenSubjects !== undefined) return 'token';
+    return this.noPassword ? 'no-password' : 'password';
+  }
+
+  acceptsSubject(subject: string): boolean {
+    return this.#tokenSubjects?.includes(subject) ?? false;
   }
 
   get passwordCount(): number {

@@ -3,6 +3,7 @@
  * fields are ignored, because the operator may be newer than the member.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
+import type { TokenTrust } from '#node/acl/login.ts';
 import type {
   BootstrapRecord,
   BootstrapVoter,
@@ -35,6 +36,9 @@ const MAX_EXTERNAL_NAMES = 8;
 const MAX_USERS = 200;
 const MAX_PARAMETERS = 100;
 const MAX_ACCESS_STRING = 4096;
+const MAX_TOKEN_SUBJECTS = 1000;
+const MAX_TOKEN_KEYS = 100;
+const LINE = /^[^\n\0]+$/;
 
 export function bootstrapBody(json: unknown): Body<BootstrapRecord> {
   const problems: string[] = [];
@@ -115,6 +119,7 @@ function externalHintOf(external: Fields): ExternalHint {
 export function settingsBody(json: unknown): Body<SettingsRequest> {
   const problems: string[] = [];
   const body = new Fields(json, '', problems);
+  const trust = body.optionalObject('tokenTrust');
   const settings: SettingsRequest = {
     revision: body.number('revision', 1, Number.MAX_SAFE_INTEGER),
     users: body.list('users', MAX_USERS).map(
@@ -124,13 +129,33 @@ export function settingsBody(json: unknown): Body<SettingsRequest> {
         passwordSha256: user.texts('passwordSha256', 2, /^[0-9a-f]{64}$/, '64 hexadecimal digits'),
         noPassword: user.flag('noPassword'),
         accessString: user.text('accessString', /^[^\n\0]*$/, 'one line', MAX_ACCESS_STRING),
+        ...(user.has('tokenSubjects')
+          ? { tokenSubjects: user.texts('tokenSubjects', MAX_TOKEN_SUBJECTS, LINE, 'subjects') }
+          : {}),
       }),
     ),
     parameters: body.map('parameters', MAX_PARAMETERS, 256),
+    ...(trust === undefined ? {} : { tokenTrust: tokenTrustOf(trust) }),
   };
   const names = new Set(settings.users.map(({ name }) => name));
   if (names.size !== settings.users.length) problems.push('users must have different names');
+  for (const { name, tokenSubjects, noPassword, passwordSha256 } of settings.users) {
+    // A member without token login would accept the password.
+    if (tokenSubjects !== undefined && (noPassword || passwordSha256.length > 0)) {
+      problems.push(`user ${name} has tokenSubjects and must accept no password`);
+    }
+  }
   return problems.length > 0 ? { problems } : { value: settings };
+}
+
+/** The content of a key is not validated here: an unusable key must not block a change of users. */
+function tokenTrustOf(trust: Fields): TokenTrust {
+  return {
+    issuer: trust.text('issuer', LINE, 'one line'),
+    audience: trust.text('audience', LINE, 'one line'),
+    clusterName: trust.text('clusterName', HOST, HOST_RULE),
+    keys: trust.list('keys', MAX_TOKEN_KEYS).map((key) => key.textFields()),
+  };
 }
 
 export function switchoverBody(json: unknown): Body<SwitchoverRequest> {
@@ -236,6 +261,18 @@ class Fields {
     if (typeof value === 'string' && value.length <= maxLength && pattern.test(value)) return value;
     this.#wrong(name, rule);
     return '';
+  }
+
+  has(name: string): boolean {
+    return this.#object[name] !== undefined && this.#object[name] !== null;
+  }
+
+  /** Returns the fields whose values are strings. */
+  textFields(): Record<string, string> {
+    const entries = Object.entries(this.#object);
+    return Object.fromEntries(
+      entries.filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
+    );
   }
 
   optionalText(name: string, pattern: RegExp, rule: string): string | undefined {

@@ -5,6 +5,7 @@
  * A refusal is a return value with an HTTP status: 400 for an invalid request, 404 for a missing object, 409 for a
  * conflict with the member's current state, and 503 for a request that can be retried later.
  */
+import type { TokenTrust } from '#node/acl/login.ts';
 import type { MigrationStatus } from '#node/shard/slots/migration.ts';
 
 /** The response of GET /v1/status. Continuously changing numbers are in the metrics instead. */
@@ -55,6 +56,8 @@ export interface MemberStatus {
   /** Slot ranges, such as `0-5460`. */
   readonly slots: readonly string[];
   readonly settingsRevision: number;
+  /** The applied settings have `tokenTrust`. A member without token login omits this field and drops `tokenTrust`. */
+  readonly hasTokenTrust?: boolean;
   /** The users in the applied settings that the member ignores, with the reason for each. */
   readonly refusedUsers: readonly { readonly name: string; readonly message: string }[];
   /** A majority of the voters was reachable within the last election timeout. */
@@ -167,6 +170,8 @@ export interface UserSettings {
   readonly passwordSha256: readonly string[];
   readonly noPassword: boolean;
   readonly accessString: string;
+  /** The `sub` claims of the tokens that log in as this user, which then has no password. */
+  readonly tokenSubjects?: readonly string[];
 }
 
 /** PUT /v1/settings: users and parameters of the shard; replaces those of a lower revision. */
@@ -174,6 +179,7 @@ export interface SettingsRequest {
   readonly revision: number;
   readonly users: readonly UserSettings[];
   readonly parameters: Readonly<Record<string, string>>;
+  readonly tokenTrust?: TokenTrust;
 }
 
 /** The body of POST /v1/hand-over, which starts a switchover. Refused if `configIndex` or `term` is stale. */

@@ -131,6 +131,7 @@ export class MemberAdmin implements AdminHandler {
       followers: followersOf(node),
       slots: (member?.ownership.spans ?? []).map(([first, last]) => `${first}-${last}`),
       settingsRevision: member?.settings?.revision ?? 0,
+      hasTokenTrust: member?.settings?.tokenTrust !== undefined,
       refusedUsers: member?.refusedUsers ?? [],
       quorum: node.quorum,
       keys: member?.keyspace.size ?? 0,
@@ -298,7 +299,9 @@ export class MemberAdmin implements AdminHandler {
         revision: applied.revision,
       });
     }
-    if (applied !== null && settings.revision === applied.revision) {
+    // A primary without token login has stored this revision without its token fields.
+    const addsTrust = settings.tokenTrust !== undefined && applied?.tokenTrust === undefined;
+    if (settings.revision === applied?.revision && !addsTrust) {
       return { ok: { revision: settings.revision, index: member.applier.appliedIndex } };
     }
     const index = await member.propose(settings);

@@ -18,6 +18,8 @@ import type { MetricsSample } from '#node/admin/metrics/metrics.ts';
 import { sampleOf } from '#node/admin/metrics/sample.ts';
 import type { ProbeServer } from '#node/admin/probes.ts';
 import { processInfo } from '#node/admin/process-info.ts';
+import { AuditLog } from '#node/auth/audit-log.ts';
+import { TokenVerifier } from '#node/auth/token-verifier.ts';
 import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
@@ -75,6 +77,7 @@ export class Node implements AdminNode {
   damage: AdminNode['damage'] = null;
   readonly #options: Options;
   readonly #logger: Logger;
+  readonly #audit: AuditLog;
   readonly #fatal: Fatal;
   readonly #storage: Storage;
   readonly #identity: Identity<BootstrapRecord, PeerHint>;
@@ -99,6 +102,7 @@ export class Node implements AdminNode {
     const testing = options.enableTestCommands === 'yes';
     this.#commands = new CommandIndex(admittedCommands(testing, options.engineVersion));
     this.#logger = log;
+    this.#audit = new AuditLog(log);
     this.#loop = this.#newLoop();
     this.version = version;
     this.name = options.member;
@@ -310,6 +314,7 @@ export class Node implements AdminNode {
     if ((member?.host.sessions.size ?? 0) > 0) await delay(this.#options.farewellMs);
     await Promise.all([this.#clients?.close(), this.#sentinel?.close()]);
     this.member?.flush();
+    this.#audit.flush();
     await this.#peers.close();
     await this.#storage.close();
     this.#identity.close();
@@ -332,6 +337,8 @@ export class Node implements AdminNode {
         peers: this.#peers.links,
         events: logMemberEvents(this.#logger),
         lua: luaParts(this.#logger),
+        tokens: new TokenVerifier(this.#logger),
+        audit: this.#audit,
         heartbeat: this.#peers.heartbeat.command,
         forwarder: this.#peers.proxiedConnections,
         outdated: () => this.archiveData(),

@@ -37,6 +37,7 @@ import { keyBytesInEffects } from './transaction.ts';
 interface Client extends ClientState {
   park(entry: CommandEntry, args: Arguments): void;
   hold(entry: CommandEntry, args: Arguments): void;
+  resume(): void;
 }
 
 export interface AdmissionHost<S>
@@ -50,6 +51,7 @@ export interface AdmissionHost<S>
       | 'keyspace'
       | 'limits'
       | 'loaded'
+      | 'logins'
       | 'node'
       | 'outOfMemory'
       | 'pauseMode'
@@ -137,6 +139,8 @@ export function admitKnown<S extends Client>(
     session.hold(entry, args);
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
+  } else if (entry.withoutAuth && host.logins.defers(session, args, host.users)) {
+    session.park(entry, args);
   } else {
     host.runner.run(session, entry, args);
   }

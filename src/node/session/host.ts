@@ -24,6 +24,7 @@ import type { NodePort } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
+import type { Logins } from './connection/logins.ts';
 import type { PushLimits } from './push/push-queue.ts';
 import type { CommandStatistics } from './statistics.ts';
 
@@ -90,6 +91,7 @@ export interface ShardState {
   readonly limits: SessionLimits & CommandLimits;
   readonly statistics: CommandStatistics;
   readonly aclLog: AclLog;
+  readonly logins: Logins;
   /** Replaced as a whole when a SETTINGS entry is applied; then `Session.usersChanged` of every session is called. */
   readonly users: UserTable;
   /**

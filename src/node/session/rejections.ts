@@ -45,7 +45,7 @@ export function whyDenied(
   const denial = checkPermissions(user, entry, args, deniedAt);
   if (denial === null) return null;
   const { argument } = deniedAt;
-  session.logDenied(denial, denial === 'command' ? entry.fullName : args.text(argument), args);
+  session.logDenied(denial, entry, args, argument);
   return describeDenial(denial, user.name, entry, args, argument, false);
 }
 

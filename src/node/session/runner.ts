@@ -286,8 +286,7 @@ export class Runner implements CommandContext {
     const { args } = this;
     const denial = checkPermissions(session.user, entry, args, deniedAt);
     if (denial !== null) {
-      const object = denial === 'command' ? entry.fullName : args.text(deniedAt.argument);
-      session.logDenied(denial, object, args);
+      session.logDenied(denial, entry, args, deniedAt.argument);
       this.reply.error(ERRORS.permissionsChanged(denial));
       this.#host.statistics.rejected[entry.id]++;
       return;

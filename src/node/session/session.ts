@@ -216,6 +216,12 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     else this.abort();
   }
 
+  /** Runs no more commands, and closes the connection when the replies to those that have run are sent. */
+  closeAfterPendingReplies(): void {
+    this.closeAfterReply();
+    this.host.awaitTurn(this);
+  }
+
   /** Closes the connection immediately because it has too much unread output. */
   cutOff(): void {
     this.host.statistics.replyCuts++;
@@ -435,6 +441,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#parkedArgs = null;
     this.#parkedEntry = null;
     if (this.blocked) this.host.runner.waker.forget(this);
+    this.host.logins.forget(this);
     this.host.ended(this);
   }
 }

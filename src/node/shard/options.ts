@@ -1,5 +1,6 @@
 /** Defines what a member receives at startup: its options, its limits and its I/O interfaces (`ports.ts`). */
 import type { Clock } from '#base/clock.ts';
+import type { AuditPort, TokenPort } from '#node/acl/login.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';
@@ -130,6 +131,9 @@ export interface MemberPorts {
   readonly peers: Peers;
   readonly events: MemberEvents;
   readonly lua: LuaParts;
+  /** If absent, every login token is refused. */
+  readonly tokens?: TokenPort;
+  readonly audit?: AuditPort;
   /** The heartbeat thread. If absent, only the Raft core sends heartbeats. */
   readonly heartbeat?: HeartbeatPort;
   /** If absent, only the primary serves clients in standalone mode. */

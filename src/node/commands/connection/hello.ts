@@ -1,4 +1,6 @@
 /** Implements HELLO, which selects the protocol version and can also authenticate and name the connection. */
+import { latin1 } from '#base/bytes.ts';
+import { resemblesToken } from '#node/acl/login.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { isClientName } from './client-name.ts';
@@ -103,9 +105,10 @@ export const hello: CommandSpec = {
       ],
     },
   ],
-  // Redact the two arguments of `AUTH user password`.
+  // Redact the two arguments of `AUTH user password`, also if the command is malformed.
   hides: (args, i) =>
-    (i > 2 && args.equalsIgnoreCase(i - 1, 'AUTH')) ||
-    (i > 3 && args.equalsIgnoreCase(i - 2, 'AUTH')),
+    (i > 1 && args.equalsIgnoreCase(i - 1, 'AUTH')) ||
+    (i > 2 && args.equalsIgnoreCase(i - 2, 'AUTH')) ||
+    resemblesToken(latin1(args.view(i).subarray(0, 256))),
   run,
 };

@@ -3,7 +3,8 @@
  * and change this state through `SessionPort`.
  */
 import { latin1 } from '#base/bytes.ts';
-import type { AclDenial } from '#node/acl/log.ts';
+import type { AclDenial, AclLogContext } from '#node/acl/log.ts';
+import { resemblesToken } from '#node/acl/login.ts';
 import type { User } from '#node/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -20,13 +21,22 @@ import type { Publisher } from '#node/session/push/publisher.ts';
 import { Push, PushQueue } from '#node/session/push/push-queue.ts';
 import { Transaction } from '#node/session/transaction.ts';
 import { type ClientConnection, EXTERNAL_LISTENER } from './connection.ts';
+import { connectionLifetimeMs, type TokenLogin } from './logins.ts';
 import { Output } from './output.ts';
 import { LEAVES_AT_ONCE } from './pending-replies.ts';
 
 export interface ClientStateHost
   extends Pick<
     ShardState,
-    'aclLog' | 'clock' | 'keyspace' | 'limits' | 'node' | 'replicaRead' | 'replies' | 'users'
+    | 'aclLog'
+    | 'clock'
+    | 'keyspace'
+    | 'limits'
+    | 'logins'
+    | 'node'
+    | 'replicaRead'
+    | 'replies'
+    | 'users'
   > {
   readonly publisher: Publisher;
   readonly runner: {
@@ -85,6 +95,8 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   inLongScript = false;
   /** The connection closes after its output has been sent. */
   closing = false;
+  /** Null unless the connection's last login used a token. */
+  tokenLogin: TokenLogin | null = null;
   protected readonly host: Host;
   #user: User;
   #authenticated = false;
@@ -232,22 +244,40 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   }
 
   authenticate(userName: string, password: Uint8Array): boolean {
-    const user = this.host.users.find(userName);
-    if (user === undefined || !user.accepts(password) || !this.#mayUse(user)) {
-      const { args } = this.host.runner;
-      this.logDenied('auth', args.text(0), args, userName);
+    const { users, logins, runner } = this.host;
+    const user = users.find(userName);
+    const { reason, subject } = logins.check(this, user, password);
+    if (user === undefined || reason !== undefined) {
+      const isSecret = user === undefined && resemblesToken(userName);
+      this.#addToAclLog(
+        'auth',
+        runner.args.text(0),
+        runner.args,
+        isSecret ? '(redacted)' : userName,
+      );
       return false;
     }
+    this.tokenLogin =
+      subject === undefined ? null : logins.startTokenLogin(subject, connectionLifetimeMs(this.id));
     this.#setUser(user);
     return true;
   }
 
-  /** Adopts a user that the client has already authenticated as. Returns false if the user is missing or disabled. */
+  /**
+   * Adopts a user that the client has already authenticated as. Returns false if the user is missing or disabled, or no
+   * longer accepts the subject of the connection's token.
+   */
   continueAs(userName: string): boolean {
     const user = this.host.users.find(userName);
-    if (user === undefined || !this.#mayUse(user)) return false;
+    if (user === undefined || !this.mayUse(user)) return false;
+    if (this.tokenLogin !== null && !user.acceptsSubject(this.tokenLogin.subject)) return false;
     this.#setUser(user);
     return true;
+  }
+
+  /** Adopts a token login that another member has verified. Call it before {@link continueAs}. */
+  continueTokenLogin(subject: string, remainingMs: number): void {
+    this.tokenLogin = this.host.logins.startTokenLogin(subject, remainingMs);
   }
 
   get authenticated(): boolean {
@@ -255,14 +285,14 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   }
 
   /** True if the user is enabled and, for a client outside Kubernetes, has a password. */
-  #mayUse(user: User): boolean {
+  mayUse(user: User): boolean {
     return user.on && !(user.noPassword && this.connection.listener === EXTERNAL_LISTENER);
   }
 
   /** True if a connection that has not authenticated may run no commands. */
   #needsAuth(): boolean {
     const { users } = this.host;
-    return !users.isOpen || !this.#mayUse(users.default);
+    return !users.isOpen || !this.mayUse(users.default);
   }
 
   #setUser(user: User): void {
@@ -278,6 +308,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     if (this.tracking !== null) this.track(null);
     this.#user = this.host.users.default;
     this.#authenticated = false;
+    this.tokenLogin = null;
     this.authRequired = this.#needsAuth();
     this.authChanged();
     this.clientName = '';
@@ -292,16 +323,14 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   }
 
   /**
-   * Applies a new user table. The connection is closed if its user was removed or disabled, and otherwise continues
+   * Applies a new user table. The connection is closed if {@link continueAs} refuses its user, and otherwise continues
    * with the new permissions. A connection that never authenticated gets the permissions of the current default user.
    */
   usersChanged(): void {
     const { users } = this.host;
     const before = this.#user;
     if (this.#authenticated) {
-      const user = users.find(before.name);
-      if (user === undefined || !this.#mayUse(user)) this.kill();
-      else this.#setUser(user);
+      if (!this.continueAs(before.name)) this.kill();
     } else {
       this.#user = users.default;
       this.authRequired = this.#needsAuth();
@@ -360,10 +389,34 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   /** @param args the arguments of the command that is being checked or run. */
   abstract describe(args?: Arguments): string;
 
-  /** Records a denied command in ACL LOG. */
-  logDenied(reason: AclDenial, object: string, args: Arguments, userName = this.#user.name): void {
-    const { scripts } = this.host.runner;
-    const context = scripts.running ? 'lua' : this.transaction.open ? 'multi' : 'toplevel';
+  /** Records a denied command in ACL LOG and the audit trail. `argument` is the position of a denied key or channel. */
+  logDenied(
+    reason: AclDenial,
+    { fullName }: CommandEntry,
+    args: Arguments,
+    argument: number,
+  ): void {
+    const user = this.#user.name;
+    this.#addToAclLog(reason, reason === 'command' ? fullName : args.text(argument), args, user);
+    this.host.logins.audit({
+      audit: 'denied',
+      user,
+      subject: this.tokenLogin?.subject,
+      reason,
+      command: fullName,
+      context: this.#context,
+      address: this.remoteAddress,
+      clientId: this.id,
+    });
+  }
+
+  get #context(): AclLogContext {
+    if (this.host.runner.scripts.running) return 'lua';
+    return this.transaction.open ? 'multi' : 'toplevel';
+  }
+
+  #addToAclLog(reason: AclDenial, object: string, args: Arguments, userName: string): void {
+    const context = this.#context;
     const refusal = { reason, context, object, userName, client: this.describe(args) } as const;
     this.host.aclLog.add(refusal, this.host.clock.wallMs());
   }

@@ -10,6 +10,8 @@ import type { Session } from '#node/session/session.ts';
 export interface ClientProfile {
   /** The authenticated user; null if the client has not authenticated and has the default user's permissions. */
   readonly user: string | null;
+  /** The result of a token login. The token itself is not kept, and may have expired since. */
+  readonly tokenLogin: { readonly subject: string; readonly remainingMs: number } | null;
   readonly protocol: 2 | 3;
   readonly database: number;
   readonly name: string;
@@ -23,9 +25,14 @@ export interface ClientProfile {
 }
 
 export function profileOf(session: Session, nowMs: number): ClientProfile {
-  const { clientName, libraryName, libraryVersion, readOnly, noEvict, noTouch } = session;
+  const { clientName, libraryName, libraryVersion, readOnly, noEvict, noTouch, tokenLogin } =
+    session;
   return {
     user: session.authenticated ? session.user.name : null,
+    tokenLogin: tokenLogin && {
+      subject: tokenLogin.subject,
+      remainingMs: tokenLogin.untilMs - nowMs,
+    },
     protocol: session.protocol,
     database: session.database,
     name: clientName,
@@ -52,10 +59,11 @@ export function continueAs(session: Session, profile: unknown): boolean {
   session.readOnly = known.readOnly === true;
   session.noEvict = known.noEvict === true;
   session.noTouch = known.noTouch === true;
-  const { database, reply, ageMs } = known;
+  const { database, reply, ageMs, tokenLogin } = known;
   if (typeof database === 'number') session.select(database);
   if (reply === 'off' || reply === 'skip') session.output.continueIn(reply);
   if (typeof ageMs === 'number') session.createdMs -= ageMs;
+  if (tokenLogin) session.continueTokenLogin(tokenLogin.subject, tokenLogin.remainingMs);
   return typeof known.user === 'string' ? session.continueAs(known.user) : true;
 }
 

@@ -25,6 +25,7 @@ import { ReplyWriter } from '#node/resp/reply.ts';
 import { matchesFilter } from '#node/session/connection/client-info.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
+import { Logins } from '#node/session/connection/logins.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Refusal, ShardState } from '#node/session/host.ts';
 import { ClientTracking } from '#node/session/push/client-tracking.ts';
@@ -222,6 +223,8 @@ export class TestHost implements SessionHost, RunnerHost {
   readonly scripts: ScriptCache;
   readonly functions: FunctionTable;
   readonly clock = { monotonicMs: (): number => this.nowMs, wallMs: (): number => this.nowMs };
+  /** Replace it to verify tokens or to record the audit trail. */
+  logins = new Logins({ clock: this.clock, wake: () => undefined });
   #nextId = 1;
 
   /** @param commandIndex the commands that the node admits */

@@ -176,10 +176,7 @@ export class Proxying implements ForwardedClients {
 
   /** After a step-down, closes the connections proxied to this member once their replies have been sent. */
   closeInbound(): void {
-    for (const session of this.#inbound) {
-      session.closeAfterReply();
-      this.#host.awaitTurn(session);
-    }
+    for (const session of this.#inbound) session.closeAfterPendingReplies();
     this.#inbound.clear();
     this.#ports.wake();
   }
@@ -195,8 +192,7 @@ export class Proxying implements ForwardedClients {
     const handler = this.#host.serve(session);
     this.#inbound.add(session);
     if (!continueAs(session, profile)) {
-      session.closeAfterReply();
-      this.#host.awaitTurn(session);
+      session.closeAfterPendingReplies();
       this.#ports.wake();
     }
     return handler;

@@ -24,6 +24,7 @@ import type { Migrations } from '#node/migration/migrations.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
+import { Logins } from '#node/session/connection/logins.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { LuaParts, Refusal } from '#node/session/host.ts';
 import { ClientTracking } from '#node/session/push/client-tracking.ts';
@@ -73,6 +74,7 @@ export class ServingHost implements ServingView, Clients {
   maxmemoryBytes: number;
   readonly statistics: CommandStatistics;
   readonly aclLog = new AclLog();
+  readonly logins: Logins;
   readonly sessions = new Map<number, Session>();
   readonly replies: ReplyWriter;
   /** The limits that follow from the member's memory and its parameters. */
@@ -140,6 +142,7 @@ export class ServingHost implements ServingView, Clients {
     this.#ports = ports;
     this.keyspace = member.keyspace;
     this.clock = ports.clock;
+    this.logins = new Logins(ports);
     this.turnMs = ports.clock.monotonicMs();
     this.clusterMode = options.clusterMode;
     this.waitsForCommit = options.durability === 'sync';
@@ -232,6 +235,7 @@ export class ServingHost implements ServingView, Clients {
     this.proxying.tick(nowMs);
     this.#measureDisks();
     this.#clientTimeouts.check(nowMs, this.sessions.values());
+    this.logins.closeExpired(nowMs, this.sessions);
     this.rateSampler.sample(nowMs, this.statistics, this.keyspace.memoryBytes);
   }
 
@@ -396,6 +400,7 @@ export class ServingHost implements ServingView, Clients {
       this.#ports.wake();
     }
     this.clientMemory.resumeWaiting();
+    this.logins.turnStarted();
     if (this.#later.size === 0) return;
     const later = this.#later;
     this.#later = new Set();
@@ -453,6 +458,7 @@ export class ServingHost implements ServingView, Clients {
   }
 
   usersChanged(): void {
+    this.#ports.tokens?.trust(this.#member.settings?.tokenTrust);
     for (const session of this.sessions.values()) session.usersChanged();
   }
 

@@ -12,6 +12,7 @@
  * announces its level ({@link KIND_LEVEL_2} and above).
  */
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
+import type { TokenTrust } from '#node/acl/login.ts';
 import type { UserDefinition } from '#node/acl/users.ts';
 import { decodeSlots, encodeSlots, type SlotRange } from '#node/cluster/descriptor.ts';
 
@@ -110,6 +111,7 @@ export interface Settings {
   /** With the SHA-256 of passwords, never a password. */
   readonly users: readonly UserDefinition[];
   readonly parameters: Readonly<Record<string, string>>;
+  readonly tokenTrust?: TokenTrust;
 }
 
 export function encodeSettings(settings: Settings): Uint8Array {
