@@ -234,7 +234,9 @@ function desiredClaim(view: ClusterView, member: Member): Manifest {
   const asked = volumeSizeOf(view, member);
   const has = stringAt(live, 'spec', 'resources', 'requests', 'storage');
   // A claim never shrinks. accept.ts reports a spec that asks for that.
-  const size = (parseQuantity(has) ?? 0) > (parseQuantity(asked) ?? 0) ? has : asked;
+  const isLarger = (parseQuantity(has) ?? 0) > (parseQuantity(asked) ?? 0);
+  // Kubernetes refuses to expand a claim before it is bound.
+  const size = isLarger || stringAt(live, 'status', 'phase') === 'Pending' ? has : asked;
   const claim = memberClaim(context, {
     member,
     generation,
