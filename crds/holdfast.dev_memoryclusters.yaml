@@ -1806,6 +1806,15 @@ spec:
                           - type: string
                         x-kubernetes-int-or-string: true
                         maxLength: 256
+                    securityGroupIds:
+                      description: The last accepted security groups.
+                      type: array
+                      maxItems: 20
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: An ID.
+                        type: string
+                        maxLength: 63
                     groupZones:
                       description: The last valid zones of the SubnetGroup.
                       type: array

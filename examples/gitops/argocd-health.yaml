@@ -16,7 +16,7 @@ data:
     local transient = {
       ClusterNotFound = true, ClusterNotReady = true, Creating = true, Removing = true, Restoring = true,
       Retrying = true, SecretNotFound = true, ShardsWait = true, SnapshotNotReady = true, SourceNotReady = true,
-      UserNotFound = true, UserNotReady = true,
+      SubnetGroupNotFound = true, UserNotFound = true, UserNotReady = true,
     }
 
     -- The first rule that matches decides: a condition, its status, and the health.
@@ -46,3 +46,5 @@ data:
   resource.customizations.health.holdfast.dev_User: *health
   resource.customizations.health.holdfast.dev_ACL: *health
   resource.customizations.health.holdfast.dev_Snapshot: *health
+  resource.customizations.health.holdfast.dev_ParameterGroup: *health
+  resource.customizations.health.holdfast.dev_SubnetGroup: *health

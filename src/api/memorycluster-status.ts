@@ -112,6 +112,7 @@ const effective = object(
     ]),
     durability: choice('The durability mode of writes.', ['sync', 'async']),
     groupParameters: parameterMap('The last valid parameters of the ParameterGroup.'),
+    securityGroupIds: list('The last accepted security groups.', text('An ID.', word), 20),
     groupZones: list(
       'The last valid zones of the SubnetGroup.',
       text('A zone.', word),

@@ -22,7 +22,13 @@ const LABELED_KINDS: readonly KindName[] = [
   'NetworkPolicy',
   'Job',
 ];
-const HOLDFAST_API: readonly KindName[] = ['User', 'ACL', 'Snapshot'];
+const HOLDFAST_API: readonly KindName[] = [
+  'User',
+  'ACL',
+  'Snapshot',
+  'ParameterGroup',
+  'SubnetGroup',
+];
 const LOG_LINES = 5000;
 
 /**

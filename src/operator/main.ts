@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util';
 import { pino } from 'pino';
 import type { BackupLocation } from '#api/backups.ts';
 import { parseDefaultLocation } from '#api/default-location.ts';
+import { parseSecurityGroups, parseSubnets } from '#api/network-tables.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { isRecord } from '#kube/object.ts';
@@ -31,6 +32,8 @@ const { values } = parseArgs({
     'metrics-port': { type: 'string', default: '8080' },
     'cluster-domain': { type: 'string', default: 'cluster.local' },
     'node-types': { type: 'string', default: '{}' },
+    subnets: { type: 'string', default: '{}' },
+    'security-groups': { type: 'string', default: '{}' },
     'run-as-user': { type: 'string', default: '1000' },
     'gone-node-seconds': { type: 'string', default: '1800' },
     backups: { type: 'string', default: '{}' },
@@ -64,6 +67,8 @@ const operator = new HoldfastOperator({
     clusterDomain: values['cluster-domain'],
     namespace,
     nodeTypes: JSON.parse(values['node-types']) as NodeTypes,
+    subnets: tableOf('subnets', parseSubnets),
+    securityGroups: tableOf('security-groups', parseSecurityGroups),
     userId: userIdOf(values['run-as-user']),
     goneNodeMs: secondsOf(values['gone-node-seconds']) * 1000,
     backups: locationOf(values.backups),
@@ -123,6 +128,15 @@ function secondsOf(value: string): number {
     process.exit(2);
   }
   return Number(value);
+}
+
+function tableOf<T>(option: 'subnets' | 'security-groups', parse: (json: string) => T): T {
+  try {
+    return parse(values[option]);
+  } catch (error) {
+    log.fatal({ reason: errorMessage(error) }, `--${option} is invalid; correct the chart value`);
+    return process.exit(2);
+  }
 }
 
 function locationOf(value: string): BackupLocation | null {

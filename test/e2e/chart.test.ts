@@ -3,13 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { KINDS } from '#api/kinds.ts';
 import { helm, Namespace } from './cluster.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { kubectl } from './shell.ts';
 
 const CHART = join(PROJECT_FOLDER, 'charts', 'holdfast');
-const CRDS = ['acls', 'memoryclusters', 'snapshots', 'users'].map((name) => `${name}.holdfast.dev`);
+const CRDS = Object.values(KINDS).map(({ plural }) => `${plural}.holdfast.dev`);
 const OTHER = 'e2e-again';
 
 let namespace: Namespace;

@@ -44,6 +44,17 @@ const deploymentIn = (objects: readonly Rendered[]): Rendered | undefined =>
   objects.find(({ kind }) => kind === 'Deployment');
 
 describe.skipIf(spawnSync('helm', ['version']).status !== 0)('the chart', () => {
+  test('passes the tables of subnets and security groups to the operator, and renders without them', () => {
+    const deployment = (values: string): string =>
+      JSON.stringify(deploymentIn(render(CHART, `--set=crds.create=false,${values}`)));
+    expect(deployment('subnets.subnet-1=a,securityGroups.sg-1[0].ipBlock.cidr=10.0.0.0/8')).toMatch(
+      /--subnets=.*subnet-1.*--security-groups=.*sg-1/,
+    );
+    expect(deployment('subnets=null,securityGroups=null')).not.toMatch(
+      /--subnets|--security-groups/,
+    );
+  });
+
   test('applies the settings for Jobs to the pod of its test', () => {
     const objects = render(
       CHART,

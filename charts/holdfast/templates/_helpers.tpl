@@ -71,7 +71,7 @@ seccompProfile:
 {{/* The operator's permissions in each watched namespace. Secrets are never listed or watched. */}}
 {{- define "holdfast.namespacedRules" -}}
 - apiGroups: [holdfast.dev]
-  resources: [memoryclusters, users, acls, snapshots]
+  resources: [memoryclusters, users, acls, snapshots, parametergroups, subnetgroups]
   verbs: [get, list, watch]
 # For automatic and final snapshots.
 - apiGroups: [holdfast.dev]
@@ -82,7 +82,7 @@ seccompProfile:
   resources: [memoryclusters, snapshots]
   verbs: [patch]
 - apiGroups: [holdfast.dev]
-  resources: [memoryclusters/status, users/status, acls/status, snapshots/status]
+  resources: [memoryclusters/status, users/status, acls/status, snapshots/status, parametergroups/status, subnetgroups/status]
   verbs: [get, patch]
 # For owner references that block deletion, if the API server enforces this permission.
 - apiGroups: [holdfast.dev]

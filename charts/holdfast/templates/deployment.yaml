@@ -48,6 +48,12 @@ spec:
         - {{ printf "--node-types=%s" (toJson .Values.nodeTypes) | quote }}
         - --run-as-user={{ include "holdfast.runAsUser" . }}
         - --gone-node-seconds={{ int .Values.goneNodeSeconds }}
+        {{- with .Values.subnets }}
+        - {{ printf "--subnets=%s" (toJson .) | quote }}
+        {{- end }}
+        {{- with .Values.securityGroups }}
+        - {{ printf "--security-groups=%s" (toJson .) | quote }}
+        {{- end }}
         {{- with .Values.backups }}
         - {{ printf "--backups=%s" (toJson .) | quote }}
         {{- end }}

@@ -119,7 +119,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [holdfast.dev]
-  resources: [memoryclusters, users, acls, snapshots]
+  resources: [memoryclusters, users, acls, snapshots, parametergroups, subnetgroups]
   verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -132,7 +132,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
 - apiGroups: [holdfast.dev]
-  resources: [memoryclusters, users, acls, snapshots]
+  resources: [memoryclusters, users, acls, snapshots, parametergroups, subnetgroups]
   verbs: [create, update, patch, delete, deletecollection]
 - apiGroups: [holdfast.dev]
   resources: [memoryclusters/scale]

@@ -5,6 +5,8 @@
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
+import { GROUP_REFUSALS, PARAMETER_GROUP_SYNCED } from './groups.ts';
+import { TOKEN_LOGIN_READY } from './token-login.ts';
 
 /** The meaning of a reason, with a remedy if the user can act on it. Both are Markdown. */
 export type ReasonInfo = string | readonly [meaning: string, remedy: string];
@@ -118,6 +120,7 @@ export const CLUSTER_CONDITIONS = {
         'A value in `parameters` is invalid, or an unknown name replaced an applied parameter. The applied value stays.',
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
       ],
+      ...GROUP_REFUSALS,
       NameInvalid: [
         '`tls.extraNames` contains an invalid IP address. The certificate is issued without it.',
         'Correct or remove the address.',
@@ -259,6 +262,8 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
+  TokenLoginReady: TOKEN_LOGIN_READY,
+  ParameterGroupSynced: PARAMETER_GROUP_SYNCED,
   TLSReady: TLS_READY,
   ExternalReady: EXTERNAL_READY,
   MembersReachable: {

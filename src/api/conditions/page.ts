@@ -7,6 +7,7 @@ import {
   ONLY_WHILE_TRUE,
   type ReasonInfo,
 } from './conditions.ts';
+import { PARAMETER_GROUP_CONDITIONS, SUBNET_GROUP_CONDITIONS } from './groups.ts';
 import { SNAPSHOT_CONDITIONS } from './snapshot.ts';
 
 export const CONDITIONS: Readonly<Record<Kind, Readonly<Record<string, ConditionInfo>>>> = {
@@ -14,6 +15,8 @@ export const CONDITIONS: Readonly<Record<Kind, Readonly<Record<string, Condition
   User: USER_CONDITIONS,
   ACL: ACL_CONDITIONS,
   Snapshot: SNAPSHOT_CONDITIONS,
+  ParameterGroup: PARAMETER_GROUP_CONDITIONS,
+  SubnetGroup: SUBNET_GROUP_CONDITIONS,
 };
 
 const HEAD = `# Conditions

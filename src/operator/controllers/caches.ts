@@ -41,6 +41,9 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
           ]),
       };
     case 'User':
+      return BY_NAMESPACE;
+    case 'ParameterGroup':
+    case 'SubnetGroup':
       return {};
     default:
       return {

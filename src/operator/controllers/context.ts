@@ -19,6 +19,8 @@ export const WATCHED = [
   'User',
   'ACL',
   'Snapshot',
+  'ParameterGroup',
+  'SubnetGroup',
   'StatefulSet',
   'Pod',
   'PersistentVolumeClaim',
@@ -67,7 +69,7 @@ export const INDEX = {
   refers: 'refers',
   /** Pods of backup jobs, by the Job's `namespace/name`. */
   backupJob: 'backupJob',
-  /** MemoryClusters and foreign policies, by namespace. */
+  /** MemoryClusters, Users and foreign policies, by namespace. */
   namespace: 'namespace',
 } as const;
 

@@ -3,9 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { API_VERSION } from '#api/kinds.ts';
-import { FINALIZERS } from '#api/names.ts';
+import { API_VERSION, type Kind } from '#api/kinds.ts';
+import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
 import { pathOf } from '#kube/kinds.ts';
+import { listAt, stringAt } from '#kube/object.ts';
 import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
 import { HoldfastOperator } from './holdfast-operator.ts';
@@ -40,7 +41,7 @@ beforeEach(async () => {
     metrics,
     instance: 'test',
     namespaces: ['lost', 'app'],
-    operator: created().operator,
+    operator: { ...created().operator, subnets: { 'subnet-1': 'zone-a' } },
     election: null,
     onLost: ignore,
     onLeading: ignore,
@@ -86,6 +87,25 @@ function putDeleted(
   const metadata = { name, namespace: 'lost', deletionTimestamp: NOW, finalizers };
   server.put(pathOf(kind, 'lost'), { apiVersion: API_VERSION, kind, metadata, spec });
   return () => server.object(pathOf(kind, 'lost', name))?.metadata.finalizers;
+}
+
+/** Creates an object in the namespace `app`, or replaces its spec. Returns a function that reads its status. */
+function putSpec(kind: Kind, name: string, spec: object): () => unknown {
+  const path = pathOf(kind, 'app', name);
+  const before = server.object(path);
+  const metadata = {
+    name,
+    namespace: 'app',
+    uid: name,
+    generation: (before?.metadata.generation ?? 0) + 1,
+  };
+  server.put(pathOf(kind, 'app'), { ...before, apiVersion: API_VERSION, kind, metadata, spec });
+  return () => server.object(path)?.['status'];
+}
+
+function storedSettings(cluster: string): string {
+  const secret = server.object(pathOf('Secret', 'app', `${cluster}-settings`));
+  return atob(stringAt(secret, 'data', 'settings.json'));
 }
 
 test('a forbidden namespace delays no other, and is served when it is allowed', async () => {
@@ -140,4 +160,91 @@ test('a namespace that is only forbidden keeps the finalizer of the final snapsh
     .poll(() => metrics.registry.metrics(), SOON)
     .toContain('reconcile_total{kind="MemoryCluster",result="success"}');
   expect(cluster()).toEqual([FINALIZERS.finalSnapshot]);
+}, 60_000);
+
+test('a ParameterGroup lists its clusters, and a change reaches all of them', async () => {
+  const clusters = ['one', 'two'];
+  const status = putSpec('ParameterGroup', 'tuned', { parameters: { activedefrag: 'yes' } });
+  await operator.start();
+  for (const name of clusters) putSpec('MemoryCluster', name, { parameterGroupName: 'tuned' });
+  await expect
+    .poll(status, SOON)
+    .toMatchObject({
+      clusters,
+      inactiveParameters: ['activedefrag'],
+      conditions: [{ status: 'True' }],
+    });
+  putSpec('ParameterGroup', 'tuned', { parameters: { timeout: 60 } });
+  for (const name of clusters)
+    await expect.poll(() => storedSettings(name), SOON).toContain('"timeout":"60"');
+  putSpec('ParameterGroup', 'tuned', { parameters: { timeout: 'soon' } });
+  server.remove(pathOf('MemoryCluster', 'app'), 'two');
+  await expect
+    .poll(status, SOON)
+    .toMatchObject({ clusters: ['one'], conditions: [{ reason: 'ParameterInvalid' }] });
+}, 60_000);
+
+test('a SubnetGroup reports its zones, and names the chart value for an unknown ID', async () => {
+  const status = putSpec('SubnetGroup', 'east', { subnetIds: ['subnet-1', 'zone-b', 'subnet-2'] });
+  await operator.start();
+  await expect
+    .poll(status, SOON)
+    .toMatchObject({
+      display: { zones: 'zone-a,zone-b' },
+      conditions: [{ reason: 'SubnetUnknown' }],
+    });
+  expect(JSON.stringify(status())).toContain('subnet-2: add it to the chart value subnets');
+}, 60_000);
+
+test.each([
+  [403, 'Forbidden'],
+  [404, 'NotFound'],
+])(
+  'clusters are reconciled if requests for groups fail with %i',
+  async (code, reason) => {
+    server.fault = ({ path }, response) => {
+      if (!/(parameter|subnet)groups/.test(path)) return null;
+      fail(response, code, reason);
+      return 'handled';
+    };
+    const status = putSpec('MemoryCluster', 'shop', { parameterGroupName: 'any' });
+    await operator.start();
+    await expect
+      .poll(status, SOON)
+      .toMatchObject({ phase: 'creating', inactiveFields: ['parameterGroupName'] });
+  },
+  60_000,
+);
+
+test('only a Secret of the gateway that its User has stopped using is deleted', async () => {
+  const names = ['old', 'manual', 'foreign', 'shared', 'current', 'next'];
+  for (const name of names) {
+    const owner = name === 'foreign' ? 'bob' : 'ann';
+    const ownerReferences = [{ apiVersion: API_VERSION, kind: 'User', name: owner, uid: owner }];
+    const annotations = name === 'manual' ? {} : { [ANNOTATIONS.managedBy]: 'gateway' };
+    const metadata = { name, namespace: 'app', annotations, ownerReferences };
+    server.put(pathOf('Secret', 'app'), {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata,
+      data: { key: btoa('x'.repeat(16)) },
+    });
+  }
+  const use = (user: string, name: string): (() => unknown) =>
+    putSpec('User', user, {
+      accessString: 'on',
+      authenticationMode: { type: 'password', passwords: [{ name, key: 'key' }] },
+    });
+  use('bob', 'shared');
+  await operator.start();
+  for (const [at, name] of names.slice(0, -1).entries()) {
+    await expect.poll(use('ann', name), SOON).toMatchObject({ observedGeneration: at + 1 });
+  }
+  expect(
+    names.filter((name) => server.object(pathOf('Secret', 'app', name)) === undefined),
+  ).toEqual(['old']);
+  expect(listAt(server.object(pathOf('User', 'app', 'ann')), 'status', 'gatewaySecrets')).toEqual([
+    'current',
+    'shared',
+  ]);
 }, 60_000);

@@ -2,7 +2,7 @@
  * Assembles the operator: a Reflector for each watched kind and namespace, a work queue for each Holdfast kind, and the
  * rules for which objects are reconciled after a change. Change handlers only enqueue keys.
  */
-import type { Kind } from '#api/kinds.ts';
+import { isKind, type Kind } from '#api/kinds.ts';
 import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import { Applier } from '#kube/apply.ts';
 import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
@@ -10,6 +10,12 @@ import { keyOf, listAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ChangeListener } from '#kube/reflector.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
+import { GroupController } from '#operator/controllers/groups/controller.ts';
+import {
+  clustersOfGroup,
+  GROUP_FIELDS,
+  GROUP_KINDS,
+} from '#operator/controllers/groups/references.ts';
 import { MemoryClusterController } from '#operator/controllers/memorycluster/controller.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { policyScope } from '#operator/controllers/memorycluster/security/egress.ts';
@@ -38,12 +44,15 @@ export interface HoldfastOptions extends ProcessOptions {
   readonly instance: string;
 }
 
-const OWN_KINDS: ReadonlySet<string> = new Set(['MemoryCluster', 'User', 'ACL', 'Snapshot']);
+/** An upgrade with `crds.create` or `rbac.create` set to false leaves the operator without these kinds. */
+const OPTIONAL_KINDS: ReadonlySet<string> = new Set(GROUP_KINDS);
 const CONCURRENCY: Readonly<Record<Kind, number>> = {
   MemoryCluster: 10,
   User: 4,
   ACL: 4,
   Snapshot: 4,
+  ParameterGroup: 2,
+  SubnetGroup: 2,
 };
 /** Retry delay after a write conflict. A conflict is not an error: the object changed after it was read. */
 const CONFLICT_MS = 200;
@@ -90,6 +99,9 @@ export class HoldfastOperator extends OperatorProcess {
     this.#queue('User', env, users);
     this.#queue('ACL', env, acls);
     this.#queue('Snapshot', env, snapshots);
+    for (const kind of GROUP_KINDS) {
+      this.#queue(kind, env, new GroupController(env, kind, operator.subnets));
+    }
     for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
       this.#scopes.set(namespace, this.#watch(namespace, env));
     }
@@ -136,8 +148,9 @@ export class HoldfastOperator extends OperatorProcess {
     const common = { client: this.client, log: this.log, observer: env.metrics };
     const labelSelector = `${LABELS.managedBy}=${OPERATOR_NAME}`;
     for (const kind of WATCHED) {
-      const selection = OWN_KINDS.has(kind) ? {} : { labelSelector };
-      const reflector = scope.add({ ...common, ...selection, kind, cache: env.caches[kind] });
+      const selection = isKind(kind) ? {} : { labelSelector };
+      const options = { ...common, ...selection, kind, cache: env.caches[kind] };
+      const reflector = OPTIONAL_KINDS.has(kind) ? scope.addOptional(options) : scope.add(options);
       reflector.onChange(routes(env, kind));
     }
     const policies = scope.add({
@@ -182,7 +195,7 @@ export class HoldfastOperator extends OperatorProcess {
 function routes(env: ControllerEnv, kind: WatchedKind): ChangeListener {
   return (change, object, before) => {
     const key = keyOf(object);
-    if (!OWN_KINDS.has(kind)) {
+    if (!isKind(kind)) {
       const cluster = object.metadata.labels?.[LABELS.cluster];
       const namespace = object.metadata.namespace ?? '';
       if (cluster !== undefined) env.enqueue('MemoryCluster', `${namespace}/${cluster}`);
@@ -194,7 +207,7 @@ function routes(env: ControllerEnv, kind: WatchedKind): ChangeListener {
     }
     // The operator's own status updates arrive here too, and need no reconcile.
     if (change === 'set' && before !== undefined && sameIntent(object, before)) return;
-    env.enqueue(kind as Kind, key);
+    env.enqueue(kind, key);
     for (const [other, otherKey] of dependents(env, kind, object, before)) {
       env.enqueue(other, otherKey);
     }
@@ -229,10 +242,13 @@ function dependents(
     ]);
   switch (kind) {
     case 'MemoryCluster': {
-      const acls = [object, before].map((version) => stringAt(version, 'spec', 'aclName'));
-      const used = [...new Set(acls)].filter((name) => name !== '');
+      const named = (other: Kind, field: string): [Kind, string][] =>
+        [...new Set([object, before].map((version) => stringAt(version, 'spec', field)))]
+          .filter((name) => name !== '')
+          .map((name) => [other, `${namespace}/${name}`]);
       return [
-        ...used.map((name): [Kind, string] => ['ACL', `${namespace}/${name}`]),
+        ...named('ACL', 'aclName'),
+        ...GROUP_KINDS.flatMap((group) => named(group, GROUP_FIELDS[group])),
         ...env.caches.Snapshot.by(INDEX.refers, key).map((snapshot): [Kind, string] => [
           'Snapshot',
           keyOf(snapshot),
@@ -252,6 +268,9 @@ function dependents(
       ]);
       return [...users, ...clustersOf(key)];
     }
+    case 'ParameterGroup':
+    case 'SubnetGroup':
+      return clustersOfGroup(env.caches, kind, object).map((one) => ['MemoryCluster', keyOf(one)]);
     default:
       return [];
   }

@@ -104,12 +104,16 @@ function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] 
 /** Describes where clients can connect from. A network policy drops other connections silently, so they time out. */
 export function reachableFrom({ spec, namespace }: ClusterContext): string {
   const clients = clientPeers(spec);
-  if (clients === 'none') return 'nowhere: access.from is empty';
+  const hasGroups = spec.securityGroupIds.length > 0;
+  if (clients === 'none')
+    return hasGroups
+      ? 'nowhere: securityGroupIds selects no peers'
+      : 'nowhere: access.from is empty';
   if (clients.length === 0) return 'anywhere';
   const elsewhere = 'connections from elsewhere time out';
   return spec.access.from === undefined
     ? `namespace ${namespace} only: ${elsewhere}, unless access.from admits them`
-    : `the peers in access.from only: ${elsewhere}`;
+    : `the peers in ${hasGroups ? 'securityGroupIds and ' : ''}access.from only: ${elsewhere}`;
 }
 
 /**

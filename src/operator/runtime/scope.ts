@@ -1,6 +1,6 @@
 /**
  * Groups the reflectors of one watched namespace, or of all namespaces. Objects in a scope may be reconciled only while
- * all of its caches are current, because a controller would take an object that is missing from a cache as deleted.
+ * its required caches are current, because a controller would take an object that is missing from a cache as deleted.
  * Scopes are independent: one that the operator may not read delays no other.
  */
 import { Reflector } from '#kube/reflector.ts';
@@ -12,6 +12,8 @@ export class Scope {
   /** '' for all namespaces. */
   readonly namespace: string;
   readonly reflectors: Reflector[] = [];
+  /** The reflectors that determine the state. */
+  readonly #required: Reflector[] = [];
   readonly #onChange: (scope: Scope) => void;
   readonly #loaded = Promise.withResolvers<void>();
   #state: ScopeState = 'loading';
@@ -28,7 +30,7 @@ export class Scope {
 
   /** The API server's message while the scope is forbidden; otherwise ''. */
   get denial(): string {
-    return this.reflectors.find(({ denial }) => denial !== '')?.denial ?? '';
+    return this.#required.find(({ denial }) => denial !== '')?.denial ?? '';
   }
 
   /**
@@ -41,6 +43,13 @@ export class Scope {
 
   /** Adds a reflector for this scope's namespace. Add all of them before any is started. */
   add(options: Omit<ReflectorOptions, 'namespace' | 'onState'>): Reflector {
+    const reflector = this.addOptional(options);
+    this.#required.push(reflector);
+    return reflector;
+  }
+
+  /** Like `add`, for a kind whose CRD or permissions may be absent. The scope is served without its cache. */
+  addOptional(options: Omit<ReflectorOptions, 'namespace' | 'onState'>): Reflector {
     const { namespace } = this;
     const reflector = new Reflector({ ...options, namespace, onState: () => this.#update() });
     this.reflectors.push(reflector);
@@ -48,7 +57,7 @@ export class Scope {
   }
 
   #update(): void {
-    const isSynced = this.reflectors.every(({ synced }) => synced);
+    const isSynced = this.#required.every(({ synced }) => synced);
     const state = this.denial !== '' ? 'forbidden' : isSynced ? 'served' : 'loading';
     if (state === this.#state) return;
     this.#state = state;

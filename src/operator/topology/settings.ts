@@ -3,7 +3,6 @@
  * increases. The caller stores them before it sends them to any shard, so every shard gets the same content for the
  * same revision, even if the operator is killed. The functions are pure, and both the operator and local mode use them.
  */
-import { isDeepStrictEqual } from 'node:util';
 import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#admin-client/wire.ts';
 import type { ShardView } from './shard.ts';
 
@@ -48,6 +47,8 @@ const DISABLED_DEFAULT_USER: UserSetting = {
 /** Parameter values by name, sorted by name. */
 export type Parameters = Settings['parameters'];
 
+type AppliedSettings = Pick<MemberStatus, 'settingsRevision' | 'hasTokenTrust'>;
+
 export interface SettingsDecision {
   readonly settings: Settings;
   /** True if the settings differ from the stored ones and must be stored first. */
@@ -70,17 +71,36 @@ export function settingsFor(
     return Math.max(0, ...members.map(({ status }) => status?.settingsRevision ?? 0));
   };
   const takenOver = newestOf(shards.filter(({ formation }) => formation.step === 'record'));
-  const isOutranked = kept !== null && kept.revision <= takenOver;
-  const known = isOutranked ? { ...kept, revision: 0 } : kept;
+  const needsNewRevision =
+    kept !== null &&
+    (kept.revision <= takenOver || shards.some((shard) => hasReplicaWithoutKeys(shard, kept)));
+  const known = needsNewRevision ? { ...kept, revision: 0 } : kept;
   return decideSettings(acl, known, newestOf(shards), parameters, trust);
 }
 
 /** True if the member has not applied `settings` yet. The primary receives them, and replicas get them from the log. */
-export function lacksSettings(
-  { settingsRevision }: Pick<MemberStatus, 'settingsRevision'>,
-  { revision }: Settings,
+export function lacksSettings(status: AppliedSettings, settings: Settings): boolean {
+  return status.settingsRevision < settings.revision || hasDroppedKeys(status, settings);
+}
+
+/** True if the member applied `settings` before its upgrade to a version with token login. */
+function hasDroppedKeys(
+  { settingsRevision, hasTokenTrust }: AppliedSettings,
+  { revision, tokenTrust }: Settings,
 ): boolean {
-  return settingsRevision < revision;
+  return settingsRevision === revision && tokenTrust !== undefined && hasTokenTrust === false;
+}
+
+/** A primary accepts a revision again only if it lacks the keys itself, so such a replica needs a new revision. */
+function hasReplicaWithoutKeys(
+  { members }: Pick<ShardView, 'members'>,
+  settings: Settings,
+): boolean {
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  return (
+    statuses.some(({ role, hasTokenTrust }) => role === 'primary' && hasTokenTrust === true) &&
+    statuses.some((status) => status.role === 'replica' && hasDroppedKeys(status, settings))
+  );
 }
 
 /**
@@ -103,7 +123,7 @@ export function decideSettings(
     kept !== null &&
     kept.revision >= newestRevision &&
     sameUsers(kept.users, users) &&
-    isDeepStrictEqual(kept.tokenTrust, tokenTrust) &&
+    JSON.stringify(kept.tokenTrust) === JSON.stringify(tokenTrust) &&
     JSON.stringify(kept.parameters) === JSON.stringify(parameters);
   if (asApplied && users.every((user) => uidIn(kept, user.name) === user.uid)) {
     return { settings: kept, changed: false };
@@ -128,7 +148,7 @@ function uidIn(kept: Settings, name: string): string | undefined {
   return kept.users.find((user) => user.name === name)?.uid;
 }
 
-function desiredUsers(acl: ObservedAcl, kept: Settings | null): readonly UserSetting[] {
+export function desiredUsers(acl: ObservedAcl, kept: Settings | null): readonly UserSetting[] {
   if (acl.state === 'open') return [OPEN_DEFAULT_USER];
   const users: UserSetting[] = [];
   for (const { name, uid, setting } of acl.users) {

@@ -30,6 +30,7 @@ import { windowFor, windowMinutes } from '#operator/topology/windows.ts';
 import { decideZoneSpread, usableZones } from '#operator/topology/zones.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { scheduleError } from './backups/schedule.ts';
+import { type GroupValues, resolveGroups } from './groups/resolve.ts';
 import { setsOf } from './membership/member-list.ts';
 import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
@@ -46,8 +47,9 @@ export interface Refusal {
 
 /** The desired state of the cluster. */
 export interface DesiredState {
-  /** The spec, with each rejected field reset to its previous value. */
+  /** The spec, with its groups resolved and each rejected field reset to its previous value. */
   readonly spec: MemoryClusterSpec;
+  readonly groupValues: GroupValues;
   readonly image: string;
   /** A weekly window. */
   readonly maintenanceWindow: string;
@@ -76,8 +78,9 @@ const DEFAULT_RESOURCES: Pick<MemoryClusterSpec, 'resources' | 'nodeType'> = {
   nodeType: '',
 };
 
-/** @param spec the parsed spec, with all defaults */
-export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredState {
+/** @param written the parsed spec, with all defaults */
+export function accept(observed: Observed, written: MemoryClusterSpec): DesiredState {
+  const { spec, ...groups } = resolveGroups(observed, written);
   const patch: Patch = {};
   const sets = setsOf(observed);
   const isNew = sets.length === 0 && observed.records.size === 0;
@@ -88,6 +91,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredStat
   const ofVolumes = evaluateStorage(observed, spec, patch);
   const refusals = [
     ...ofVolumes,
+    ...groups.refusals,
     ...evaluateShape(decision, spec, patch),
     ...evaluateVersion(built, spec, patch),
     ...evaluateClusterMode(observed, built, spec, patch),
@@ -119,6 +123,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): DesiredStat
   }
   return {
     spec: { ...spec, ...patch },
+    groupValues: groups.values,
     image: spec.image || effective?.image || liveImage(sets) || observed.operator.image,
     maintenanceWindow: decideWindow(observed, built, spec),
     zoneSpread,

@@ -19,6 +19,7 @@ import type { Observed, OperatorConfig } from './observed.ts';
 import { plan } from './plan.ts';
 import { Fleet } from './rollout/fleet.ts';
 import { CertificateStore } from './security/certificates.ts';
+import { TokenKeyReader } from './security/token-keys.ts';
 import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { ClusterGauges } from './status/gauges.ts';
 import { PodFailureFinder } from './status/pod-failures.ts';
@@ -35,6 +36,7 @@ export class MemoryClusterController {
   readonly #nodes: NodeReader;
   readonly #podFailures: PodFailureFinder;
   readonly #backupJobs: BackupJobs;
+  readonly #tokenKeys: TokenKeyReader;
   readonly #gauges: ClusterGauges;
   readonly #applyErrors = new Map<string, ApplyErrorTracker>();
   readonly #fleet = new Fleet();
@@ -50,6 +52,7 @@ export class MemoryClusterController {
     );
     this.#nodes = new NodeReader(env.client);
     this.#backupJobs = new BackupJobs(env);
+    this.#tokenKeys = new TokenKeyReader(env.client);
     this.#gauges = new ClusterGauges(env.metrics);
     this.#podFailures = new PodFailureFinder(new Warnings(env.client));
   }
@@ -135,6 +138,7 @@ export class MemoryClusterController {
       members: this.#members,
       nodes: this.#nodes,
       podFailures: this.#podFailures,
+      tokenKeys: this.#tokenKeys,
       backupJobs: this.#backupJobs,
     };
     return observe(tools, object, this.#applyErrorsOf(key).list());

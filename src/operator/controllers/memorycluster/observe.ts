@@ -20,6 +20,7 @@ import { isEligible } from '#operator/topology/eligible-nodes.ts';
 import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
 import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';
+import { observeGroups } from './groups/observe-groups.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import { nodeAddressOf, type NodeReader } from './membership/nodes.ts';
@@ -37,6 +38,7 @@ import { isEgressRestricted } from './security/egress.ts';
 import { observeAcl } from './security/observe-acl.ts';
 import { certificateAddresses } from './security/service-addresses.ts';
 import { readSettings } from './security/settings-secret.ts';
+import type { TokenKeyReader } from './security/token-keys.ts';
 import { areNodesOutdated, outagesOf, silentPods } from './status/outages.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';
@@ -60,6 +62,7 @@ export interface ObserveTools {
   readonly nodes: NodeReader;
   readonly podFailures: PodFailureFinder;
   readonly backupJobs: BackupJobs;
+  readonly tokenKeys: TokenKeyReader;
 }
 
 /** Returns the current observed state of the cluster `object`. */
@@ -116,7 +119,7 @@ export async function observe(
   const outages = outagesOf(silent, await tools.nodes.read(areNodesOutdated(silent, nodes)));
   const settings = await readSettings(env, namespace, name, uid);
   const policies = env.caches.ForeignPolicy.by(INDEX.namespace, namespace);
-  const suspended = cluster.ok && cluster.value.spec.suspend;
+  const acl = await observeAcl(env, namespace, spec?.aclName ?? '', settings);
   return {
     operator,
     object,
@@ -124,11 +127,7 @@ export async function observe(
     previous,
     live,
     certificates,
-    encryption: await observeEncryption(
-      env,
-      namespace,
-      cluster.ok ? cluster.value.spec.storage.encryption.secretName : '',
-    ),
+    encryption: await observeEncryption(env, namespace, spec?.storage.encryption.secretName ?? ''),
     restore: cluster.ok ? await observeRestore(tools, cluster.value, recorded.records) : null,
     snapshots: observeSnapshots(env, object),
     ...recorded,
@@ -137,11 +136,14 @@ export async function observe(
     nodeAddresses,
     zones: cluster.ok ? zonesFor(cluster.value.spec, [...nodes.values()]) : [],
     isEgressRestricted: isEgressRestricted(policies, name, [...pods.values()]),
-    acl: await observeAcl(env, namespace, cluster.ok ? cluster.value.spec.aclName : '', settings),
+    acl,
+    tokenKeys: await tools.tokenKeys.observe(acl, settings),
+    groups: await observeGroups(env, cluster, operator.subnets),
     settings,
-    podFailures: suspended
-      ? []
-      : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
+    podFailures:
+      spec?.suspend === true
+        ? []
+        : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
     outages,
     applyErrors,
   };

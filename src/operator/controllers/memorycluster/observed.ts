@@ -2,13 +2,19 @@
  * Defines the observed state of a MemoryCluster at one moment, as plain values. observe.ts collects this state, and
  * plan() decides from it.
  */
-import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
+import type { BootstrapRecord, MemberStatus, Settings, TokenTrust } from '#admin-client/wire.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { SecurityGroupTable } from '#api/network-tables.ts';
 import type { Parsed } from '#api/schema/parse.ts';
+import type { SubnetTable } from '#api/subnet-group.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
+import type {
+  ParameterGroupEvaluation,
+  SubnetGroupEvaluation,
+} from '#operator/controllers/groups/evaluate.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
 import type { ObservedAcl } from '#operator/topology/settings.ts';
 
@@ -22,6 +28,8 @@ export interface OperatorConfig {
   /** The operator's namespace; '' if it runs outside this Kubernetes cluster. */
   readonly namespace: string;
   readonly nodeTypes: NodeTypes;
+  readonly subnets: SubnetTable;
+  readonly securityGroups: SecurityGroupTable;
   /** The user ID that members run as; null lets Kubernetes assign it. */
   readonly userId: number | null;
   /**
@@ -206,6 +214,14 @@ export interface SnapshotSummary {
   readonly verification: { readonly reason: string; readonly message: string };
 }
 
+/** The issuer and public keys of ServiceAccount tokens. */
+export interface ObservedTokenKeys {
+  /** The result of the last successful read; null if there was none, or if the cluster has no token user. */
+  readonly signer: Pick<TokenTrust, 'issuer' | 'keys'> | null;
+  /** Why the last read failed; '' if it did not. */
+  readonly error: string;
+}
+
 export interface Observed {
   readonly operator: OperatorConfig;
   readonly object: KubeObject;
@@ -237,6 +253,12 @@ export interface Observed {
   /** True if NetworkPolicies that the operator did not create restrict the egress of the members. */
   readonly isEgressRestricted: boolean;
   readonly acl: ObservedAcl;
+  readonly tokenKeys: ObservedTokenKeys;
+  /** Each is null if the cluster uses no object of that kind. */
+  readonly groups: {
+    readonly parameters: ParameterGroupEvaluation | 'missing' | null;
+    readonly subnets: SubnetGroupEvaluation | 'missing' | null;
+  };
   /** The most recently stored settings, from their Secret; null before the first. */
   readonly settings: Settings | null;
   /** Pod failures of the first few members that are not running. */

@@ -3,13 +3,11 @@
  * value keeps its applied value. So does a parameter that is removed while a new unknown name appears, because that
  * name is probably a misspelling. Pure.
  */
-import { optionName } from '#node/config/arguments.ts';
-import { checkParameters, effectiveParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
+import { checkParameters, effectiveParameters } from '#node/config/parameters.ts';
+import { PARAMETER_NAMES } from '#operator/controllers/groups/evaluate.ts';
 import type { Observed } from './observed.ts';
 
 type Parameters = Readonly<Record<string, string>>;
-
-const NAMES: ReadonlySet<string> = new Set(PARAMETER_KEYS.map(optionName));
 
 export interface ParametersDecision {
   /** The spec's parameters, with the applied value in place of each refused one. */
@@ -26,7 +24,7 @@ export function decideParameters(
   const parameters = new Map(Object.entries(wanted));
   const errors: string[] = [];
   for (const [name, text] of Object.entries(wanted)) {
-    const [error] = NAMES.has(name) ? checkParameters({ [name]: text }) : [];
+    const [error] = PARAMETER_NAMES.has(name) ? checkParameters({ [name]: text }) : [];
     if (error === undefined) continue;
     const isApplied = Object.hasOwn(applied, name);
     if (isApplied) parameters.set(name, applied[name]);
@@ -36,7 +34,9 @@ export function decideParameters(
   // Unknown names are accepted and listed in status.inactiveFields, because manifests carry MemoryDB parameters that
   // have no meaning here. A new unknown name that replaces an applied one is probably a misspelling of it.
   const unknown = Object.keys(wanted).filter(
-    (name) => !NAMES.has(name) && previous?.inactiveFields.includes(`parameters.${name}`) !== true,
+    (name) =>
+      !PARAMETER_NAMES.has(name) &&
+      previous?.inactiveFields.includes(`parameters.${name}`) !== true,
   );
   const dropped = Object.keys(applied).filter((name) => !Object.hasOwn(wanted, name));
   if (unknown.length > 0 && dropped.length > 0) {

@@ -151,6 +151,8 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   ZoneSpread: 'True',
   StorageFits: 'True',
   ACLSynced: 'True',
+  TokenLoginReady: 'True',
+  ParameterGroupSynced: 'True',
   TLSReady: 'True',
   ExternalReady: 'True',
   BackupHealthy: 'True',

@@ -7,11 +7,14 @@ import { keyOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { clustersOfUser, INDEX, parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { cleanUpGatewaySecrets } from './gateway-secrets.ts';
 import { observeUser } from './observe.ts';
 import { planUser } from './plan.ts';
 
 /** Poll interval for password changes, because Secrets are not watched. */
 const POLL_INTERVAL_MS = 30_000;
+/** A new User is polled faster while its Secret is missing, because the gateway creates the Secret after the User. */
+const NEW_USER_POLL_MS = 1000;
 
 export class UserController {
   readonly #env: ControllerEnv;
@@ -49,9 +52,16 @@ export class UserController {
       this.#digests.set(key, digest);
       this.#enqueueDependents(key, acls);
     }
-    await applier.patchStatus(object, status);
+    const gatewaySecrets = user.ok ? await cleanUpGatewaySecrets(this.#env, user.value) : [];
+    await applier.patchStatus(
+      object,
+      gatewaySecrets.length === 0 ? status : { ...status, gatewaySecrets },
+    );
     for (const event of events) await recorder.record(object, event);
-    return jittered(POLL_INTERVAL_MS);
+    const isNew =
+      Date.now() - Date.parse(object.metadata.creationTimestamp ?? '') < POLL_INTERVAL_MS;
+    const awaitsSecret = isNew && evaluation.ready.reason === 'SecretNotFound';
+    return jittered(awaitsSecret ? NEW_USER_POLL_MS : POLL_INTERVAL_MS);
   }
 
   /** Enqueues the ACLs that report the user's state and the clusters that apply the user. */

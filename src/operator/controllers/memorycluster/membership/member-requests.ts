@@ -2,7 +2,7 @@
  * Plans the requests that send members their shard's bootstrap record, their peers' addresses and the settings. Pure.
  */
 import type { PeerHint, Settings } from '#admin-client/wire.ts';
-import { memberHost, PEER_PORT } from '#api/names.ts';
+import { memberHost, PEER_PORT, tokenAudience } from '#api/names.ts';
 import type { Json } from '#api/object.ts';
 import { effectiveParameters } from '#node/config/parameters.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
@@ -94,11 +94,14 @@ export interface SettingsPlan {
 
 export function planSettings(view: ClusterView): SettingsPlan {
   const { observed, shards } = view;
+  const { signer } = observed.tokenKeys;
+  const { namespace, name: clusterName } = view.context;
   const { settings, changed } = settingsFor(
     observed.acl,
     effectiveParameters(view.context.spec.parameters),
     observed.settings,
     shards,
+    signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },
   );
   // Members that do not vote yet serve no clients, so they do not count.
   const data = view.settled.flatMap(({ present }) => present.filter(({ kind }) => kind === 'data'));

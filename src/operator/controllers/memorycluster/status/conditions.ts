@@ -42,9 +42,11 @@ import { backupHealth } from '#operator/controllers/memorycluster/backups/snapsh
 import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/upgrade.ts';
 import { externalReady } from '#operator/controllers/memorycluster/external/status.ts';
 import type { RotationPlan } from '#operator/controllers/memorycluster/security/ca-rotation.ts';
+import { parameterGroupSynced } from '#operator/controllers/memorycluster/groups/status.ts';
 import { tlsReady } from './certificates.ts';
 import { nodesDown } from './outages.ts';
 import { hasMajority, isBootstrapped, quorum } from './quorum.ts';
+import { tokenLoginReady } from './token-login.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
@@ -81,6 +83,8 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     zones(findings),
     storage(findings),
     acl(findings),
+    tokenLoginReady(findings),
+    parameterGroupSynced(findings),
     { type: 'TLSReady', ...tlsReady(view, findings.rotation, now) },
     externalReady(view),
     reachable(findings),

@@ -13,6 +13,7 @@ import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/clus
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
 import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
+import { reportParameterGroup } from '#operator/controllers/memorycluster/groups/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
@@ -80,10 +81,11 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
       appliedRevision: settings.applied,
       desiredRevision: settings.settings.revision,
     },
+    ...reportParameterGroup(findings),
     certificates: reportCertificates(view, findings.rotation),
     ...pendingUpdates(findings, now),
     ...reportRestore(observed),
-    inactiveFields: [...inactiveFields(spec), ...inactiveParameters(spec.parameters)],
+    inactiveFields: inactive(view),
     commands: commandsRun(findings, now),
     ...(operations.running.length === 0 ? {} : { runningCommands: operations.running }),
     ...(failover === undefined ? {} : { lastFailover: failover }),
@@ -94,6 +96,15 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
       now,
     ),
   };
+}
+
+function inactive({ observed: { groups }, context: { spec } }: ClusterView): readonly string[] {
+  return [
+    ...(groups.parameters === 'missing' ? ['parameterGroupName'] : []),
+    // If the SubnetGroup is in use, it is the source of topology.zones.
+    ...inactiveFields(groups.subnets === null ? spec : { ...spec, subnetGroupName: '' }),
+    ...inactiveParameters(spec.parameters),
+  ];
 }
 
 function commandsRun(
@@ -133,6 +144,7 @@ function effective({
     storageSize: spec.storage.size,
     zoneSpread: intent.zoneSpread,
     durability: spec.durability,
+    ...intent.groupValues,
   };
   if (rollout.held.length === 0) return accepted;
   // Deferred values are not effective yet. They can therefore be reverted, and a lower memory limit is validated again

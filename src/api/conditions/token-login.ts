@@ -1,0 +1,29 @@
+/** Lists the reasons of the MemoryCluster condition `TokenLoginReady`, in the same form as conditions.ts. */
+
+const READ_KEYS =
+  'Fix the error in the message. The operator needs the ClusterRole `system:service-account-issuer-discovery`, which ' +
+  'Kubernetes grants to all ServiceAccounts by default.';
+
+export const TOKEN_LOGIN_READY = {
+  meaning:
+    'The members have the public keys that verify ServiceAccount tokens. The condition exists only if a user has the type `iam`.',
+  reasons: {
+    KeysApplied: 'The members have the current keys.',
+    Applying: [
+      'The latest keys and users are not yet applied on every member.',
+      'Wait. A shard without a primary applies them after it elects one.',
+    ],
+    KeysStale: [
+      'The operator cannot read the keys, so the members keep the previous ones. Logins work until Kubernetes signs with a new key.',
+      READ_KEYS,
+    ],
+    KeysUnavailable: [
+      'The operator cannot read the keys, and the members have none. All tokens are refused.',
+      READ_KEYS,
+    ],
+    MembersOutdated: [
+      'A shard has a member of a version without token login.',
+      'Upgrade the members. See [Upgrade](../how-to/upgrade.md).',
+    ],
+  },
+} as const;
