@@ -15,6 +15,7 @@ import { restart } from '#cli/commands/restart.ts';
 import { restore } from '#cli/commands/restore.ts';
 import { rotateCa } from '#cli/commands/rotate-ca.ts';
 import { status } from '#cli/commands/status.ts';
+import { token } from '#cli/commands/token.ts';
 import { top } from '#cli/commands/top.ts';
 import { users } from '#cli/commands/users.ts';
 import { completion } from './complete.ts';
@@ -30,6 +31,7 @@ import {
 export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['quickstart', quickstart],
   ['local', local],
+  ['token', token],
   ['recover', recover],
   ['status', status],
   ['connect', connect],

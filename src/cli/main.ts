@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LocalClusterError } from '#local/cluster.ts';
 import { DamagedFileError } from '#local/files.ts';
+import { FolderLockedError } from '#local/lock.ts';
 import { ManifestError } from '#local/manifest/manifest.ts';
 import { PortError } from '#local/ports.ts';
 import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
@@ -30,6 +31,7 @@ function version(): string {
 function isExpected(error: unknown): error is Error {
   return (
     error instanceof ManifestError ||
+    error instanceof FolderLockedError ||
     error instanceof PortError ||
     error instanceof DamagedFileError ||
     error instanceof LocalClusterError ||

@@ -4,6 +4,7 @@ import type { ListedBackup } from '#backup/catalog/task.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { LOOPBACK, portsOf } from '#local/ports.ts';
 import { size } from '#management/model/units.ts';
+import { redisCli } from './redis-cli.ts';
 
 const MEMBERSHIP = {
   joined: 'is joining its shard with an empty disk',
@@ -69,6 +70,12 @@ export async function memberLines(cluster: LocalCluster): Promise<string[]> {
       return `${name.padEnd(width)}  ${role.padEnd(8)}  ${address}`.trimEnd();
     }),
   );
+}
+
+/** Formats the members and ports of a ready cluster, and the command that connects to it. */
+export async function connectionLines(cluster: LocalCluster): Promise<string[]> {
+  const lines = [sentinelLine(cluster), portsLine(cluster), redisCli(cluster)];
+  return [...(await memberLines(cluster)), ...lines.filter((line) => line !== null)];
 }
 
 /** Formats the range of ports that the cluster uses. */

@@ -8,14 +8,16 @@ import { join } from 'node:path';
 import type { NodeClient } from '#admin-client/client.ts';
 import type {
   SwitchoverResult,
+  TokenTrust,
   KeyspaceDigest,
   MemberStatus,
+  Settings,
   UserSetting,
 } from '#admin-client/wire.ts';
 import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
 import type { Options } from '#node/config/options.ts';
 import { type Member, shardNames } from '#operator/topology/members.ts';
-import { type Primary, primaryOf } from '#operator/topology/shard.ts';
+import { type Primary, primaryOf, type ShardView } from '#operator/topology/shard.ts';
 import { decideClusterMode } from '#operator/topology/shard-count.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
@@ -29,8 +31,9 @@ import { type LocalMember, Processes, type RunningMember } from './processes.ts'
 import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
 import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './snapshots.ts';
-import { type ClusterState, LiveState, loadState } from './state.ts';
+import { allocatingPorts, type ClusterState, LiveState, loadState } from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';
+import { TokenIssuer } from './tokens.ts';
 
 export type { LocalMember } from './processes.ts';
 
@@ -53,10 +56,14 @@ export interface LocalClusterOptions {
    * Client port of the first data member; 0 for any free port. If absent, the previous port is used, or else spec.port.
    */
   readonly basePort?: number;
+  /** If set, a new cluster takes the next free ports from this one instead of a contiguous range; 0 for any. */
+  readonly freePortsFrom?: number;
   /** The ports of other clusters that run alongside this one, which this cluster avoids. */
   readonly beside?: readonly MemberPorts[];
   /** How long members may take to become ready; default 60000. */
   readonly readyWithinMs?: number;
+  /** Replaces the token issuer of the data folder, for tests that sign their own tokens. */
+  readonly tokenTrust?: TokenTrust;
   /** Node options in addition to those from the manifest. */
   readonly nodeOptions?: Partial<Options>;
   /**
@@ -90,6 +97,16 @@ export type ClusterEvent =
   /** Shards and members match the manifest again. */
   | { readonly type: 'settled' }
   | { readonly type: 'waiting'; readonly why: string };
+
+/** The result of one reconcile. */
+export interface Observation extends Progress {
+  /** The definition that the reconcile worked toward. */
+  readonly definition: ClusterDefinition;
+  readonly shards: readonly ShardView[];
+  readonly settings: Settings | null;
+  /** The reason why the requested shard count is not applied; '' if there is none. */
+  readonly refused: string;
+}
 
 export interface Endpoint {
   readonly host: string;
@@ -127,6 +144,7 @@ export class LocalCluster {
   #refused = '';
   /** True if shards or members differed from the manifest and `settled` has not been reported since. */
   #isChanging = false;
+  #observation: Observation | null = null;
 
   constructor(options: LocalClusterOptions) {
     this.#options = options;
@@ -143,6 +161,11 @@ export class LocalCluster {
     return this.#state?.now.clusterId ?? '';
   }
 
+  /** Null before the first reconcile, and while reconciles fail. */
+  get observation(): Observation | null {
+    return this.#observation;
+  }
+
   /** The details that a backup job needs; null before the cluster is formed. */
   get backupSource(): BackupSource | null {
     return sourceOf(this.#files, this.#definition);
@@ -152,7 +175,7 @@ export class LocalCluster {
   async makeSnapshot(snapshot: SnapshotDefinition): Promise<SnapshotEnd> {
     const source = this.backupSource;
     if (source === null) throw new Error(`cluster ${this.name} is not formed`);
-    return await makeSnapshot(snapshot, source, this.#options.directory, this.#files);
+    return await makeSnapshot(snapshot, source, this.#options.directory);
   }
 
   /** Where clients connect: the data members, in order. Empty before {@link start}. */
@@ -191,33 +214,48 @@ export class LocalCluster {
    * still be added or removed to match the manifest: see {@link settled}.
    */
   async start(): Promise<void> {
-    const { nodeOptions = {}, onEvent, basePort = null, beside = [] } = this.#options;
+    const {
+      nodeOptions = {},
+      onEvent,
+      basePort = null,
+      beside = [],
+      freePortsFrom,
+    } = this.#options;
     const definition = this.#decideMode();
     const { spec, encryptionKey } = definition;
     const memberList = memberListFor(definition, this.#files, NOTHING_OBSERVED);
     // The first reconcile cleans up the members of shards that were removed or never formed.
     const names = new Set(memberList.shards.map(({ name }) => name));
     const members = memberList.members.filter(({ shard }) => names.has(shard));
-    const desiredPorts = { basePort, beside, defaultPort: spec.port };
-    const known = await loadState(this.#files, members, desiredPorts, spec.storage.adoptClusterId);
+    const desiredPorts = { basePort, beside, defaultPort: spec.port, freePortsFrom };
     const { engineVersion, clusterMode, durability } = spec;
     const serving = { engineVersion, clusterMode, durability };
-    const state = new LiveState(this.#files, { ...known, serving });
+    const state = await allocatingPorts(async () => {
+      const known = await loadState(
+        this.#files,
+        members,
+        desiredPorts,
+        spec.storage.adoptClusterId,
+      );
+      return new LiveState(this.#files, { ...known, serving });
+    });
     this.#state = state;
     if (encryptionKey !== null) writeFile(this.#files.encryptionKey, encryptionKey, 0o600);
     this.#processes = new Processes({
       definition,
       files: this.#files,
-      clusterId: known.clusterId,
+      clusterId: state.now.clusterId,
       nodeOptions,
       onEvent: (event) => onEvent?.(event),
     });
     await this.#run(members);
-    const isUploaded = await this.#bringContent(known);
+    const isUploaded = await this.#bringContent(state.now);
+    const issuer = new TokenIssuer(this.#options.directory);
     this.#reconciler = new Reconciler({
       definition,
       files: this.#files,
       state,
+      tokenTrust: () => this.#options.tokenTrust ?? issuer.trustFor(definition),
       members: this.#processes.all,
       hostFor: this.#options.hostFor ?? (() => LOOPBACK),
       beginsWithInitialSnapshot: isUploaded || (this.#options.beginsWithInitialSnapshot ?? false),
@@ -241,11 +279,20 @@ export class LocalCluster {
   follow(wanted: ClusterDefinition): Promise<readonly string[]> {
     return this.#serialized(() => {
       const { definition, lines } = liveChange(this.#definition, wanted);
-      this.#definition = definition;
-      this.#processes?.follow(definition);
-      this.#reconciler?.follow(definition);
+      this.#use(definition);
       return lines;
     });
+  }
+
+  /** Like {@link follow}, for a caller that has checked that the change needs no restart. */
+  apply(definition: ClusterDefinition): Promise<void> {
+    return this.#serialized(() => this.#use(definition));
+  }
+
+  #use(definition: ClusterDefinition): void {
+    this.#definition = definition;
+    this.#processes?.follow(definition);
+    this.#reconciler?.follow(definition);
   }
 
   /** Starts the members that are not running. */
@@ -254,7 +301,7 @@ export class LocalCluster {
     if (state === null || processes === null) return;
     const added = members.filter(({ name }) => !processes.all.has(name));
     if (added.length === 0) return;
-    await state.admit(added);
+    await allocatingPorts(() => state.admit(added));
     const certificates = await this.#ensureCertificates();
     for (const member of added) {
       if (this.#stopping) return;
@@ -297,7 +344,7 @@ export class LocalCluster {
       try {
         return (await this.statusOf(name)).memberId;
       } catch (error) {
-        if (performance.now() > deadlineMs) throw error;
+        if (this.#stopping || performance.now() > deadlineMs) throw error;
       }
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
     }
@@ -364,12 +411,13 @@ export class LocalCluster {
     return (await this.#findPrimary(shard))?.name ?? null;
   }
 
-  /** Starts a switchover to a member that the primary chooses. Resolves when another member is the leader. */
-  async switchover(shard: string): Promise<SwitchoverResult> {
+  /** Starts a switchover to the memberId `target`, or to any replica. Resolves when another member is the leader. */
+  async switchover(shard: string, target?: string): Promise<SwitchoverResult> {
     const primary = await this.#findPrimary(shard);
     if (primary === undefined) throw new Error(`shard ${shard} has no primary now`);
     const { configIndex, term } = primary.status;
-    return await this.#member(primary.name).client.switchover({ configIndex, term });
+    const request = { configIndex, term, ...(target === undefined ? {} : { target }) };
+    return await this.#member(primary.name).client.switchover(request);
   }
 
   async #findPrimary(shard: string): Promise<Primary | undefined> {
@@ -402,6 +450,11 @@ export class LocalCluster {
       if (missing.length + changing.length === 0 || this.#stopping) return;
       await new Promise((resolve) => setTimeout(resolve, CHANGING_MS));
     }
+  }
+
+  /** Reconciles once, so that {@link observation} is current. */
+  async refresh(): Promise<void> {
+    await this.#reconcile();
   }
 
   /** Schedules the next periodic reconcile. */
@@ -467,8 +520,17 @@ export class LocalCluster {
         this.#isChanging = false;
         onEvent?.({ type: 'settled' });
       }
+      this.#observation = {
+        definition: this.#definition,
+        shards: observed.shards,
+        settings: this.#state?.now.settings ?? null,
+        refused: observed.refused,
+        missing,
+        changing: [...changing, ...observed.departed.map(({ name }) => `${name} was removed`)],
+      };
       return progress;
     } catch (error) {
+      this.#observation = null;
       if (!(error instanceof BlockedError)) throw error;
       const code = error.reason === 'DataLost' ? 'DATA_LOST' : 'FOREIGN_DISK';
       throw new LocalClusterError(code, error.message);

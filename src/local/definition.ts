@@ -8,11 +8,14 @@ import { OPEN_ACCESS } from '#api/acl.ts';
 import { inactiveFields } from '#api/inactive.ts';
 import type { MemoryCluster, User } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { isBuiltInParameterGroup } from '#api/parameter-group.ts';
+import { tokenSubjects } from '#api/user.ts';
 import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
 import { sha256 } from '#node/acl/sha256.ts';
 import { DEFAULT_USER } from '#node/acl/users.ts';
-import { checkParameters, inactiveParameters } from '#node/config/parameters.ts';
+import { optionName } from '#node/config/arguments.ts';
+import { checkParameters, inactiveParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
 import { pairProblem } from '#operator/pki/inspect.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { dataResources, logResources } from '#operator/resources/memory.ts';
@@ -29,6 +32,7 @@ import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './sn
 export interface ClusterDefinition {
   readonly name: string;
   readonly namespace: string;
+  /** Its `parameters` include those of the parameter group. */
   readonly spec: MemoryClusterSpec;
   readonly acl: ObservedAcl;
   /** All users, enabled or not. */
@@ -50,6 +54,11 @@ export function defineClusters(manifests: Manifests): ClusterDefinition[] {
   const problems: string[] = [];
   if (manifests.clusters.size === 0) problems.push('the manifests define no MemoryCluster');
   problems.push(...snapshotProblems(manifests));
+  for (const [name, { spec }] of manifests.parameterGroups) {
+    for (const sentence of invalidValues(spec.parameters).values()) {
+      problems.push(`ParameterGroup/${name}: spec.parameters: ${sentence}`);
+    }
+  }
   const definitions = [...manifests.clusters.values()].map((cluster) => {
     const problem = (field: string, text: string): void => {
       problems.push(`MemoryCluster/${cluster.metadata.name}: ${field}: ${text}`);
@@ -66,21 +75,17 @@ function define(
   problem: (field: string, text: string) => void,
   problems: string[],
 ): ClusterDefinition {
-  const { spec, metadata } = cluster;
-  for (const sentence of checkParameters(spec.parameters)) problem('spec.parameters', sentence);
-  for (const resources of [dataResources({ ...spec, nodeType: '' }, {}), logResources(spec)]) {
-    if ('refused' in resources) problem('spec', `${resources.message} [${resources.refused}]`);
-  }
+  const { metadata, spec: own } = cluster;
+  for (const sentence of checkParameters(own.parameters)) problem('spec.parameters', sentence);
+  const group = manifests.parameterGroups.get(own.parameterGroupName);
+  const spec = { ...own, parameters: { ...group?.spec.parameters, ...own.parameters } };
+  const keys = resolveMemberInputs(spec, manifests, problem);
   if (spec.suspend) problem('spec.suspend', 'a suspended cluster has no members to start');
   if (spec.restoreFrom !== undefined) {
     problem(
       'spec.restoreFrom',
       'local mode does not support this field; use "holdfast restore" instead',
     );
-  }
-  let clientCertificate: GivenCertificate | null = null;
-  if (spec.tlsEnabled && spec.tls.secretName !== '') {
-    clientCertificate = givenCertificate(spec.tls.secretName, manifests, problem);
   }
   const acl = aclOf(spec.aclName, manifests, problem, problems);
   const { users } = decideSettings(acl, null, 0).settings;
@@ -91,11 +96,13 @@ function define(
     spec,
     acl,
     users,
-    clientCertificate,
-    encryptionKey: encryptionKeyOf(spec.storage.encryption.secretName, manifests, problem),
+    ...keys,
     snapshots,
     inactive: [
       ...new Set([...onlyOnKubernetes(spec), ...inactiveFields(spec)]),
+      ...(group !== undefined || isBuiltInParameterGroup(spec.parameterGroupName)
+        ? []
+        : ['parameterGroupName']),
       ...inactiveParameters(spec.parameters),
       ...snapshots.flatMap(({ name, inactive }) => inactive.map((field) => `${field} of ${name}`)),
     ],
@@ -103,9 +110,38 @@ function define(
   };
 }
 
+/** Returns the error for each known parameter with an invalid value. A group may also name unknown parameters. */
+export function invalidValues(parameters: Readonly<Record<string, string>>): Map<string, string> {
+  const names = PARAMETER_KEYS.map(optionName).filter((name) => Object.hasOwn(parameters, name));
+  return new Map(
+    names.flatMap((name) =>
+      checkParameters({ [name]: parameters[name] }).map((error) => [name, error] as const),
+    ),
+  );
+}
+
+/** Checks the members' memory, and reads the Secrets that members need at their start. */
+export function resolveMemberInputs(
+  spec: MemoryClusterSpec,
+  manifests: Pick<Manifests, 'secrets'>,
+  problem: (field: string, text: string) => void,
+): Pick<ClusterDefinition, 'clientCertificate' | 'encryptionKey'> {
+  for (const resources of [dataResources({ ...spec, nodeType: '' }, {}), logResources(spec)]) {
+    if ('refused' in resources) problem('spec', `${resources.message} [${resources.refused}]`);
+  }
+  const isGiven = spec.tlsEnabled && spec.tls.secretName !== '';
+  return {
+    clientCertificate: isGiven ? givenCertificate(spec.tls.secretName, manifests, problem) : null,
+    encryptionKey: encryptionKeyOf(spec.storage.encryption.secretName, manifests, problem),
+  };
+}
+
 /** Returns the fields that are set but have no effect in local mode. */
 function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
   const set = {
+    nodeType: spec.nodeType !== '',
+    subnetGroupName: spec.subnetGroupName !== '',
+    securityGroupIds: spec.securityGroupIds.length > 0,
     snapshotName: spec.snapshotName !== '',
     snapshotRetentionLimit: spec.snapshotRetentionLimit > 0,
     snapshotWindow: spec.snapshotWindow !== '',
@@ -182,12 +218,13 @@ function userSetting(user: User, manifests: Manifests, problems: string[]): User
     passwordSha256,
     noPassword: authenticationMode.type === 'no-password',
     accessString,
+    ...(authenticationMode.type === 'iam' ? { tokenSubjects: tokenSubjects(user) } : {}),
   };
 }
 
 function encryptionKeyOf(
   name: string,
-  manifests: Manifests,
+  manifests: Pick<Manifests, 'secrets'>,
   problem: (field: string, text: string) => void,
 ): string | null {
   if (name === '') return null;
@@ -212,7 +249,7 @@ function encryptionKeyOf(
 
 function givenCertificate(
   name: string,
-  manifests: Manifests,
+  manifests: Pick<Manifests, 'secrets'>,
   problem: (field: string, text: string) => void,
 ): GivenCertificate | null {
   const secret = manifests.secrets.get(name);

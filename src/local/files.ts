@@ -8,7 +8,6 @@
  *   DIR/<cluster>/recover                       a pending recovery request (recovery.ts)
  *   DIR/<cluster>/pki/…                         CA keys and the operator's certificate
  *   DIR/<cluster>/courier/                      tls.crt tls.key ca.crt of backup jobs
- *   DIR/<cluster>/courier/<snapshot>/           task and keys of one backup job
  *   DIR/<cluster>/shard-<shard>/identity.json   the bootstrap record; creating it forms the shard
  *   DIR/<cluster>/shard-<shard>/retiring …      marker files for the shard's state (records.ts)
  *   DIR/<cluster>/<member>/data                 the member's data directory
@@ -16,6 +15,11 @@
  *   DIR/<cluster>/<member>/tls/{client,peer}    tls.crt tls.key ca.crt
  *   DIR/<cluster>/<member>/node.log             output of the member's processes
  *   DIR/volume.<claim>/                         backups for a volume claim; never a cluster name
+ *   DIR/local.objects/                          objects that were created through the AWS gateway
+ *   DIR/local.gateway/                          the gateway's key and audit log
+ *   DIR/local.jobs/                             task and keys of each running backup job
+ *   DIR/local.locks/                            locks of the running processes (lock.ts)
+ *   DIR/local.token-key                         the key that signs login tokens
  */
 import {
   closeSync,
@@ -24,8 +28,10 @@ import {
   linkSync,
   mkdirSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
+  rmdirSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -42,14 +48,6 @@ export const clusterFiles = (directory: string, cluster: string) => {
     caForClients: join(root, 'ca.crt'),
     pki: join(root, 'pki'),
     backupJobTls: join(root, 'courier'),
-    backupJob: (snapshot: string) => {
-      const home = join(root, 'courier', snapshot);
-      return {
-        task: join(home, 'task.json'),
-        encryptionKey: join(home, 'encryption-key'),
-        storeCa: join(home, 'store-ca.crt'),
-      };
-    },
     encryptionKey: join(root, 'encryption-key'),
     recovery: join(root, 'recover'),
     identity: (shard: string) => join(root, `shard-${shard}`, 'identity.json'),
@@ -66,6 +64,15 @@ export const clusterFiles = (directory: string, cluster: string) => {
     },
   };
 };
+
+/** The files that belong to no cluster. Their names contain a dot, which a cluster's name cannot. */
+export const sharedFiles = (directory: string) => ({
+  objects: join(directory, 'local.objects'),
+  gateway: join(directory, 'local.gateway'),
+  jobs: join(directory, 'local.jobs'),
+  locks: join(directory, 'local.locks'),
+  tokenKey: join(directory, 'local.token-key'),
+});
 
 export type ClusterFiles = ReturnType<typeof clusterFiles>;
 
@@ -113,8 +120,8 @@ export function writeFile(path: string, content: string, mode = 0o644): void {
 }
 
 /** Creates a file. Returns false and changes nothing if it already exists. */
-export function createFile(path: string, content: string): boolean {
-  const beside = writeBeside(path, content, 0o644);
+export function createFile(path: string, content: string, mode = 0o644): boolean {
+  const beside = writeBeside(path, content, mode);
   try {
     linkSync(beside, path);
     syncDirectory(dirname(path));
@@ -131,6 +138,11 @@ export function createFile(path: string, content: string): boolean {
 export function removeFile(path: string): void {
   rmSync(path, { force: true });
   if (existsSync(dirname(path))) syncDirectory(dirname(path));
+}
+
+/** Deletes a folder if it exists and is empty. */
+export function removeIfEmpty(folder: string): void {
+  if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
 }
 
 function writeBeside(path: string, content: string, mode: number): string {

@@ -55,6 +55,7 @@ function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): C
     transactionLog: { ...was.transactionLog, copies: desired.transactionLog.copies },
     storage: { ...was.storage, reclaimPolicy: desired.storage.reclaimPolicy },
     aclName: desired.aclName,
+    parameterGroupName: desired.parameterGroupName,
     parameters: desired.parameters,
   };
   return { ...running, spec, acl, users, inactive, warnings };

@@ -110,15 +110,17 @@ async function portsFrom(kinds: Kinds, base: number): Promise<MemberPorts[]> {
  * changes.
  *
  * @param taken reserved ports, which are avoided even if they are free now.
+ * @param from the first port to try if the cluster has no ports yet; 0 for a random one.
  */
 export async function addPorts(
   kinds: Kinds,
   present: readonly MemberPorts[],
   taken: readonly number[],
+  from = ANY_BASE.from,
 ): Promise<MemberPorts[]> {
   const own = portsOf(present);
   const reserved = new Set([...own, ...taken]);
-  let port = own.at(0) ?? ANY_BASE.from;
+  let port = own.at(0) ?? (from || ANY_BASE.from + Math.floor(Math.random() * ANY_BASE.count));
   const next = async (): Promise<number> => {
     while (reserved.has(port) || !(await isFree(port))) {
       if (++port > HIGHEST_PORT) {

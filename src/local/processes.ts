@@ -2,14 +2,14 @@
  * Manages the processes, data directories and admin API clients of a local cluster's members, as the kubelet and
  * volumes do on Kubernetes.
  */
-import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { NodeClient } from '#admin-client/client.ts';
 import { OPTIONS, type Options } from '#node/config/options.ts';
 import { type Member, parseMemberName } from '#operator/topology/members.ts';
 import type { ClusterCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
-import type { ClusterFiles } from './files.ts';
+import { type ClusterFiles, removeIfEmpty } from './files.ts';
 import { LivenessProbe } from './liveness.ts';
 import { memberCommand } from './member-arguments.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
@@ -143,7 +143,7 @@ export class Processes {
 }
 
 /** Deletes Holdfast's files for a member. Unrelated files and previously archived data stay in its folder. */
-function removeMember({
+export function removeMember({
   home,
   data,
   log,
@@ -152,9 +152,7 @@ function removeMember({
 }: ReturnType<ClusterFiles['member']>): void {
   for (const path of [data, log, clientTls, peerTls])
     rmSync(path, { recursive: true, force: true });
-  for (const folder of [dirname(peerTls), home]) {
-    if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
-  }
+  for (const folder of [dirname(peerTls), home]) removeIfEmpty(folder);
 }
 
 /** Renames the data folder to the next free `data.N` and returns the new path. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { NodeClient } from '#admin-client/client.ts';
 import { NodeClientError } from '#admin-client/errors.ts';
 import { surveySlots } from '#admin-client/slot-survey.ts';
-import type { PeerHint, Settings } from '#admin-client/wire.ts';
+import type { PeerHint, Settings, TokenTrust } from '#admin-client/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#node/config/parameters.ts';
@@ -15,7 +15,7 @@ import { commonInitialSnapshot, type FormationStep } from '#operator/topology/fo
 import { viewShards } from '#operator/topology/initial-slots.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { ownersOf, planResharding } from '#operator/topology/resharding.ts';
-import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import { hasTokenUser, lacksSettings, settingsFor } from '#operator/topology/settings.ts';
 import {
   departedMembers,
   isReshaping,
@@ -71,6 +71,8 @@ export interface ReconcilerOptions {
   readonly definition: ClusterDefinition;
   readonly files: ClusterFiles;
   readonly state: LiveState;
+  /** Called only if a user logs in with tokens. */
+  readonly tokenTrust: () => TokenTrust;
   /** The members by name. The caller maintains this map. */
   readonly members: ReadonlyMap<string, ReconciledMember>;
   /** Returns the host at which member `from` reaches member `to`. */
@@ -431,12 +433,13 @@ export class Reconciler {
 
   /** Computes the settings, and persists them before they are sent to any member. */
   #settingsOf(shards: readonly ShardView[]): Settings {
-    const { definition, state } = this.#options;
+    const { definition, state, tokenTrust } = this.#options;
     const { settings, changed } = settingsFor(
       definition.acl,
       effectiveParameters(definition.spec.parameters),
       state.now.settings,
       shards,
+      hasTokenUser(definition.users) ? tokenTrust() : null,
     );
     if (changed) state.change({ settings });
     return settings;

@@ -30,6 +30,8 @@ export interface ClusterState {
   readonly serving?: ServingConfig;
   /** True once all slots have been served. From then on, they may migrate. */
   readonly served?: boolean;
+  /** True if the control plane created the cluster from a backup. The restore is complete once `served` is set. */
+  readonly fromBackup?: boolean;
   /** The target assignment of slots to shards, if it was computed from slot sizes. */
   readonly division?: SlotAssignment;
   /** Names of the shards that are being emptied. */
@@ -52,6 +54,28 @@ export interface DesiredPorts {
   readonly beside: readonly MemberPorts[];
   /** The base port if the cluster has no stored ports and runs alone. */
   readonly defaultPort: number;
+  /** If set, a cluster without stored ports takes the next free ones from this port; 0 for a random start. */
+  readonly freePortsFrom?: number | undefined;
+}
+
+let lastAllocation: Promise<unknown> = Promise.resolve();
+
+/**
+ * Runs a step that chooses ports and stores them, after all earlier steps. Clusters that start or grow at the same time
+ * would otherwise choose the same ports.
+ */
+export function allocatingPorts<T>(step: () => Promise<T>): Promise<T> {
+  const done = lastAllocation.then(step);
+  lastAllocation = done.catch(() => undefined);
+  return done;
+}
+
+/** Returns null if the cluster was never started. */
+export function readState(files: ClusterFiles): ClusterState | null {
+  const stored = readJson(files.state) as StoredState | null;
+  if (stored === null) return null;
+  const settings = stored.settings ? { users: [], parameters: {}, ...stored.settings } : null;
+  return { ...stored, settings };
 }
 
 /** Returns the stored state, updated for `members`. It does not write the file. */
@@ -61,7 +85,7 @@ export async function loadState(
   desired: DesiredPorts,
   adoptClusterId = '',
 ): Promise<ClusterState> {
-  const before = readJson(files.state) as StoredState | null;
+  const before = readState(files);
   const known = members.map(({ name }) => before?.ports[name]);
   const beside = portsBeside(files);
   const ports = await portsFor(members, known, desired, beside);
@@ -69,7 +93,7 @@ export async function loadState(
     ...before,
     clusterId: clusterIdOf(files, members, before, adoptClusterId),
     ports: Object.fromEntries(members.map(({ name }, at) => [name, ports[at]])),
-    settings: before?.settings ? { users: [], parameters: {}, ...before.settings } : null,
+    settings: before?.settings ?? null,
   };
 }
 
@@ -80,7 +104,7 @@ export async function loadState(
 function clusterIdOf(
   files: ClusterFiles,
   members: readonly Member[],
-  before: StoredState | null,
+  before: ClusterState | null,
   adoptClusterId: string,
 ): string {
   const [record] = readRecords(files);
@@ -95,7 +119,7 @@ function clusterIdOf(
 async function portsFor(
   members: readonly Member[],
   known: readonly (MemberPorts | undefined)[],
-  { basePort, beside, defaultPort }: DesiredPorts,
+  { basePort, beside, defaultPort, freePortsFrom }: DesiredPorts,
   ofOthers: readonly number[],
 ): Promise<MemberPorts[]> {
   const kinds = members.map(({ kind }) => kind);
@@ -104,6 +128,9 @@ async function portsFor(
   const next = last === undefined ? defaultPort : last + 1;
   const kept = known.filter((ports) => ports !== undefined);
   const first = known[0]?.client;
+  if (first === undefined && freePortsFrom !== undefined) {
+    return await addPorts(kinds, [], ofOthers, freePortsFrom);
+  }
   if (first === undefined || portsOf(kept).some((port) => taken.includes(port))) {
     return await choosePorts(kinds, basePort ?? next);
   }

@@ -1,6 +1,5 @@
 /** `holdfast local`: runs the clusters in Kubernetes manifests as processes on this machine until interrupted. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { redisCli } from '#cli/redis-cli.ts';
 import {
   type Flag,
   type Flags,
@@ -10,17 +9,17 @@ import {
 } from '#cli/subcommand.ts';
 import {
   backupLine,
+  connectionLines,
   eventLine,
   memberLines,
-  portsLine,
   seconds,
-  sentinelLine,
   untilInterrupted,
 } from '#cli/terminal.ts';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { lockClusters } from '#local/lock.ts';
 import { loadManifests, type Manifests, parseManifests } from '#local/manifest/manifest.ts';
-import { canWatch, ManifestWatch, type Saved } from '#local/manifest/watch.ts';
+import { canWatch, ManifestWatch, type Saved, WATCH_MS } from '#local/manifest/watch.ts';
 import { HIGHEST_PORT, type MemberPorts, portsOf } from '#local/ports.ts';
 
 export const DATA_FLAG = {
@@ -44,17 +43,31 @@ export const RUN_OPTIONS = {
   },
 } as const satisfies Flags;
 
+/** Below the default `spec.port`, from which clusters take their ports. */
+const DEFAULT_AWS_PORT = 6378;
+
 export const local: Subcommand = {
   group: 'local',
   summary: 'Run the clusters in Kubernetes manifests as local processes',
-  synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--once]',
+  synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--once | --aws]',
   description: [
-    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret and Snapshot objects. When you save a manifest, changes to shards, replicas, log copies, users and parameters are applied to the running cluster.',
+    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, changes to shards, replicas, log copies, users and parameters are applied to the running cluster.',
     '`MANIFEST` is a YAML or JSON file, a folder of such files, or `-` for standard input.',
+    'With `--aws`, manifests are optional. The command prints the environment variables with which the AWS CLI, the AWS SDKs and Terraform create and manage local clusters.',
   ],
-  examples: ['local examples/quickstart.yaml', 'local --test-commands --shards 3'],
+  examples: ['local examples/quickstart.yaml', 'local --aws', 'local --test-commands --shards 3'],
   options: {
     ...RUN_OPTIONS,
+    aws: {
+      type: 'boolean',
+      help: 'Serve the MemoryDB API on 127.0.0.1, and run the clusters that are created through it.',
+    },
+    'aws-port': {
+      type: 'string',
+      value: 'N',
+      help: 'The port of the MemoryDB API, with `--aws`; 0 for any free port.',
+      fallback: String(DEFAULT_AWS_PORT),
+    },
     'test-commands': {
       type: 'boolean',
       help: 'Enable CONFIG SET and DEBUG for every client, as Redis test suites require. Without a manifest, start a cluster that has no TLS, users or replicas.',
@@ -73,6 +86,12 @@ export const local: Subcommand = {
   async run(options, manifests) {
     const { data = '.data', once = false, 'test-commands': testCommands = false } = options;
     const basePort = readBasePort(options);
+    const port = readAwsPort(options);
+    if (port !== null) {
+      // Loaded on demand, so that other subcommands start faster.
+      const { runWithGateway } = await import('#cli/local-gateway.ts');
+      return await runWithGateway({ directory: String(data), basePort, port, paths: manifests });
+    }
     const definitions = defineClusters(manifestsOf(options, manifests));
     if (testCommands === true) {
       console.log(
@@ -101,8 +120,6 @@ export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
 }
 
 const MAX_SHARDS = 100;
-/** The polling interval for manifests. A file must stay unchanged for this long before it is applied. */
-const WATCH_MS = 500;
 
 function manifestsOf(
   { shards: given, plain = false, 'test-commands': testCommands }: ParsedFlags,
@@ -138,6 +155,21 @@ function manifestsOf(
   return parseManifests('--test-commands', JSON.stringify(object));
 }
 
+/** Returns null if `--aws` is not set. */
+function readAwsPort(options: ParsedFlags): number | null {
+  const { aws, 'aws-port': given } = options;
+  if (aws !== true) {
+    if (given !== undefined) throw new UsageError('--aws-port requires --aws');
+    return null;
+  }
+  for (const flag of ['once', 'test-commands', 'shards', 'plain']) {
+    if (options[flag] !== undefined) throw new UsageError(`--${flag} cannot be used with --aws`);
+  }
+  if (given === undefined) return DEFAULT_AWS_PORT;
+  if (/^\d+$/.test(String(given)) && Number(given) <= HIGHEST_PORT) return Number(given);
+  throw new UsageError(`invalid --aws-port ${String(given)}: expected 0 to ${HIGHEST_PORT}`);
+}
+
 /** Returns null if `--base-port` is not set. */
 export function readBasePort({ 'base-port': given }: ParsedFlags): number | null {
   if (given === undefined) return null;
@@ -154,6 +186,10 @@ export async function runClusters(
   options: RunOptions,
 ): Promise<void> {
   const { basePort: firstPort, once, watched = [] } = options;
+  const unlock = await lockClusters(
+    options.directory,
+    definitions.map(({ name }) => name),
+  );
   const clusters: LocalCluster[] = [];
   const interrupted = untilInterrupted();
   const over = new AbortController();
@@ -181,6 +217,7 @@ export async function runClusters(
     over.abort();
     if (clusters.length > 0) console.log('Stopping…');
     await Promise.all(clusters.map((cluster) => cluster.stop()));
+    unlock();
   }
 }
 
@@ -255,11 +292,7 @@ async function startCluster(
   for (const oddity of definition.warnings) console.log(`${definition.name}: ${oddity}`);
   await cluster.start();
   console.log(`${definition.name}: ready after ${seconds(performance.now() - startedAtMs)}`);
-  await printMembers(cluster);
-  const sentinel = sentinelLine(cluster);
-  if (sentinel !== null) console.log(`  ${sentinel}`);
-  console.log(`  ${portsLine(cluster)}`);
-  console.log(`  ${redisCli(cluster)}`);
+  for (const line of await connectionLines(cluster)) console.log(`  ${line}`);
   for (const snapshot of definition.snapshots) {
     const report = await cluster.makeSnapshot(snapshot);
     const isMade = report.type === 'backup';

@@ -45,6 +45,8 @@ export class FileStore implements ObjectStore {
   readonly #mirrored = new Set<string>();
   /** Starts at the current time, so that the version of a deleted object is not reused after a restart. */
   #version = Date.now();
+  /** Called after each patch, for a controller that must see every version of an object. */
+  onPatched: (previous: KubeObject, next: KubeObject) => void = () => undefined;
 
   /** Loads the folder, which is created at the first write. Throws {@link DamagedFileError}. */
   constructor(directory: string) {
@@ -76,7 +78,9 @@ export class FileStore implements ObjectStore {
     for (const field of ['name', 'namespace', 'uid', 'resourceVersion'] as const) {
       if (stringAt(merged, 'metadata', field) !== previous.metadata[field]) throw stale(previous);
     }
-    return this.#replace(previous, admit({ ...merged, kind }, previous));
+    const next = this.#replace(previous, admit({ ...merged, kind }, previous));
+    this.onPatched(previous, next);
+    return next;
   }
 
   async delete(kind: KindName, namespace: string, name: string, uid = ''): Promise<void> {

@@ -9,8 +9,11 @@ import {
   type Acl,
   API_VERSION,
   isKind,
+  type Kind,
   type MemoryCluster,
+  type ParameterGroup,
   type Snapshot,
+  type SubnetGroup,
   type User,
 } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
@@ -30,6 +33,8 @@ export interface Manifests {
   readonly users: ReadonlyMap<string, User>;
   readonly acls: ReadonlyMap<string, Acl>;
   readonly snapshots: ReadonlyMap<string, Snapshot>;
+  readonly parameterGroups: ReadonlyMap<string, ParameterGroup>;
+  readonly subnetGroups: ReadonlyMap<string, SubnetGroup>;
   readonly secrets: ReadonlyMap<string, Secret>;
 }
 
@@ -137,6 +142,8 @@ class Collector {
   readonly #users = new Map<string, User>();
   readonly #acls = new Map<string, Acl>();
   readonly #snapshots = new Map<string, Snapshot>();
+  readonly #parameterGroups = new Map<string, ParameterGroup>();
+  readonly #subnetGroups = new Map<string, SubnetGroup>();
   readonly #secrets = new Map<string, Secret>();
 
   problem(text: string): void {
@@ -187,12 +194,7 @@ class Collector {
     else report('', `local mode does not support ${kind} of ${String(apiVersion)}`);
   }
 
-  #addOurs(
-    kind: 'MemoryCluster' | 'User' | 'ACL' | 'Snapshot',
-    value: unknown,
-    source: Source,
-    report: Report,
-  ): void {
+  #addOurs(kind: Kind, value: unknown, source: Source, report: Report): void {
     const parsed = parseManifest(kind, value, { mayExist: true });
     if (!parsed.ok) {
       for (const { field, value: found, rule, message } of parsed.errors) {
@@ -208,6 +210,8 @@ class Collector {
     if (object.kind === 'MemoryCluster') this.#clusters.set(name, object);
     else if (object.kind === 'User') this.#users.set(name, object);
     else if (object.kind === 'ACL') this.#acls.set(name, object);
+    else if (object.kind === 'ParameterGroup') this.#parameterGroups.set(name, object);
+    else if (object.kind === 'SubnetGroup') this.#subnetGroups.set(name, object);
     else this.#snapshots.set(name, object);
   }
 
@@ -244,6 +248,8 @@ class Collector {
       users: this.#users,
       acls: this.#acls,
       snapshots: this.#snapshots,
+      parameterGroups: this.#parameterGroups,
+      subnetGroups: this.#subnetGroups,
       secrets: this.#secrets,
     };
   }

@@ -15,6 +15,9 @@ import {
   readManifestFiles,
 } from './manifest.ts';
 
+/** The polling interval. A file must stay unchanged for this long before it is applied. */
+export const WATCH_MS = 500;
+
 export type Saved =
   | { readonly definitions: readonly ClusterDefinition[] }
   | { readonly problems: readonly string[] };
@@ -27,28 +30,44 @@ export function canWatch(paths: readonly string[]): boolean {
   });
 }
 
-export class ManifestWatch {
+/** Reports the content of manifest files each time that it has changed and settled. */
+export class FileWatch {
   readonly #paths: readonly string[];
   #seen: readonly ManifestFile[] | null = null;
-  #isEvaluated = false;
+  #isReported = false;
+
+  constructor(paths: readonly string[]) {
+    this.#paths = paths;
+  }
+
+  /** Returns null if there is nothing new. */
+  poll(): readonly ManifestFile[] | null {
+    const files = readManifestFiles(this.#paths);
+    if (!isDeepStrictEqual(files, this.#seen)) {
+      this.#seen = files;
+      this.#isReported = false;
+      return null;
+    }
+    if (this.#isReported) return null;
+    this.#isReported = true;
+    return files;
+  }
+}
+
+export class ManifestWatch {
+  readonly #files: FileWatch;
   #reported: Saved;
 
   /** @param definitions the definitions from the first read. The files may have changed since. */
   constructor(paths: readonly string[], definitions: readonly ClusterDefinition[]) {
-    this.#paths = paths;
+    this.#files = new FileWatch(paths);
     this.#reported = { definitions };
   }
 
   /** Polls the files. Returns their new definitions or problems, or null if there is nothing new. */
   poll(): Saved | null {
-    const files = readManifestFiles(this.#paths);
-    if (!isDeepStrictEqual(files, this.#seen)) {
-      this.#seen = files;
-      this.#isEvaluated = false;
-      return null;
-    }
-    if (this.#isEvaluated) return null;
-    this.#isEvaluated = true;
+    const files = this.#files.poll();
+    if (files === null) return null;
     const saved = evaluate(files);
     if (isDeepStrictEqual(saved, this.#reported)) return null;
     this.#reported = saved;

@@ -1,0 +1,208 @@
+/**
+ * Reconciles one MemoryCluster: starts, changes, restarts and deletes its members, and writes its status.
+ *
+ * Invariants:
+ * - The phase `deleting` is stored before any file is deleted, and the object is removed last.
+ * - While a backup runs, only users and parameters change, so that no slot migrates and no member stops.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { errorCode, errorMessage } from '#kube/errors.ts';
+import type { LocalMember } from '#local/cluster.ts';
+import type { ClusterDefinition } from '#local/definition.ts';
+import { type ClusterFiles, clusterFiles, DamagedFileError } from '#local/files.ts';
+import type { BackupSource } from '#local/member-access.ts';
+import { readState } from '#local/state.ts';
+import type { AppliedUsers } from '#operator/controllers/context.ts';
+import { commandEvents, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { keptUserNames } from '#operator/topology/settings.ts';
+import { ownsFolder, removeFolder } from './cluster-folder.ts';
+import { ClusterRun, isSteady } from './cluster-run.ts';
+import { clusterStatus, hasSettings } from './cluster-status.ts';
+import { runCommands } from './commands.ts';
+import { announce, type PlaneContext } from './context.ts';
+import { deletionBlocker } from './deletion.ts';
+import { type Desired, desiredOf, needsRestart } from './desired.ts';
+import type { EventNote } from './file-store.ts';
+
+/** The delay after a failed start doubles between these bounds. */
+const FIRST_RETRY_MS = 1000;
+const LONGEST_RETRY_MS = 60_000;
+
+export class ClusterController {
+  readonly #context: PlaneContext;
+  readonly #files: ClusterFiles;
+  #run: ClusterRun | null = null;
+  #wanted: ClusterDefinition | null = null;
+  /** The reason why the last start failed; '' after a successful one. */
+  #failure = '';
+  #retryAtMs = 0;
+  #retryDelayMs = FIRST_RETRY_MS;
+  #runningBackups = 0;
+  /** The last note for each Event reason, so that a lasting state is announced once. */
+  readonly #announced = new Map<string, string>();
+
+  constructor(context: PlaneContext, name: string) {
+    this.#context = context;
+    this.#files = clusterFiles(context.directory, name);
+  }
+
+  get members(): readonly LocalMember[] {
+    return this.#run?.cluster?.members() ?? [];
+  }
+
+  get appliedUsers(): AppliedUsers | null {
+    const observation = this.#run?.cluster?.observation ?? null;
+    if (observation === null) return null;
+    const { aclName } = observation.definition.spec;
+    const userNames = keptUserNames(observation.settings);
+    return { aclName, applied: hasSettings(observation), userNames, refused: {} };
+  }
+
+  /** Runs `job` and defers changes of the members until it ends. Resolves to null if the cluster is not steady now. */
+  async backUp<T>(job: (source: BackupSource) => Promise<T>): Promise<T | null> {
+    const observation = this.#run?.observationOf(this.#wanted) ?? null;
+    const source =
+      observation !== null && isSteady(observation) && this.#run?.cluster?.backupSource;
+    if (!source) return null;
+    this.#runningBackups++;
+    try {
+      return await job(source);
+    } finally {
+      this.#runningBackups--;
+    }
+  }
+
+  /** Performs one step. It writes the status before it first waits, so a status of an earlier run is never visible. */
+  async reconcile(object: MemoryCluster): Promise<void> {
+    const { store } = this.#context;
+    const desired = this.#desired(object);
+    const { definition, refusals } = desired;
+    if (!isDeepStrictEqual(definition, this.#wanted)) this.#retryAtMs = 0;
+    this.#wanted = definition;
+    if (this.#run?.isStarted === true) [this.#failure, this.#retryDelayMs] = ['', FIRST_RETRY_MS];
+    const failure = definition === null ? refusals[0].message : this.#failure;
+    let status = clusterStatus({ object, desired, run: this.#run, failure });
+    if (object.metadata.deletionTimestamp !== undefined) {
+      const blocker = deletionBlocker(store, object, failure !== '');
+      if (blocker === '') return await this.#delete(object, status);
+      this.#announce(object, 'Normal', 'DeletionWaits', `the deletion waits: ${blocker}`);
+      if (!object.spec.deletionProtection) status = { ...status, phase: 'snapshotting' };
+    }
+    store.writeStatus(object, status);
+    this.#announceStatus(object, status);
+    if (definition !== null) await this.#converge(object, definition);
+    if (status.phase === 'available') await this.#runCommands(object, status);
+  }
+
+  /** Stops the members and keeps their data. */
+  async stop(): Promise<void> {
+    const run = this.#run;
+    this.#run = null;
+    await run?.stop();
+  }
+
+  #desired(object: MemoryCluster): Desired {
+    const running = this.#run?.definition ?? null;
+    try {
+      return desiredOf(this.#context.store, object, readState(this.#files), running);
+    } catch (error) {
+      const refusals = [{ reason: 'Invalid', message: errorMessage(error) }] as const;
+      return { definition: running, refusals, parameterGroup: object.status?.parameterGroup };
+    }
+  }
+
+  async #converge(object: MemoryCluster, wanted: ClusterDefinition): Promise<void> {
+    const run = this.#run;
+    if (run === null) {
+      if (performance.now() >= this.#retryAtMs)
+        this.#run = new ClusterRun(this.#context, object, wanted);
+    } else if (run.failure !== '') {
+      this.#failure = run.failure;
+      this.#retryAtMs = performance.now() + this.#retryDelayMs;
+      this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, LONGEST_RETRY_MS);
+      await this.stop();
+    } else if (run.isStarted && !isDeepStrictEqual(run.definition, wanted)) {
+      await this.#change(object, run, wanted);
+    }
+  }
+
+  async #change(object: MemoryCluster, run: ClusterRun, wanted: ClusterDefinition): Promise<void> {
+    if (this.#runningBackups > 0) {
+      const {
+        acl,
+        users,
+        spec: { aclName, parameters },
+      } = wanted;
+      const spec = { ...run.definition.spec, aclName, parameters };
+      await run.apply({ ...run.definition, spec, acl, users });
+    } else if (needsRestart(run.definition, wanted)) {
+      const note = 'restarting all members to apply the change';
+      announce(this.#context, object, { type: 'Normal', reason: 'Restarting', note });
+      await this.stop();
+    } else {
+      await run.apply(wanted);
+    }
+  }
+
+  async #runCommands(object: MemoryCluster, status: MemoryClusterStatus): Promise<void> {
+    const cluster = this.#run?.cluster ?? null;
+    const ended = cluster === null ? [] : await runCommands(object, cluster);
+    if (ended.length === 0) return;
+    const commands = lastCommands([...status.commands, ...ended]);
+    // The shards in this status predate the operations.
+    this.#context.store.writeStatus(object, { ...status, phase: 'updating', commands });
+    for (const event of commandEvents([], ended)) announce(this.#context, object, event);
+    await cluster?.refresh();
+  }
+
+  async #delete(object: MemoryCluster, status: MemoryClusterStatus): Promise<void> {
+    const { store } = this.#context;
+    store.writeStatus(object, { ...status, phase: 'deleting' });
+    await this.stop();
+    const removes = object.spec.storage.reclaimPolicy === 'Delete' && this.#ownsFolder(object);
+    if (removes) await removeFolder(this.#files, object.metadata.name);
+    store.remove(object);
+    const note = removes ? 'deleted with its data' : `deleted; ${this.#files.root} is unchanged`;
+    this.#announce(object, 'Normal', 'Deleted', note);
+  }
+
+  /** A folder whose owner cannot be read is kept. */
+  #ownsFolder(object: MemoryCluster): boolean {
+    try {
+      return ownsFolder(this.#files, object);
+    } catch (error) {
+      if (error instanceof DamagedFileError || errorCode(error) === 'ENOTDIR') return false;
+      throw error;
+    }
+  }
+
+  #announceStatus(
+    object: MemoryCluster,
+    { phase, inactiveFields, conditions }: MemoryClusterStatus,
+  ): void {
+    const refusal = conditions.find(
+      ({ type, status }) => type === 'Accepted' && status === 'False',
+    );
+    const ignored =
+      inactiveFields.length === 0 ? '' : `ignored fields: ${inactiveFields.join(', ')}`;
+    const isStarting =
+      this.#run?.isStarted !== true && this.#failure === '' && this.#wanted !== null;
+    this.#announce(
+      object,
+      'Normal',
+      'PhaseChanged',
+      isStarting ? 'starting' : `the status is ${phase}`,
+    );
+    this.#announce(object, 'Normal', 'InactiveFields', ignored);
+    this.#announce(object, 'Warning', 'NotAccepted', refusal?.message ?? '');
+    this.#announce(object, 'Warning', 'StartFailed', this.#failure);
+  }
+
+  #announce(object: MemoryCluster, type: EventNote['type'], reason: string, note: string): void {
+    if (this.#announced.get(reason) === note) return;
+    this.#announced.set(reason, note);
+    if (note !== '') announce(this.#context, object, { type, reason, note });
+  }
+}

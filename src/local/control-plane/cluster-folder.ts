@@ -1,0 +1,105 @@
+/**
+ * Creates and deletes the folder of a cluster for the control plane.
+ *
+ * Invariant: the cluster ID in the state file identifies the folder's owner, so that file is written first and deleted
+ * last. A stored cluster never uses or deletes the data of another cluster with the same name.
+ */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemoryCluster } from '#api/kinds.ts';
+import { type ClusterFiles, removeFile, removeIfEmpty } from '#local/files.ts';
+import { isFree, portsOf } from '#local/ports.ts';
+import { removeMember } from '#local/processes.ts';
+import { existingMembers, readRecords } from '#local/records.ts';
+import { readState, saveState } from '#local/state.ts';
+import { parseMemberName } from '#operator/topology/members.ts';
+import { isRestored } from './restore.ts';
+
+const EXIT_WITHIN_MS = 10_000;
+const POLL_INTERVAL_MS = 100;
+
+/** True if the cluster created or adopted the folder. */
+export function ownsFolder(
+  files: ClusterFiles,
+  { metadata, spec, status }: MemoryCluster,
+): boolean {
+  const id = readState(files)?.clusterId;
+  return (
+    id !== undefined && [metadata.uid, spec.storage.adoptClusterId, status?.clusterId].includes(id)
+  );
+}
+
+/**
+ * Prepares the folder for a start. Resolves to true if the cluster must be restored; the members of an interrupted
+ * restore are discarded.
+ * @param adoptsAny true for a cluster from a manifest, which is identified by its name alone.
+ */
+export async function claimFolder(
+  files: ClusterFiles,
+  object: MemoryCluster,
+  adoptsAny: boolean,
+): Promise<boolean> {
+  const { name, uid = '' } = object.metadata;
+  const state = readState(files);
+  if (state === null && readRecords(files).length + existingMembers(files, name).length === 0) {
+    saveState(files, { clusterId: uid, ports: {}, settings: null, fromBackup: isRestored(object) });
+    return isRestored(object);
+  }
+  if (!adoptsAny && !ownsFolder(files, object)) {
+    throw new Error(
+      `${files.root} has the data of another cluster with this name: move that folder, or choose another name`,
+    );
+  }
+  await untilMembersExit(files);
+  if (state?.fromBackup !== true || state.served === true) return false;
+  removeShards(files, name);
+  return isRestored(object);
+}
+
+/** Deletes the files that Holdfast wrote. Other files and the archived data of removed members stay. */
+export async function removeFolder(files: ClusterFiles, cluster: string): Promise<void> {
+  await untilMembersExit(files);
+  removeShards(files, cluster);
+  const pairs = ['peer-ca', 'client-ca', 'operator'].flatMap((name) => [
+    `${name}.crt`,
+    `${name}.key`,
+  ]);
+  removeNamed(files.pki, pairs);
+  removeNamed(files.backupJobTls, ['tls.crt', 'tls.key', 'ca.crt']);
+  for (const path of [files.caForClients, files.encryptionKey, files.recovery, files.state]) {
+    removeFile(path);
+  }
+  removeIfEmpty(files.root);
+}
+
+function removeShards(files: ClusterFiles, cluster: string): void {
+  for (const name of readdirSync(files.root)) {
+    const shard = /^shard-(\d+)$/.exec(name)?.[1];
+    if (parseMemberName(name)?.cluster === cluster) removeMember(files.member(name));
+    else if (shard !== undefined) {
+      removeNamed(dirname(files.identity(shard)), [
+        'identity.json',
+        'adopted',
+        'retiring',
+        'retired',
+      ]);
+    }
+  }
+}
+
+/** Deletes the named files with their temporary versions, and then the folder if it is empty. */
+function removeNamed(folder: string, names: readonly string[]): void {
+  for (const name of existsSync(folder) ? readdirSync(folder) : []) {
+    if (names.includes(name.replace(/\.\d+\.tmp$/, ''))) rmSync(join(folder, name));
+  }
+  removeIfEmpty(folder);
+}
+
+/** The members of a killed process need a moment to exit. The wait is limited, because another program may use a port. */
+async function untilMembersExit(files: ClusterFiles): Promise<void> {
+  const deadlineMs = performance.now() + EXIT_WITHIN_MS;
+  for (const port of portsOf(Object.values(readState(files)?.ports ?? {}))) {
+    while (!(await isFree(port)) && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
+  }
+}

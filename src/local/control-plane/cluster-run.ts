@@ -1,0 +1,116 @@
+/** One run of a cluster's members, from their start in the background until they are stopped. */
+import { isDeepStrictEqual } from 'node:util';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { ClusterAccess } from '#backup/catalog/task.ts';
+import { errorMessage } from '#kube/errors.ts';
+import { type ClusterEvent, LocalCluster, type Observation } from '#local/cluster.ts';
+import type { ClusterDefinition } from '#local/definition.ts';
+import { clusterFiles } from '#local/files.ts';
+import { LOOPBACK, PortError } from '#local/ports.ts';
+import { claimFolder } from './cluster-folder.ts';
+import { announce, type PlaneContext } from './context.ts';
+import { prepareRestore } from './restore.ts';
+
+/** Long enough for several clusters that start at the same time on a small machine. */
+const READY_WITHIN_MS = 300_000;
+
+export class ClusterRun {
+  readonly #context: PlaneContext;
+  readonly #abort = new AbortController();
+  readonly #starting: Promise<void>;
+  /** The definition that the members were last given. */
+  definition: ClusterDefinition;
+  /** Null until the folder and the backup are prepared. */
+  cluster: LocalCluster | null = null;
+  /** True once all slots have been served in this run. */
+  isStarted = false;
+  /** The reason why the start failed; '' if it has not. */
+  failure = '';
+  /** The last reported reason why the cluster was not settled. */
+  waitingFor = 'the members are starting';
+  slotsToGo = 0;
+
+  constructor(context: PlaneContext, object: MemoryCluster, definition: ClusterDefinition) {
+    this.#context = context;
+    this.definition = definition;
+    this.#starting = this.#start(object).catch((error: unknown) => {
+      const isTaken = error instanceof PortError && error.code === 'PORT_TAKEN';
+      this.failure = isTaken
+        ? `port ${error.port} of ${LOOPBACK} is in use: stop the program that listens on it`
+        : errorMessage(error);
+    });
+  }
+
+  /** Returns the latest observation if the start is complete and the observation is based on `wanted`. */
+  observationOf(wanted: ClusterDefinition | null): Observation | null {
+    const observation = this.cluster?.observation ?? null;
+    return this.isStarted && isDeepStrictEqual(observation?.definition, wanted)
+      ? observation
+      : null;
+  }
+
+  async apply(definition: ClusterDefinition): Promise<void> {
+    this.definition = definition;
+    await this.cluster?.apply(definition);
+  }
+
+  /** Interrupts the start, if it is in progress, and resolves when all members have exited. */
+  async stop(): Promise<void> {
+    this.#abort.abort();
+    await this.cluster?.stop();
+    await this.#starting;
+    // The interrupted start may have set a timer.
+    await this.cluster?.stop();
+  }
+
+  async #start(object: MemoryCluster): Promise<void> {
+    const { definition } = this;
+    const { store, directory, basePort = definition.spec.port, onEvent } = this.#context;
+    const { signal } = this.#abort;
+    const startedAtMs = performance.now();
+    const files = clusterFiles(directory, definition.name);
+    const restores = await claimFolder(files, object, store.isMirrored(object));
+    const upload = restores ? await prepareRestore(this.#context, definition, signal) : null;
+    const bringContent = async (access: ClusterAccess): Promise<void> => {
+      for (const what of (await upload?.(access)) ?? []) {
+        announce(this.#context, object, {
+          type: 'Warning',
+          reason: 'Restoring',
+          note: `omitted: ${what}`,
+        });
+      }
+    };
+    signal.throwIfAborted();
+    const cluster = new LocalCluster({
+      definition,
+      directory,
+      freePortsFrom: basePort,
+      readyWithinMs: READY_WITHIN_MS,
+      ...(restores ? { bringContent } : {}),
+      onEvent: (event) => this.#onEvent(event),
+    });
+    this.cluster = cluster;
+    await cluster.start();
+    signal.throwIfAborted();
+    this.isStarted = true;
+    onEvent?.(definition.name, {
+      type: 'ready',
+      cluster,
+      afterMs: performance.now() - startedAtMs,
+    });
+  }
+
+  #onEvent(event: ClusterEvent): void {
+    if (event.type === 'waiting') this.waitingFor = event.why;
+    if (event.type === 'resharding') this.slotsToGo = event.slotsToGo;
+    this.#context.onEvent?.(this.definition.name, event);
+  }
+}
+
+/** True if every shard serves slots, and no shard or member is being added or removed. */
+export function isSteady({ shards, changing }: Observation): boolean {
+  return (
+    changing.length === 0 &&
+    shards.every(({ serves, primary }) => serves && primary?.status.slots.length !== 0)
+  );
+}

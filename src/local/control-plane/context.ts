@@ -1,0 +1,72 @@
+/** Declares what the controllers of local mode share, and gives them access to Secrets, Events and backup jobs. */
+import type { BackupLocation } from '#api/backups.ts';
+import type { Report, Task } from '#backup/catalog/task.ts';
+import { errorMessage } from '#kube/errors.ts';
+import { type JobResult, type OpenLocation, resolveLocation, runJob } from '#local/backup-job.ts';
+import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
+import type { Manifests } from '#local/manifest/manifest.ts';
+import type { EventNote, FileStore, ObjectReference } from './file-store.ts';
+
+export type PlaneEvent =
+  | ClusterEvent
+  | { readonly type: 'ready'; readonly cluster: LocalCluster; readonly afterMs: number }
+  | { readonly type: 'note'; readonly message: string };
+
+export interface PlaneContext {
+  readonly store: FileStore;
+  /** The data folder. */
+  readonly directory: string;
+  /** The first port to try for new clusters; 0 for any. Defaults to their `spec.port`. */
+  readonly basePort?: number;
+  /** `subject` is the name of a cluster, or `Kind/name` for another object. */
+  readonly onEvent?: (subject: string, event: PlaneEvent) => void;
+}
+
+/** The backup location of objects that set none: the folder `volume.backups`. */
+export const DEFAULT_BACKUPS: BackupLocation = {
+  volumeClaim: { name: 'backups', path: '' },
+  encryption: { secretName: '' },
+};
+
+/** Stores an Event and reports it. */
+export function announce(
+  { store, onEvent }: PlaneContext,
+  object: ObjectReference,
+  event: EventNote,
+): void {
+  store.recordEvent(object, event);
+  onEvent?.(subjectOf(object), { type: 'note', message: event.note });
+}
+
+export function subjectOf({ kind, metadata: { name } }: ObjectReference): string {
+  return kind === 'MemoryCluster' ? name : `${kind}/${name}`;
+}
+
+/** Returns all Secrets with decoded values. */
+export function readSecrets(store: FileStore): Manifests['secrets'] {
+  return new Map(
+    store.objects('Secret').map(({ metadata: { name }, data }) => {
+      const entries = Object.entries(data as Record<string, string>);
+      const decoded = new Map(entries.map(([key, text]) => [key, Buffer.from(text, 'base64')]));
+      return [name, { name, data: decoded }];
+    }),
+  );
+}
+
+/** Like {@link runJob}, with the Secrets of the store. Rejects only if `signal` aborts the job. */
+export async function runStoreJob<T extends Report['type']>(
+  { store, directory }: PlaneContext,
+  signal: AbortSignal,
+  expected: T,
+  build: (open: OpenLocation<BackupLocation>) => Task,
+): Promise<JobResult<T>> {
+  const resolve = (backups: BackupLocation) =>
+    resolveLocation(backups, readSecrets(store), (problem) => {
+      throw new Error(problem);
+    });
+  const result = await runJob({ directory, signal }, expected, (open) =>
+    build((backups, prefix) => open(resolve(backups), prefix)),
+  ).catch((error: unknown) => ({ type: 'failed', code: 'Failed', message: errorMessage(error) }));
+  signal.throwIfAborted();
+  return result as JobResult<T>;
+}

@@ -1,0 +1,106 @@
+/** Tests that the file store behaves like the API server and keeps its objects. */
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, test } from 'vitest';
+import { API_VERSION } from '#api/kinds.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import { FileStore } from './file-store.ts';
+import { mirrorManifests } from './manifest-objects.ts';
+
+const SHOP = {
+  apiVersion: API_VERSION,
+  kind: 'MemoryCluster',
+  metadata: { name: 'shop' },
+  spec: {},
+};
+const STAFF = { ...SHOP, kind: 'ACL', metadata: { name: 'staff' } };
+
+let folder: string;
+let store: FileStore;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-store-'));
+  store = new FileStore(folder);
+  return () => rmSync(folder, { recursive: true });
+});
+
+const patch = (change: object) => store.merge('MemoryCluster', 'default', 'shop', change);
+const mirror = (...items: object[]) =>
+  mirrorManifests(store, parseManifests('test', JSON.stringify({ kind: 'List', items })));
+
+test('an object gets its defaults and is stored in a private file', async () => {
+  const created = await store.create(SHOP);
+  expect(created).toMatchObject({ metadata: { generation: 1 }, spec: { numShards: 1 } });
+  expect(await new FileStore(folder).get('MemoryCluster', 'default', 'shop')).toEqual(created);
+  const file = join(folder, readdirSync(folder)[0]);
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+  writeFileSync(file, '{}');
+  expect(() => new FileStore(folder)).toThrow(`${file} is damaged`);
+});
+
+test('only a change of the spec raises the generation, and a patch keeps the status', async () => {
+  store.writeStatus(await store.create(SHOP), { phase: 'creating' });
+  expect(await patch({ metadata: { annotations: { a: 'b' } }, status: null })).toMatchObject({
+    metadata: { generation: 1 },
+    status: { phase: 'creating' },
+  });
+  await patch({ spec: { numShards: 2 } });
+  expect(await patch({ spec: { numShards: null } })).toMatchObject({
+    metadata: { generation: 3, annotations: { a: 'b' } },
+    spec: { numShards: 1 },
+  });
+});
+
+test.for<[string, string, () => Promise<unknown>]>([
+  ['a duplicate', 'AlreadyExists', () => store.create(SHOP)],
+  ['a missing object', 'NotFound', () => store.get('MemoryCluster', 'other', 'shop')],
+  ['a stale version', 'Conflict', () => patch({ metadata: { resourceVersion: '1' } })],
+  ['a wrong UID', 'Conflict', () => store.delete('MemoryCluster', 'default', 'shop', 'other')],
+  ['an unknown field', 'Invalid', () => patch({ spec: { shards: 2 } })],
+  ['a forbidden transition', 'Invalid', () => patch({ spec: { port: 7000 } })],
+  [
+    'a path as a name',
+    'Invalid',
+    () => store.create({ ...SHOP, kind: 'Secret', metadata: { name: '../a' } }),
+  ],
+])('%s is refused with %s', async ([, code, call]) => {
+  await store.create(SHOP);
+  await expect(call()).rejects.toMatchObject({ code });
+});
+
+test('a deleted cluster stays until its controller removes it, which cannot affect a successor', async () => {
+  const first = await store.create(SHOP);
+  await store.delete('MemoryCluster', 'default', 'shop');
+  expect(store.find('MemoryCluster', 'shop')?.metadata.deletionTimestamp).toBeDefined();
+  store.remove(first);
+  const second = await store.create(SHOP);
+  store.writeStatus(first, { phase: 'deleting' });
+  store.remove(first);
+  expect(new FileStore(folder).objects('MemoryCluster')).toEqual([second]);
+});
+
+test('objects from manifests are read-only, are not stored, and replace no stored object', async () => {
+  mirror({
+    ...SHOP,
+    metadata: { name: 'shop', annotations: { 'holdfast.dev/managed-by': 'gateway' } },
+  });
+  expect(store.find('MemoryCluster', 'shop')?.metadata.annotations).toEqual({});
+  await expect(patch({})).rejects.toMatchObject({ status: 403 });
+  expect(readdirSync(folder)).toEqual([]);
+  await store.create(STAFF);
+  expect(() => mirror(SHOP, STAFF)).toThrow('ACL/staff was already created');
+});
+
+test('a saved manifest changes its cluster, but cannot open or remove it', () => {
+  const closed = (spec: object) => ({ ...SHOP, spec: { aclName: 'staff', ...spec } });
+  mirror(STAFF, closed({}));
+  mirror(STAFF, closed({ numShards: 2 }));
+  expect(() => mirror(STAFF, SHOP)).toThrow('opens the cluster to all clients');
+  expect(() => mirror(STAFF)).toThrow('removing a cluster');
+  expect(() => mirror(STAFF, closed({ port: 7000 }))).toThrow('port cannot be changed');
+  expect(store.find('MemoryCluster', 'shop')).toMatchObject({
+    metadata: { generation: 2 },
+    spec: { numShards: 2 },
+  });
+});

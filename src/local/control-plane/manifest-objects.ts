@@ -1,0 +1,69 @@
+/** Makes the objects of manifest files visible in the store. A set of manifests is applied entirely or not at all. */
+import { OPEN_ACCESS } from '#api/acl.ts';
+import type { Kind, ResourceOf } from '#api/kinds.ts';
+import { ANNOTATIONS } from '#api/names.ts';
+import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { defineClusters } from '#local/definition.ts';
+import { ManifestError, type Manifests, type Secret } from '#local/manifest/manifest.ts';
+import { type FileStore, NAMESPACE } from './file-store.ts';
+
+/** Throws {@link ManifestError}. */
+export function mirrorManifests(store: FileStore, manifests: Manifests): void {
+  const { secrets, ...ofKind } = manifests;
+  // A cluster in a manifest must be complete, as without the control plane. Snapshots may refer to stored objects.
+  if (manifests.clusters.size > 0) defineClusters({ ...manifests, snapshots: new Map() });
+  const resources = Object.values(ofKind).flatMap((named): ResourceOf[Kind][] => [
+    ...named.values(),
+  ]);
+  const objects = [...resources.map(resourceObject), ...[...secrets.values()].map(secretObject)];
+  const problems = objects
+    .filter((object) => store.isStored(object))
+    .map(
+      ({ kind, metadata }) =>
+        `${kind}/${metadata.name} was already created through the AWS API: delete it, or choose another name`,
+    );
+  problems.push(...refusedChanges(store, manifests));
+  if (problems.length > 0) throw new ManifestError(problems);
+  store.mirror(objects);
+}
+
+/** A truncated file can be valid, so a change must neither stop a cluster nor remove its authentication. */
+function refusedChanges(store: FileStore, { clusters }: Manifests): readonly string[] {
+  const running = store.resources('MemoryCluster').filter((cluster) => store.isMirrored(cluster));
+  return running.flatMap((previous) => {
+    const what = `MemoryCluster/${previous.metadata.name}`;
+    const next = clusters.get(previous.metadata.name);
+    if (next === undefined) return [`${what}: removing a cluster requires a restart`];
+    const { aclName } = previous.spec;
+    if (next.spec.aclName === OPEN_ACCESS && aclName !== OPEN_ACCESS) {
+      return [
+        `${what}: removing the ACL ${aclName} opens the cluster to all clients and requires a restart`,
+      ];
+    }
+    const parsed = parseManifest('MemoryCluster', next, { previous });
+    return parsed.ok ? [] : [`${what}: ${describeErrors(parsed.errors)}`];
+  });
+}
+
+/** Keeps only the tags of the annotations. The others could allow changes, or repeat an operation at every start. */
+function resourceObject({ apiVersion, kind, metadata, spec }: ResourceOf[Kind]): KubeObject {
+  const tags = metadata.annotations?.[ANNOTATIONS.awsTags];
+  const annotations = tags === undefined ? {} : { [ANNOTATIONS.awsTags]: tags };
+  return {
+    apiVersion,
+    kind,
+    metadata: { name: metadata.name, namespace: NAMESPACE, annotations },
+    spec,
+  };
+}
+
+function secretObject({ name, data }: Secret): KubeObject {
+  const encoded = [...data].map(([key, bytes]) => [key, Buffer.from(bytes).toString('base64')]);
+  return {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name, namespace: NAMESPACE },
+    data: Object.fromEntries(encoded),
+  };
+}
