@@ -16,6 +16,7 @@ import type { Group, Settings } from './groups/group.ts';
 import { idle } from './groups/idle.ts';
 import { ioThreadsGroup } from './groups/io-threads.ts';
 import { large } from './groups/large.ts';
+import { loginStorms } from './groups/login-storms.ts';
 import { memory } from './groups/memory.ts';
 import { migration } from './groups/migration.ts';
 import { profile } from './groups/profile.ts';
@@ -41,6 +42,7 @@ const GROUPS: readonly Group[] = [
   pubsub,
   idle,
   connectionStorms,
+  loginStorms,
   tls,
   ioThreadsGroup,
   memory,

@@ -16,6 +16,7 @@ const PROBE = join(import.meta.dirname, 'probe-process.ts');
 const SUBSCRIBERS = join(import.meta.dirname, 'subscribers-process.ts');
 const WAITERS = join(import.meta.dirname, 'waiters-process.ts');
 const STORM = join(import.meta.dirname, 'connection-storm-process.ts');
+const LOGIN_STORM = join(import.meta.dirname, 'login-storm-process.ts');
 const READER = join(import.meta.dirname, 'reader-process.ts');
 /** The timeout for long client processes, such as a large fill or a soak. */
 const LONGEST_MS = 24 * 3_600_000;
@@ -81,17 +82,21 @@ export function connectStorm(
   return connectedProcess(STORM, port, seconds, clients);
 }
 
+/** Loads the `LoginStorm` in `file`. Resolves with a function that starts it. */
+export function prepareLoginStorm(
+  port: number,
+  seconds: number,
+  file: string,
+): Promise<() => Promise<Observed>> {
+  return connectedProcess(LOGIN_STORM, port, seconds, file);
+}
+
 /** Starts a process that follows client-process.ts, so that connecting is not measured. */
 async function connectedProcess(
   script: string,
-  ...numbers: readonly number[]
+  ...words: readonly (number | string)[]
 ): Promise<() => Promise<Observed>> {
-  const [program, ...args] = [
-    ...clientPrefix(),
-    process.execPath,
-    script,
-    ...numbers.map((number) => `${number}`),
-  ];
+  const [program, ...args] = [...clientPrefix(), process.execPath, script, ...words.map(String)];
   const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const next = async (): Promise<string> => {

@@ -1,6 +1,7 @@
 /** Starts Holdfast for benchmarks: one shard in local mode, without a memory limit. */
 import { readFileSync } from 'node:fs';
-import { LocalCluster } from '#local/cluster.ts';
+import type { TokenTrust, UserSetting } from '#admin-client/wire.ts';
+import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import type { Options } from '#node/config/options.ts';
@@ -28,6 +29,8 @@ export interface HoldfastOptions {
   readonly withoutReplica?: true;
   readonly durability: 'sync' | 'async';
   readonly tls?: boolean;
+  /** Replaces open access. Unlike a manifest, it allows users without TLS. */
+  readonly access?: { readonly users: readonly UserSetting[]; readonly tokenTrust: TokenTrust };
   /** Additional member options. */
   readonly nodeOptions?: Partial<Options>;
 }
@@ -71,7 +74,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
   const { durability } = options;
   const nodeOptions: Partial<Options> = { maxmemory: 0, durability, ...options.nodeOptions };
   const cluster = new LocalCluster({
-    definition: benchDefinition(options),
+    ...withAccess(benchDefinition(options), options),
     directory,
     basePort: 0,
     nodeOptions,
@@ -144,6 +147,16 @@ export function benchDefinition({
   // A manifest does not allow a single log copy, but comparing one disk with one disk needs it.
   const transactionLog = { ...definition.spec.transactionLog, copies: 1 };
   return { ...definition, spec: { ...definition.spec, transactionLog } };
+}
+
+function withAccess(
+  definition: ClusterDefinition,
+  { access }: HoldfastOptions,
+): Pick<LocalClusterOptions, 'definition' | 'tokenTrust'> {
+  if (access === undefined) return { definition };
+  const users = access.users.map((setting) => ({ name: setting.name, uid: setting.name, setting }));
+  const acl = { state: 'found', name: 'bench', users } as const;
+  return { definition: { ...definition, acl, users: access.users }, tokenTrust: access.tokenTrust };
 }
 
 function lastLines(file: string): string {

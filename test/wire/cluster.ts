@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { LocalCluster } from '#local/cluster.ts';
+import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import type { Options } from '#node/config/options.ts';
@@ -15,10 +15,11 @@ export const APP = { username: 'app', password: 'app-password-0123456789' };
 export function clusterForTests(
   manifests: string,
   nodeOptions: Partial<Options> = {},
+  options: Pick<LocalClusterOptions, 'tokenTrust'> = {},
 ): LocalCluster {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-wire-'));
   const [definition] = defineClusters(parseManifests('test', manifests));
-  const cluster = new LocalCluster({ definition, directory, basePort: 0, nodeOptions });
+  const cluster = new LocalCluster({ definition, directory, basePort: 0, nodeOptions, ...options });
   beforeAll(() => cluster.start(), 120_000);
   afterAll(async () => {
     await cluster.stop();

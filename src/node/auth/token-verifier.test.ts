@@ -1,5 +1,5 @@
 import { createHmac, generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { TokenTrust } from '#node/acl/login.ts';
 import { SUBJECT, TestIssuer } from './testing/issuer.ts';
