@@ -167,13 +167,11 @@ test('a ParameterGroup lists its clusters, and a change reaches all of them', as
   const status = putSpec('ParameterGroup', 'tuned', { parameters: { activedefrag: 'yes' } });
   await operator.start();
   for (const name of clusters) putSpec('MemoryCluster', name, { parameterGroupName: 'tuned' });
-  await expect
-    .poll(status, SOON)
-    .toMatchObject({
-      clusters,
-      inactiveParameters: ['activedefrag'],
-      conditions: [{ status: 'True' }],
-    });
+  await expect.poll(status, SOON).toMatchObject({
+    clusters,
+    inactiveParameters: ['activedefrag'],
+    conditions: [{ status: 'True' }],
+  });
   putSpec('ParameterGroup', 'tuned', { parameters: { timeout: 60 } });
   for (const name of clusters)
     await expect.poll(() => storedSettings(name), SOON).toContain('"timeout":"60"');
@@ -187,12 +185,10 @@ test('a ParameterGroup lists its clusters, and a change reaches all of them', as
 test('a SubnetGroup reports its zones, and names the chart value for an unknown ID', async () => {
   const status = putSpec('SubnetGroup', 'east', { subnetIds: ['subnet-1', 'zone-b', 'subnet-2'] });
   await operator.start();
-  await expect
-    .poll(status, SOON)
-    .toMatchObject({
-      display: { zones: 'zone-a,zone-b' },
-      conditions: [{ reason: 'SubnetUnknown' }],
-    });
+  await expect.poll(status, SOON).toMatchObject({
+    display: { zones: 'zone-a,zone-b' },
+    conditions: [{ reason: 'SubnetUnknown' }],
+  });
   expect(JSON.stringify(status())).toContain('subnet-2: add it to the chart value subnets');
 }, 60_000);
 

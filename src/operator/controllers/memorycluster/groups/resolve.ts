@@ -2,12 +2,12 @@
  * Resolves a cluster's groups into `parameters`, `topology.zones` and `access.from`, so that the rest of the plan needs
  * no knowledge of groups. A missing or invalid group keeps the values in `status.effective`. Pure.
  */
+import type { GROUP_REFUSALS } from '#api/conditions/groups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { NetworkPeers } from '#api/network-tables.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { listAt, numberAt } from '#kube/object.ts';
-import type { Refusal } from '#operator/controllers/memorycluster/accept.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 export type GroupValues = Pick<
@@ -15,16 +15,21 @@ export type GroupValues = Pick<
   'groupParameters' | 'groupZones' | 'securityGroupIds'
 >;
 
+interface GroupRefusal {
+  readonly reason: keyof typeof GROUP_REFUSALS;
+  readonly message: string;
+}
+
 export interface ResolvedGroups {
   readonly spec: MemoryClusterSpec;
   /** The values to record in `status.effective`. */
   readonly values: GroupValues;
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly GroupRefusal[];
 }
 
 interface Resolved<T> {
   readonly value: T | undefined;
-  readonly refusal?: Refusal;
+  readonly refusal?: GroupRefusal;
 }
 
 export function resolveGroups(observed: Observed, spec: MemoryClusterSpec): ResolvedGroups {

@@ -1,11 +1,13 @@
 /** Reports whether the members of a cluster have applied its ParameterGroup. Pure. */
+import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type {
-  ClusterIntent,
-  Findings,
-} from '#operator/controllers/memorycluster/status/conditions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';
 
-export function parameterGroupSynced({ view, settings }: Findings): ClusterIntent | null {
+export function parameterGroupSynced(
+  view: ClusterView,
+  settings: SettingsPlan,
+): ConditionIntent<typeof CLUSTER_CONDITIONS> | null {
   const type = 'ParameterGroupSynced';
   const group = view.observed.groups.parameters;
   if (group === null) return null;
@@ -28,13 +30,14 @@ export function parameterGroupSynced({ view, settings }: Findings): ClusterInten
 }
 
 export function reportParameterGroup(
-  findings: Findings,
+  view: ClusterView,
+  settings: SettingsPlan,
 ): Pick<MemoryClusterStatus, 'parameterGroup'> {
-  const { observed, context } = findings.view;
+  const { observed, context } = view;
   const group = observed.groups.parameters;
   if (group === null || group === 'missing') return {};
   const parameterGroup =
-    parameterGroupSynced(findings)?.status === 'True'
+    parameterGroupSynced(view, settings)?.status === 'True'
       ? { name: context.spec.parameterGroupName, generation: group.generation }
       : observed.previous?.parameterGroup;
   return parameterGroup === undefined ? {} : { parameterGroup };

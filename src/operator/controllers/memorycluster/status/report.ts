@@ -81,7 +81,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
       appliedRevision: settings.applied,
       desiredRevision: settings.settings.revision,
     },
-    ...reportParameterGroup(findings),
+    ...reportParameterGroup(view, settings),
     certificates: reportCertificates(view, findings.rotation),
     ...pendingUpdates(findings, now),
     ...reportRestore(observed),

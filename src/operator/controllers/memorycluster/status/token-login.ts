@@ -1,12 +1,14 @@
 /** Computes the condition `TokenLoginReady`. Pure. */
+import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { hasTokenUser, lacksSettings } from '#operator/topology/settings.ts';
-import type { ClusterIntent, Findings } from './conditions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';
 
-export function tokenLoginReady({
-  view,
-  settings: { settings, applied },
-}: Findings): ClusterIntent | null {
+export function tokenLoginReady(
+  view: ClusterView,
+  { settings, applied }: SettingsPlan,
+): ConditionIntent<typeof CLUSTER_CONDITIONS> | null {
   if (!hasTokenUser(settings.users)) return null;
   const type = 'TokenLoginReady';
   const { tokenKeys, members } = view.observed;
