@@ -105,11 +105,12 @@ export const PROBLEMS = [
   'Accepted',
   'MembersReachable',
   'ACLSynced',
+  'TokenLoginReady',
   'TLSReady',
   'ExternalReady',
   'BackupHealthy',
 ];
-const ADVICE = ['StorageFits', 'ZoneSpread'];
+const ADVICE = ['StorageFits', 'ZoneSpread', 'ParameterGroupSynced'];
 /** Reasons that are transient or expected, and therefore not problems. */
 const TRANSIENT_REASONS = new Set(['Applying', 'Exposing', 'Issuing', 'Bootstrapping']);
 
