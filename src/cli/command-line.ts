@@ -31,7 +31,6 @@ import {
 export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['quickstart', quickstart],
   ['local', local],
-  ['token', token],
   ['recover', recover],
   ['status', status],
   ['connect', connect],
@@ -48,6 +47,7 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['restore', restore],
   ['export', exportRdb],
   ['rotate-ca', rotateCa],
+  ['token', token],
   ['completion', completion],
 ]);
 

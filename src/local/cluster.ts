@@ -30,7 +30,7 @@ import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { type LocalMember, Processes, type RunningMember } from './processes.ts';
 import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
-import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './snapshots.ts';
+import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './backups/snapshots.ts';
 import { allocatingPorts, type ClusterState, LiveState, loadState } from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';
 import { TokenIssuer } from './tokens.ts';

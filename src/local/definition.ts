@@ -27,7 +27,7 @@ import {
 } from '#operator/topology/settings.ts';
 import type { GivenCertificate } from './certificates.ts';
 import { ManifestError, type Manifests } from './manifest/manifest.ts';
-import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './snapshots.ts';
+import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './backups/snapshots.ts';
 
 export interface ClusterDefinition {
   readonly name: string;

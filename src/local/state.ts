@@ -158,16 +158,18 @@ function portsBeside({ root }: ClusterFiles): readonly number[] {
   const folders = readdirSync(directory, { withFileTypes: true }).filter((one) =>
     one.isDirectory(),
   );
-  return folders.flatMap(({ name }) => {
-    const { state, root: other } = clusterFiles(directory, name);
-    if (other === root) return [];
-    try {
-      return portsOf(Object.values((readJson(state) as ClusterState | null)?.ports ?? {}));
-    } catch (error) {
-      if (error instanceof DamagedFileError) return [];
-      throw error;
-    }
-  });
+  const all = folders.map(({ name }) => clusterFiles(directory, name));
+  return all.filter((other) => other.root !== root).flatMap(storedPorts);
+}
+
+/** Returns no ports if the state file is missing or damaged. */
+export function storedPorts(files: ClusterFiles): readonly number[] {
+  try {
+    return existsSync(files.state) ? portsOf(Object.values(readState(files)?.ports ?? {})) : [];
+  } catch (error) {
+    if (error instanceof DamagedFileError) return [];
+    throw error;
+  }
 }
 
 /** The state of a running cluster. Each change is written to the file before it takes effect. */

@@ -49,7 +49,7 @@ const DEFAULT_AWS_PORT = 6378;
 export const local: Subcommand = {
   group: 'local',
   summary: 'Run the clusters in Kubernetes manifests as local processes',
-  synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--once | --aws]',
+  synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--aws]',
   description: [
     'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, changes to shards, replicas, log copies, users and parameters are applied to the running cluster.',
     '`MANIFEST` is a YAML or JSON file, a folder of such files, or `-` for standard input.',

@@ -14,7 +14,7 @@ interface Login {
 }
 
 export const token: Subcommand = {
-  group: 'local',
+  group: 'other',
   summary: 'Print a login token for a local cluster',
   synopsis: 'token CLUSTER USER [--data DIR] [--seconds N]',
   description: [

@@ -1,6 +1,7 @@
 /** Validates objects and applies patches for the file store, as the API server does before it stores an object. */
 import { isKind, type Kind, type ResourceOf } from '#api/kinds.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import { invariant } from '#base/invariant.ts';
 import { ApiError } from '#kube/errors.ts';
 import { isRecord, type KubeObject } from '#kube/object.ts';
 
@@ -8,7 +9,8 @@ const OBJECT_NAME = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9
 const MAX_NAME_LENGTH = 253;
 
 /** Returns the object with its defaults and without a status. Throws an {@link ApiError} if it is invalid. */
-export function admit({ status: _, ...object }: KubeObject, previous?: KubeObject): KubeObject {
+export function admit(given: KubeObject, previous?: KubeObject): KubeObject {
+  const { status: _, ...object } = given;
   const { kind, metadata } = object;
   const invalid = (why: string): ApiError =>
     new ApiError(422, 'Invalid', `${kind} "${metadata.name}" is invalid: ${why}`);
@@ -28,14 +30,15 @@ export function admit({ status: _, ...object }: KubeObject, previous?: KubeObjec
   }
   if (kind === 'Event') return object;
   if (!isKind(kind)) throw invalid('local mode does not support this kind');
-  const options = previous === undefined ? {} : { previous: asResource(previous) };
+  const options = previous === undefined ? {} : { previous: asResource(kind, previous) };
   const parsed = parseManifest(kind, object, options);
   if (!parsed.ok) throw invalid(describeErrors(parsed.errors));
   return { ...parsed.value };
 }
 
 /** Returns an admitted object with the type of its kind. */
-export function asResource<K extends Kind>(object: KubeObject): ResourceOf[K] {
+export function asResource<K extends Kind>(kind: K, object: KubeObject): ResourceOf[K] {
+  invariant(object.kind === kind, 'the object has the requested kind');
   return object as unknown as ResourceOf[K];
 }
 

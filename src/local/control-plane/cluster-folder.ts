@@ -9,10 +9,10 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { type ClusterFiles, removeFile, removeIfEmpty } from '#local/files.ts';
-import { isFree, portsOf } from '#local/ports.ts';
+import { isFree } from '#local/ports.ts';
 import { removeMember } from '#local/processes.ts';
 import { existingMembers, readRecords } from '#local/records.ts';
-import { readState, saveState } from '#local/state.ts';
+import { readState, saveState, storedPorts } from '#local/state.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import { isRestored } from './restore.ts';
 
@@ -57,6 +57,15 @@ export async function claimFolder(
   return isRestored(object);
 }
 
+/** Makes a cluster choose new ports if it shares one with another cluster, because they ran separately before. */
+export function releaseSharedPorts(files: ClusterFiles, clusters: readonly ClusterFiles[]): void {
+  const taken = new Set(clusters.filter(({ root }) => root !== files.root).flatMap(storedPorts));
+  const state = readState(files);
+  if (state !== null && storedPorts(files).some((port) => taken.has(port))) {
+    saveState(files, { ...state, ports: {} });
+  }
+}
+
 /** Deletes the files that Holdfast wrote. Other files and the archived data of removed members stay. */
 export async function removeFolder(files: ClusterFiles, cluster: string): Promise<void> {
   await untilMembersExit(files);
@@ -96,10 +105,10 @@ function removeNamed(folder: string, names: readonly string[]): void {
   removeIfEmpty(folder);
 }
 
-/** The members of a killed process need a moment to exit. The wait is limited, because another program may use a port. */
+/** The members of a killed process need a moment to exit. The wait is limited: another program may use a port. */
 async function untilMembersExit(files: ClusterFiles): Promise<void> {
   const deadlineMs = performance.now() + EXIT_WITHIN_MS;
-  for (const port of portsOf(Object.values(readState(files)?.ports ?? {}))) {
+  for (const port of storedPorts(files)) {
     while (!(await isFree(port)) && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
   }
 }

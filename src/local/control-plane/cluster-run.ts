@@ -7,7 +7,7 @@ import { type ClusterEvent, LocalCluster, type Observation } from '#local/cluste
 import type { ClusterDefinition } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { LOOPBACK, PortError } from '#local/ports.ts';
-import { claimFolder } from './cluster-folder.ts';
+import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
 import { prepareRestore } from './restore.ts';
 
@@ -69,6 +69,12 @@ export class ClusterRun {
     const { signal } = this.#abort;
     const startedAtMs = performance.now();
     const files = clusterFiles(directory, definition.name);
+    if (store.isMirrored(object)) {
+      const all = store
+        .objects('MemoryCluster')
+        .map(({ metadata }) => clusterFiles(directory, metadata.name));
+      releaseSharedPorts(files, all);
+    }
     const restores = await claimFolder(files, object, store.isMirrored(object));
     const upload = restores ? await prepareRestore(this.#context, definition, signal) : null;
     const bringContent = async (access: ClusterAccess): Promise<void> => {

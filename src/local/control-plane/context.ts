@@ -2,7 +2,12 @@
 import type { BackupLocation } from '#api/backups.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
 import { errorMessage } from '#kube/errors.ts';
-import { type JobResult, type OpenLocation, resolveLocation, runJob } from '#local/backup-job.ts';
+import {
+  type JobResult,
+  type OpenLocation,
+  resolveLocation,
+  runJob,
+} from '#local/backups/backup-job.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import type { EventNote, FileStore, ObjectReference } from './file-store.ts';

@@ -11,7 +11,9 @@ import { ANNOTATIONS } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { clusterFiles } from '#local/files.ts';
 import { lockClusters } from '#local/lock.ts';
+import { choosePorts } from '#local/ports.ts';
 import { readState, saveState } from '#local/state.ts';
+import { releaseSharedPorts } from './cluster-folder.ts';
 import { LocalControlPlane } from './control-plane.ts';
 
 const PATIENTLY = { timeout: 90_000 };
@@ -44,7 +46,7 @@ async function untilPhase(kind: Kind, name: string, phase: string): Promise<void
   await vi.waitFor(() => {
     const object = plane.store.find(kind, name);
     const status = { phase, observedGeneration: object?.metadata.generation };
-    expect(parseManifest(kind, object), JSON.stringify(object?.status)).toMatchObject({
+    expect(parseManifest(kind, object)).toMatchObject({
       value: { status },
     });
   }, PATIENTLY);
@@ -156,6 +158,16 @@ test('a cluster neither uses nor deletes the data of another cluster with its na
   await untilPhase('MemoryCluster', 'shop', 'create-failed');
   await remove('MemoryCluster', 'shop');
   expect(readState(files)?.clusterId).toBe('earlier');
+});
+
+test('of two clusters that ran separately on the same ports, one keeps them', async () => {
+  const [ports] = await choosePorts(['data'], 0);
+  const [shop, blog] = ['shop', 'blog'].map((name) => clusterFiles(directory, name));
+  for (const files of [shop, blog])
+    saveState(files, { clusterId: '', ports: { member: ports }, settings: null });
+  releaseSharedPorts(shop, [shop, blog]);
+  releaseSharedPorts(blog, [shop, blog]);
+  expect([shop, blog].map((files) => readState(files)?.ports)).toEqual([{}, { member: ports }]);
 });
 
 test('a restore from a missing Snapshot fails, and its deletion continues after a restart', async () => {

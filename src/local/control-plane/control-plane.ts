@@ -71,7 +71,7 @@ export class LocalControlPlane {
     this.#tokens = new TokenIssuer(context.directory);
     this.#unlock = unlock;
     this.store.onPatched = (previous) => {
-      if (previous.kind === 'User') removeReplacedSecrets(this.store, asResource<'User'>(previous));
+      if (previous.kind === 'User') removeReplacedSecrets(this.store, asResource('User', previous));
     };
     this.#loops.add(this.#repeat('local mode', () => this.#reconcile()));
   }
@@ -123,16 +123,18 @@ export class LocalControlPlane {
       if (controllers.has(name)) continue;
       const controller = create(name);
       controllers.set(name, controller);
-      const loop = this.#repeat(subjectOf(first), async () => {
-        const object = this.store.find(kind, name);
-        if (object === undefined || object.metadata.uid !== uid) return 'done';
-        await controller.reconcile(object);
-        return 'again';
-      }).then(async () => {
+      const run = async (): Promise<void> => {
+        await this.#repeat(subjectOf(first), async () => {
+          const object = this.store.find(kind, name);
+          if (object === undefined || object.metadata.uid !== uid) return 'done';
+          await controller.reconcile(object);
+          return 'again';
+        });
         await controller.stop?.();
         controllers.delete(name);
         this.#loops.delete(loop);
-      });
+      };
+      const loop = run();
       this.#loops.add(loop);
     }
   }

@@ -102,12 +102,12 @@ export class FileStore implements ObjectStore {
 
   /** Like {@link objects}, with the type of the kind. */
   resources<K extends Kind>(kind: K): ResourceOf[K][] {
-    return this.objects(kind).map(asResource<K>);
+    return this.objects(kind).map((object) => asResource(kind, object));
   }
 
   find<K extends Kind>(kind: K, name: string): ResourceOf[K] | undefined {
     const object = this.#current({ kind, metadata: { name } });
-    return object === undefined ? undefined : asResource<K>(object);
+    return object === undefined ? undefined : asResource(kind, object);
   }
 
   /** The synchronous form of {@link create}. */

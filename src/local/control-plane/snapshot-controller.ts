@@ -9,7 +9,7 @@ import type { Snapshot } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
-import type { JobResult, OpenLocation } from '#local/backup-job.ts';
+import type { JobResult, OpenLocation } from '#local/backups/backup-job.ts';
 import {
   exportedCondition,
   verifiedCondition,

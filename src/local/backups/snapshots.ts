@@ -5,8 +5,8 @@
 import { hasLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { type JobResult, type ResolvedLocation, resolveLocation, runJob } from './backup-job.ts';
-import type { Manifests } from './manifest/manifest.ts';
-import type { BackupSource } from './member-access.ts';
+import type { Manifests } from '#local/manifest/manifest.ts';
+import type { BackupSource } from '#local/member-access.ts';
 
 export interface SnapshotDefinition extends ResolvedLocation {
   readonly name: string;

@@ -11,9 +11,9 @@ import { type BackupLocation, bucketOf } from '#api/backups.ts';
 import type { Access, Report, Task } from '#backup/catalog/task.ts';
 import { accessTo, credentialKeys } from '#operator/resources/backup-location.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
-import { sharedFiles, writeFile } from './files.ts';
-import type { Manifests } from './manifest/manifest.ts';
-import { BACKUP_MAIN, EXIT_WITH_PARENT } from './programs.ts';
+import { sharedFiles, writeFile } from '#local/files.ts';
+import type { Manifests } from '#local/manifest/manifest.ts';
+import { BACKUP_MAIN, EXIT_WITH_PARENT } from '#local/programs.ts';
 
 /** A backup location with the content of its Secrets. */
 export interface ResolvedLocation {
