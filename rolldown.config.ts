@@ -34,6 +34,7 @@ const HOT_MODULES = [
 const PROGRAMS = [
   'backup/main',
   'cli/main',
+  'gateway/main',
   'node/admin/probe-worker',
   'node/io-threads/io-worker',
   'node/heartbeat/heartbeat-worker',

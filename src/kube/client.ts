@@ -16,6 +16,7 @@ import { ApiError, apiErrorFrom, DeadlineError } from './errors.ts';
 import { KINDS, pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
 import type { KubeObject } from './object.ts';
+import type { ObjectStore } from './store.ts';
 
 /** The patch content types that the API server accepts. */
 export const PATCH = {
@@ -32,6 +33,8 @@ export interface RequestInput {
   readonly contentType?: string;
   readonly accept?: string;
   readonly deadlineMs?: number;
+  /** The user whose permissions apply instead of the client's own. */
+  readonly impersonate?: string;
 }
 
 export interface ListOptions {
@@ -58,8 +61,11 @@ export interface StreamInput {
 /** Called once for each request with its method, path and HTTP status. */
 export type RequestObserver = (method: string, path: string, status: number) => void;
 
+/** The address of the API server and the credentials for it. */
+export type ServerAccess = Pick<KubeConfig, 'getCurrentCluster' | 'applyToHTTPSOptions'>;
+
 export interface KubeClientOptions {
-  readonly config: KubeConfig;
+  readonly config: ServerAccess;
   /** Default deadline of a request. */
   readonly deadlineMs?: number;
   readonly userAgent?: string;
@@ -67,8 +73,8 @@ export interface KubeClientOptions {
 }
 
 /** The client through which the operator makes all API server requests. */
-export class KubeClient {
-  readonly #config: KubeConfig;
+export class KubeClient implements ObjectStore {
+  readonly #config: ServerAccess;
   readonly #deadlineMs: number;
   readonly #userAgent: string;
   readonly #onRequest: RequestObserver;
@@ -140,6 +146,11 @@ export class KubeClient {
       query: { fieldManager },
       body: object,
     });
+  }
+
+  async merge(kind: KindName, namespace: string, name: string, patch: object): Promise<KubeObject> {
+    const path = pathOf(kind, namespace, name);
+    return this.request({ method: 'PATCH', path, contentType: PATCH.merge, body: patch });
   }
 
   /**
@@ -295,6 +306,7 @@ export class KubeClient {
       accept: input.accept ?? 'application/json',
       'user-agent': this.#userAgent,
     };
+    if (input.impersonate !== undefined) headers['impersonate-user'] = input.impersonate;
     if (body !== undefined) {
       headers['content-type'] = input.contentType ?? 'application/json';
       headers['content-length'] = Buffer.byteLength(body);

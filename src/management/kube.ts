@@ -2,16 +2,20 @@
 import type { KubeClient } from '#kube/client.ts';
 import { ApiError, DeadlineError, errorMessage, isConflict, isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
+import type { ObjectStore } from '#kube/store.ts';
 import { describeApiFailure } from '#management/model/api-failure.ts';
 import { ManagementError } from './errors.ts';
 
 /** A Kubernetes client and the namespace that operations act in. */
-export interface Kube {
-  readonly client: KubeClient;
+export interface Kube<Client extends ObjectStore = KubeClient> {
+  readonly client: Client;
   readonly namespace: string;
   /** The field manager of created objects. It identifies the front end. */
   readonly fieldManager: string;
 }
+
+/** The context of the operations that need only objects, and therefore also work in local mode. */
+export type Objects = Kube<ObjectStore>;
 
 /** Error codes of node:net, node:tls and node:dns that mean the connection failed. */
 const CONNECTION_ERRORS =
@@ -26,7 +30,7 @@ export function describeKubeError(error: unknown, server: string): string | null
 }
 
 /** Lists the MemoryClusters in `namespace`, or in all namespaces if it is ''. */
-export async function listClusters({ client }: Kube, namespace: string): Promise<KubeObject[]> {
+export async function listClusters({ client }: Objects, namespace: string): Promise<KubeObject[]> {
   try {
     return [...(await client.list('MemoryCluster', namespace)).items];
   } catch (error) {
@@ -38,7 +42,7 @@ export async function listClusters({ client }: Kube, namespace: string): Promise
 }
 
 /** Returns the named MemoryCluster. If it does not exist, the error lists the alternatives. */
-export async function findCluster(kube: Kube, name: string): Promise<KubeObject> {
+export async function findCluster(kube: Objects, name: string): Promise<KubeObject> {
   const { client, namespace } = kube;
   try {
     return await client.get('MemoryCluster', namespace, name);
@@ -62,7 +66,7 @@ export async function findCluster(kube: Kube, name: string): Promise<KubeObject>
 
 /** Creates the object. It never modifies an existing object with the same name. */
 export async function createNew(
-  { client, fieldManager }: Kube,
+  { client, fieldManager }: Objects,
   object: KubeObject,
 ): Promise<KubeObject> {
   try {

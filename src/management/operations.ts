@@ -4,11 +4,9 @@
  * result in `status.commands`.
  */
 import type { COMMANDS } from '#api/names.ts';
-import { PATCH } from '#kube/client.ts';
-import { pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { ManagementError } from './errors.ts';
-import { findCluster, type Kube } from './kube.ts';
+import { findCluster, type Objects } from './kube.ts';
 
 const POLL_INTERVAL_MS = 500;
 const RESULT_TIMEOUT_MS = 120_000;
@@ -49,7 +47,7 @@ export function checkFailover(cluster: KubeObject, target: string): string {
 }
 
 export async function requestFailover(
-  kube: Kube,
+  kube: Objects,
   cluster: KubeObject,
   target: string,
 ): Promise<OperationRequest> {
@@ -59,7 +57,7 @@ export async function requestFailover(
 
 /** Requests a restart of `members`, or of all members if it is empty. */
 export async function requestRestart(
-  kube: Kube,
+  kube: Objects,
   cluster: KubeObject,
   members: readonly string[],
 ): Promise<OperationRequest> {
@@ -82,7 +80,7 @@ export function checkRebuild(
 }
 
 export async function requestRebuild(
-  kube: Kube,
+  kube: Objects,
   cluster: KubeObject,
   member: string,
 ): Promise<OperationRequest> {
@@ -91,13 +89,13 @@ export async function requestRebuild(
 }
 
 /** Requests that pending updates start without waiting for the maintenance window. */
-export function requestApplyNow(kube: Kube, cluster: KubeObject): Promise<OperationRequest> {
+export function requestApplyNow(kube: Objects, cluster: KubeObject): Promise<OperationRequest> {
   return annotate(kube, cluster, 'apply-now', '');
 }
 
 /** Requests a rotation of `ca`, which is `peer` or `client`, or of both CAs if it is empty. */
 export async function requestCaRotation(
-  kube: Kube,
+  kube: Objects,
   cluster: KubeObject,
   ca: string,
 ): Promise<OperationRequest> {
@@ -113,7 +111,7 @@ export async function requestCaRotation(
  * @param onProgress receives each new state of a CA.
  */
 export async function waitForCaRotation(
-  kube: Kube,
+  kube: Objects,
   { cluster, name, token }: OperationRequest,
   onProgress: (text: string) => void,
 ): Promise<unknown> {
@@ -174,8 +172,17 @@ function dataMembers(shard: unknown): string[] {
     .map((member) => stringAt(member, 'name'));
 }
 
+/** Returns the annotation that requests an operation. */
+export function commandAnnotation(
+  name: OperationRequest['name'],
+  argument: string,
+  token: string,
+): Record<string, string> {
+  return { [`holdfast.dev/${name}`]: `${argument}@${token}` };
+}
+
 async function annotate(
-  kube: Kube,
+  kube: Objects,
   cluster: KubeObject,
   name: OperationRequest['name'],
   argument: string,
@@ -188,11 +195,8 @@ async function annotate(
     );
   }
   const token = Date.now().toString(36);
-  await kube.client.request({
-    method: 'PATCH',
-    path: pathOf('MemoryCluster', namespace, clusterName),
-    contentType: PATCH.merge,
-    body: { metadata: { annotations: { [`holdfast.dev/${name}`]: `${argument}@${token}` } } },
+  await kube.client.merge('MemoryCluster', namespace, clusterName, {
+    metadata: { annotations: commandAnnotation(name, argument, token) },
   });
   return { cluster: clusterName, name, token };
 }
@@ -203,7 +207,7 @@ async function annotate(
  * @param onProgress receives the members that are not back yet, and finally an empty list.
  */
 export async function waitForMembers(
-  kube: Kube,
+  kube: Objects,
   request: OperationRequest,
   onProgress?: (left: readonly string[]) => void,
 ): Promise<void> {
@@ -214,7 +218,7 @@ export async function waitForMembers(
 
 /** Polls the cluster until the operator reports a result. Returns that entry of `status.commands`. */
 export async function waitForOperation(
-  kube: Kube,
+  kube: Objects,
   { cluster, name, token }: OperationRequest,
   onProgress?: (left: readonly string[]) => void,
 ): Promise<unknown> {
