@@ -1,6 +1,7 @@
+import { execFileSync } from 'node:child_process';
 import { createServer, type Server } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { choosePorts, LOOPBACK, portsOf } from './ports.ts';
+import { addPorts, choosePorts, LOOPBACK, portsOf } from './ports.ts';
 
 let servers: Server[] = [];
 
@@ -55,4 +56,14 @@ test('any other port that is taken is skipped', async () => {
   const [chosen] = await choosePorts(['data'], base);
   expect(chosen.client).toBe(base);
   expect(chosen.peer).toBeGreaterThan(peer);
+});
+
+test('two processes choose different ports before any member listens', async () => {
+  const own = portsOf(await addPorts(['data'], [], [], 0));
+  const script = `
+    const { addPorts } = await import(${JSON.stringify(`${import.meta.dirname}/ports.ts`)});
+    console.log(String((await addPorts(['data'], [], [], ${own[0]}))[0].client));`;
+  const other = execFileSync(process.execPath, ['--input-type=module', '--eval', script]);
+  expect(Number(other)).toBeGreaterThan(own[0]);
+  expect(own).not.toContain(Number(other));
 });

@@ -4,6 +4,7 @@
  * follow: four for each member (peer, metrics, admin, heartbeat), plus a Sentinel port for each data member. An
  * internal port that is in use is skipped.
  */
+import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 export interface MemberPorts {
@@ -122,7 +123,7 @@ export async function addPorts(
   const reserved = new Set([...own, ...taken]);
   let port = own.at(0) ?? (from || ANY_BASE.from + Math.floor(Math.random() * ANY_BASE.count));
   const next = async (): Promise<number> => {
-    while (reserved.has(port) || !(await isFree(port))) {
+    while (reserved.has(port) || !(await claimPort(port)) || !(await isFree(port))) {
       if (++port > HIGHEST_PORT) {
         const message = `no ports are left for ${kinds.length} more members`;
         throw new PortError('NO_FREE_PORTS', own.at(0) ?? 0, message);
@@ -197,5 +198,28 @@ export function isFree(port: number): Promise<boolean> {
     const server = createServer();
     server.once('error', () => resolve(false));
     server.listen(port, LOOPBACK, () => server.close(() => resolve(true)));
+  });
+}
+
+const claimedPorts = new Set<number>();
+
+/**
+ * Keeps {@link addPorts} in other processes from choosing a port whose member is not listening yet. The claim is a UDP
+ * socket with the same number, and lasts until this process exits. Resolves to false if another process has the claim.
+ */
+export function claimPort(port: number): Promise<boolean> {
+  if (port > HIGHEST_PORT) return Promise.resolve(false);
+  if (claimedPorts.has(port)) return Promise.resolve(true);
+  return new Promise((resolve) => {
+    const socket = createSocket('udp4').unref();
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => {
+      socket.close();
+      // If UDP is not permitted, ports are chosen without claims.
+      resolve(code !== 'EADDRINUSE');
+    });
+    socket.bind(port, LOOPBACK, () => {
+      claimedPorts.add(port);
+      resolve(true);
+    });
   });
 }

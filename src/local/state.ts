@@ -14,6 +14,7 @@ import {
   addPorts,
   assertClientPortsFree,
   choosePorts,
+  claimPort,
   type MemberPorts,
   portsOf,
   withoutTaken,
@@ -89,6 +90,7 @@ export async function loadState(
   const known = members.map(({ name }) => before?.ports[name]);
   const beside = portsBeside(files);
   const ports = await portsFor(members, known, desired, beside);
+  if (desired.freePortsFrom !== undefined) await Promise.all(portsOf(ports).map(claimPort));
   return {
     ...before,
     clusterId: clusterIdOf(files, members, before, adoptClusterId),
