@@ -27,6 +27,9 @@ export function reconcileAccess(
   const secrets = readSecrets(store);
   const acls = store.resources('ACL');
   const users = new Map<string, NamedUser>();
+  const applied = store
+    .resources('MemoryCluster')
+    .flatMap(({ metadata }) => appliedBy(metadata.name) ?? []);
   for (const user of store.resources('User')) {
     const { name, generation = 1 } = user.metadata;
     const evaluation = evaluate(user, secrets);
@@ -35,7 +38,10 @@ export function reconcileAccess(
       .filter(({ spec }) => spec.userNames.includes(name))
       .map(({ metadata }) => metadata.name);
     const observed = { generation, status: user.status, evaluation, aclNames, refusals: [] };
-    const { status, events } = planUser(observed, timestamp());
+    const confirmed = applied
+      .filter(({ userNames }) => userNames.includes(name))
+      .flatMap((cluster) => cluster.confirmed ?? []);
+    const { status, events } = planUser({ ...observed, confirmed }, timestamp());
     store.writeStatus(user, status);
     for (const event of events) announce(context, user, event);
   }

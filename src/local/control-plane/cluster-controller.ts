@@ -6,6 +6,7 @@
  * - While a backup runs, only users and parameters change, so that no slot migrates and no member stops.
  */
 import { isDeepStrictEqual } from 'node:util';
+import type { UserSetting } from '#admin-client/wire.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { errorCode, errorMessage } from '#kube/errors.ts';
@@ -40,6 +41,7 @@ export class ClusterController {
   #retryAtMs = 0;
   #retryDelayMs = FIRST_RETRY_MS;
   #runningBackups = 0;
+  #confirmedUsers: readonly UserSetting[] = [];
   /** The last note for each Event reason, so that a lasting state is announced once. */
   readonly #announced = new Map<string, string>();
 
@@ -57,7 +59,9 @@ export class ClusterController {
     if (observation === null) return null;
     const { aclName } = observation.definition.spec;
     const userNames = keptUserNames(observation.settings);
-    return { aclName, applied: hasSettings(observation), userNames, refused: {} };
+    const applied = hasSettings(observation);
+    if (applied) this.#confirmedUsers = observation.settings?.users ?? [];
+    return { aclName, applied, userNames, refused: {}, confirmed: this.#confirmedUsers };
   }
 
   /** Runs `job` and defers changes of the members until it ends. Resolves to null if the cluster is not steady now. */

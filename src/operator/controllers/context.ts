@@ -1,4 +1,5 @@
 /** Defines the context that all controllers share: the API client, the caches, the metrics and the work queues. */
+import type { UserSetting } from '#admin-client/wire.ts';
 import type { Kind, ResourceOf } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
@@ -57,6 +58,8 @@ export interface AppliedUsers {
   /** True if every member has applied the users. */
   readonly applied: boolean;
   readonly userNames: readonly string[];
+  /** The users of the last settings that every member was seen to have applied. */
+  readonly confirmed?: readonly UserSetting[];
   /** Users that a member rejected, by user name. Each value has the member's name and the reason. */
   readonly refused: Readonly<Record<string, string>>;
 }

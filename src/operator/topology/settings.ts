@@ -173,6 +173,11 @@ function isBuiltIn(user: UserSetting): boolean {
   );
 }
 
+/** True if `users` has a user with this name and other passwords or permissions. */
+export function hasOtherVersion(users: readonly UserSetting[], user: UserSetting): boolean {
+  return users.some((other) => other.name === user.name && !sameUsers([other], [user]));
+}
+
 function sameUsers(one: readonly UserSetting[], other: readonly UserSetting[]): boolean {
   return JSON.stringify(one.map(canonical)) === JSON.stringify(other.map(canonical));
 }

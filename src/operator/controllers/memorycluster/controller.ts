@@ -178,11 +178,13 @@ export class MemoryClusterController {
     const applied = appliedRevision >= desiredRevision && observed.settings !== null;
     const before = appliedUsers.get(key);
     const refused = refusedBy(observed);
-    const next = { aclName, applied, userNames: admitted(observed, userNames), refused };
+    const confirmed = (applied ? observed.settings?.users : before?.confirmed) ?? [];
+    const next = { aclName, applied, userNames: admitted(observed, userNames), refused, confirmed };
     appliedUsers.set(key, next);
     if (JSON.stringify(before) !== JSON.stringify(next)) {
       enqueue('ACL', `${namespace}/${aclName}`);
-      for (const user of Object.keys({ ...before?.refused, ...refused })) {
+      const previous = before?.confirmed?.map(({ name }) => name) ?? [];
+      for (const user of [...previous, ...Object.keys({ ...before?.refused, ...refused })]) {
         enqueue('User', `${namespace}/${user}`);
       }
     }

@@ -35,15 +35,17 @@ export class UserController {
     }
     const evaluation = await observeUser(this.#env, object);
     const user = parsed('User', object);
+    const clusters = clustersOfUser(this.#env, key).flatMap((one) => appliedUsers.get(one) ?? []);
     const { status, events } = planUser(
       {
         generation: object.metadata.generation ?? 0,
         status: user.ok ? user.value.status : (object['status'] as UserStatus | undefined),
         evaluation,
         aclNames: acls.map((acl) => acl.metadata.name),
-        refusals: clustersOfUser(this.#env, key).flatMap(
-          (cluster) => appliedUsers.get(cluster)?.refused[object.metadata.name] ?? [],
+        refusals: clusters.flatMap(({ refused }) =>
+          Object.hasOwn(refused, object.metadata.name) ? refused[object.metadata.name] : [],
         ),
+        confirmed: clusters.flatMap(({ confirmed = [] }) => confirmed),
       },
       new Date().toISOString(),
     );

@@ -126,3 +126,14 @@ test('an unchanged status records no Event and keeps its timestamps', () => {
   expect(first.events).toMatchObject([{ type: 'Normal', reason: 'Active' }]);
   expect(second).toEqual({ status: first.status, events: [] });
 });
+
+test('a changed user is modifying until all its clusters have applied the change', () => {
+  const old = evaluateUser(user('on'), [OK]);
+  const evaluation = evaluateUser(user('on'), [{ state: 'ok', sha256: 'bb' }]);
+  const observed = { generation: 2, status: undefined, evaluation, aclNames: [], refusals: [] };
+  const phases = [[old, evaluation], [evaluation, evaluation], []].map((clusters) => {
+    const confirmed = clusters.flatMap(({ setting }) => setting ?? []);
+    return planUser({ ...observed, confirmed }, NOW).status.phase;
+  });
+  expect(phases).toEqual(['modifying', 'active', 'active']);
+});

@@ -1,9 +1,11 @@
 /** Computes the status and Events of a User from its evaluation result. Pure. */
+import type { UserSetting } from '#admin-client/wire.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { UserStatus } from '#api/user.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
+import { hasOtherVersion } from '#operator/topology/settings.ts';
 import type { UserIntent, UserEvaluation } from './evaluate.ts';
 
 export interface ObservedUser {
@@ -14,6 +16,8 @@ export interface ObservedUser {
   readonly aclNames: readonly string[];
   /** The error messages of members that rejected the user. */
   readonly refusals: readonly string[];
+  /** The users that the members of this user's clusters have applied. */
+  readonly confirmed?: readonly UserSetting[];
 }
 
 export interface UserPlan {
@@ -23,7 +27,7 @@ export interface UserPlan {
 
 /** @param now RFC 3339 */
 export function planUser(observed: ObservedUser, now: string): UserPlan {
-  const { evaluation, generation, refusals } = observed;
+  const { evaluation, generation, refusals, confirmed = [] } = observed;
   const { accepted } = evaluation;
   const ready: UserIntent =
     evaluation.setting === null || refusals.length === 0
@@ -41,9 +45,10 @@ export function planUser(observed: ObservedUser, now: string): UserPlan {
     generation,
     now,
   );
+  const isPending = evaluation.setting !== null && hasOtherVersion(confirmed, evaluation.setting);
   const status: UserStatus = {
     observedGeneration: generation,
-    phase: ready.status === 'True' ? 'active' : 'failed',
+    phase: ready.status !== 'True' ? 'failed' : isPending ? 'modifying' : 'active',
     ...(evaluation.accessString === '' ? {} : { accessString: evaluation.accessString }),
     passwordCount: evaluation.passwordCount,
     minimumEngineVersion: evaluation.minimumEngineVersion,
