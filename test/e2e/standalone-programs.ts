@@ -21,7 +21,7 @@ const PROGRAMS = [
   {
     name: 'Celery',
     line: 'python3 python/task_orders.py celery',
-    workers: 'python3 -m celery -A shop_tasks worker -c 2',
+    workers: 'python3 python/again.py -m celery -A shop_tasks worker -c 2',
     mayLose: CHANGES,
   },
   {
