@@ -59,6 +59,13 @@ nodeTypes:
   # A data member with 8 CPUs and 52 GiB of memory.
   db.r7g.2xlarge: {cpu: "8", memory: 52Gi}
 
+# The zone of each subnet ID that a SubnetGroup may list, such as {subnet-abc123: eu-west-1a}. Zone names need no entry.
+subnets: {}
+
+# The NetworkPolicy peers of each ID that spec.securityGroupIds accepts, such as
+# {sg-shop: [{podSelector: {matchLabels: {app: shop}}}]}.
+securityGroups: {}
+
 # The resources of the operator's container.
 resources:
   # The CPU and memory requests of the operator.
@@ -125,6 +132,33 @@ networkPolicy:
   # The egress rules by which backup jobs reach object stores. If empty, a job that uses a bucket may connect anywhere.
   # DNS and the members are always allowed. This value does not depend on create.
   backupEgress: []
+
+# The gateway, which serves the MemoryDB API to the AWS CLI, the SDKs and Terraform. Its pods use the operator's image,
+# scheduling values, podLabels and podAnnotations.
+gateway:
+  # Whether to run the gateway.
+  enabled: false
+  # The number of gateway replicas.
+  replicas: 2
+  # The ServiceAccounts that the gateway may act as, such as [{namespace: shop, serviceAccount: deployer}]. An entry with
+  # keySecretName also has a permanent key: a Secret in the release namespace with AWS_ACCESS_KEY_ID and
+  # AWS_SECRET_ACCESS_KEY. The namespaces must exist.
+  callers: []
+  # A Secret with the gateway's tls.crt and tls.key. If empty, the chart generates a certificate for ten years, which needs
+  # a connection to Kubernetes to stay the same between upgrades.
+  tlsSecretName: ""
+  # A Secret whose session-key, at least 32 random characters, signs temporary credentials. If empty, it is generated too.
+  sessionSecretName: ""
+  # The spec.storage.reclaimPolicy of clusters that the gateway creates. With Delete, DeleteCluster deletes the data.
+  reclaimPolicy: Delete
+  # The sustained request rate for each caller on each replica. A burst can have five times as many requests.
+  requestsPerSecond: 20
+  # The resources of the gateway's container.
+  resources:
+    # The CPU and memory requests of the gateway.
+    requests: {cpu: 50m, memory: 128Mi}
+    # The resource limits of the gateway.
+    limits: {memory: 256Mi}
 
 # Monitoring with Prometheus and Grafana.
 metrics:
