@@ -46,7 +46,7 @@ export class AuditLog {
 /** Returns the name of the resource that a checked request refers to, or ''. */
 export function resourceOf(operation: string, input: object): string {
   const noun = operation.replace(/^[A-Z][a-z]+|s$/g, '');
-  const members = new Map<string, unknown>(Object.entries(input));
+  const members = new Map<string, string | string[]>(Object.entries(input));
   const name = [`${noun}Name`, 'TargetSnapshotName', 'ResourceArn', 'ClusterName', 'ClusterNames']
     .map((member) => members.get(member))
     .find((value) => value !== undefined);

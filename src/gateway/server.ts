@@ -6,6 +6,8 @@ import { Fault } from './protocol/fault.ts';
 export const MAX_BODY_BYTES = 256 * 1024;
 /** Together with the body limit, this bounds the memory of unauthenticated requests. */
 const MAX_CONNECTIONS = 256;
+/** Keeps one client from taking all connections. */
+export const MAX_CONNECTIONS_PER_ADDRESS = 64;
 
 export const SERVER_OPTIONS: ServerOptions = {
   headersTimeout: 10_000,
@@ -15,6 +17,16 @@ export const SERVER_OPTIONS: ServerOptions = {
 
 export function serve(server: Server, dispatcher: Dispatcher): void {
   server.maxConnections = MAX_CONNECTIONS;
+  const addresses: string[] = [];
+  server.on('connection', (socket) => {
+    const address = socket.remoteAddress ?? '';
+    if (addresses.filter((other) => other === address).length >= MAX_CONNECTIONS_PER_ADDRESS) {
+      socket.destroy();
+      return;
+    }
+    addresses.push(address);
+    socket.once('close', () => addresses.splice(addresses.indexOf(address), 1));
+  });
   server.on('request', (request, response) => {
     respond(request, response, dispatcher).catch(() => response.destroy());
   });

@@ -10,6 +10,7 @@ import { invalidCombination, invalidValue } from '#gateway/protocol/fault.ts';
 import type { Call, Checked } from '#gateway/service.ts';
 import { planMemory } from '#operator/resources/memory.ts';
 import { windowMinutes } from '#operator/topology/windows.ts';
+import { checkEngine } from './engines.ts';
 import { getLive, nameOf, stateFault } from './objects.ts';
 import { refuseUnsupported } from './unsupported.ts';
 
@@ -72,6 +73,10 @@ async function commonFields(
 ): Promise<object> {
   const { ACLName, ParameterGroupName, SecurityGroupIds = [], SnapshotRetentionLimit } = input;
   refuseUnsupported(input);
+  const [engine, engineVersion] = [input.Engine?.toLowerCase(), input.EngineVersion];
+  if (engine !== undefined || engineVersion !== undefined) {
+    checkEngine(engine ?? cluster?.spec.engine, engineVersion ?? cluster?.spec.engineVersion);
+  }
   const unknown = SecurityGroupIds.find(
     (id) => call.backend.tables?.securityGroupIds.includes(id) === false,
   );
@@ -84,8 +89,8 @@ async function commonFields(
   return {
     description: input.Description,
     nodeType: input.NodeType,
-    engine: input.Engine?.toLowerCase(),
-    engineVersion: input.EngineVersion,
+    engine,
+    engineVersion,
     aclName: ACLName === undefined ? undefined : nameOf(await getLive(call, 'ACL', ACLName)),
     parameterGroupName:
       ParameterGroupName && nameOf(await getLive(call, 'ParameterGroup', ParameterGroupName)),

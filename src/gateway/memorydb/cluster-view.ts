@@ -30,10 +30,17 @@ export function clusterState(cluster: MemoryCluster): string {
   const waitsForWindow = pendingUpdates?.notBefore !== undefined && !isReconciling;
   const isSettled =
     isObserved(cluster) &&
+    !hasPendingFailover(cluster) &&
     reason !== 'ShardsWait' &&
     (acl === undefined || acl.appliedRevision >= acl.desiredRevision) &&
     (phase === 'updating' ? waitsForWindow : phase !== 'unavailable');
   return isSettled ? 'available' : 'updating';
+}
+
+/** Only tokens of up to 63 characters appear unchanged in the status. */
+export function hasPendingFailover({ metadata, status }: MemoryCluster): boolean {
+  const token = /@([^@]{1,63})$/.exec(metadata.annotations?.['holdfast.dev/failover'] ?? '')?.[1];
+  return token !== undefined && !status?.commands.some((run) => run.token === token);
 }
 
 function refusalReason({ status }: MemoryCluster): string {

@@ -8,7 +8,13 @@ import type { Call, Checked } from '#gateway/service.ts';
 import { commandAnnotation, requestFailover } from '#management/operations.ts';
 import { dataResources } from '#operator/resources/memory.ts';
 import { backupLocation, specOfNewCluster, specPatch } from './cluster-spec.ts';
-import { clusterState, describeCluster, describeClusters, nodesOf } from './cluster-view.ts';
+import {
+  clusterState,
+  describeCluster,
+  describeClusters,
+  hasPendingFailover,
+  nodesOf,
+} from './cluster-view.ts';
 import {
   alreadyExists,
   checkName,
@@ -16,6 +22,7 @@ import {
   find,
   get,
   getWritable,
+  isDeleting,
   list,
   nameOf,
   remove,
@@ -107,13 +114,11 @@ export const CLUSTER_OPERATIONS = {
       );
     }
     // A cluster holds one request, so a second one would replace a first that has not run.
-    const token = cluster.metadata.annotations?.['holdfast.dev/failover']?.split('@').at(-1);
-    const isTracked = token !== undefined && /^.{1,63}$/.test(token);
-    if (isTracked && !cluster.status?.commands.some((run) => run.token === token)) {
+    if (hasPendingFailover(cluster)) {
       throw stateFault(cluster, 'has a failover in progress: try again when it has finished');
     }
     await requestFailover(call, { ...cluster }, ShardName);
-    return { Cluster: describeCluster(call, cluster) };
+    return { Cluster: { ...describeCluster(call, cluster), Status: 'updating' } };
   },
 
   async ListAllowedNodeTypeUpdates(
@@ -144,6 +149,10 @@ async function requestFinalSnapshot(
   if (['creating', 'create-failed'].includes(clusterState(cluster))) {
     throw stateFault(cluster, 'has not been created yet, so it cannot have a final snapshot');
   }
-  if ((await find(call, 'Snapshot', name)) !== null) throw alreadyExists('Snapshot', name);
+  const isClaimed = (await list(call, KIND)).some(
+    (other) => isDeleting(other) && other.spec.finalSnapshotName === name,
+  );
+  if (isClaimed || (await find(call, 'Snapshot', name)) !== null)
+    throw alreadyExists('Snapshot', name);
   await update(call, KIND, nameOf(cluster), () => ({ spec: { finalSnapshotName: name } }));
 }

@@ -2,6 +2,7 @@
 import type * as aws from '@aws-sdk/client-memorydb';
 import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
 import type { Family } from '#api/parameter-group.ts';
+import { invalidValue } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
 import type { Checked } from '#gateway/service.ts';
 
@@ -21,6 +22,12 @@ const VERSIONS = ENGINE_VERSIONS.flatMap((EngineVersion) =>
     ParameterGroupFamily: familyOf(Engine, EngineVersion),
   })),
 );
+
+export function checkEngine(engine = 'redis', version = DEFAULT_VERSION): void {
+  if (VERSIONS.some((row) => row.Engine === engine && row.EngineVersion === version)) return;
+  const known = VERSIONS.map((row) => `${row.Engine} ${row.EngineVersion}`).join(', ');
+  throw invalidValue(`unknown engine version ${engine} ${version}: use one of ${known}`);
+}
 
 export const ENGINE_OPERATIONS = {
   DescribeEngineVersions(

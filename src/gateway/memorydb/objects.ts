@@ -112,7 +112,7 @@ export async function create<K extends Kind>(
   { name: givenName, spec, tags = [], annotations: extra }: NewObject,
 ): Promise<ResourceOf[K]> {
   const { client, namespace, invocationId } = call;
-  const name = checkName(givenName);
+  const name = givenName.toLowerCase();
   if (builtIns(kind).some((object) => nameOf(object) === name)) throw alreadyExists(kind, name);
   const annotations = {
     ...extra,
@@ -124,6 +124,7 @@ export async function create<K extends Kind>(
   const object = asJson({ apiVersion: API_VERSION, kind, metadata, spec }) as KubeObject;
   const checked = parseManifest(kind, object);
   if (!checked.ok) throw invalidValue(describeErrors(checked.errors));
+  checkName(name);
   try {
     return parsed(kind, await client.create(object, call.fieldManager));
   } catch (error) {

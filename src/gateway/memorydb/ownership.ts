@@ -18,10 +18,8 @@ export function whyReadOnly(object: ResourceOf[Kind]): string | null {
   const [, tool] = GITOPS_MARKERS.find(([key]) => key in labels || key in annotations) ?? [];
   if (tool !== undefined) return `is managed by ${tool} and is read-only here: change its manifest`;
   if (annotations[ANNOTATIONS.managedBy] === MANAGED_BY_GATEWAY) return null;
-  // The operator creates the final snapshot that DeleteCluster requests.
-  if (object.kind === 'Snapshot' && object.status?.source === 'final') return null;
   return (
-    'was not created through the AWS API and is read-only here: change its manifest, or add the annotation ' +
-    `${ANNOTATIONS.managedBy}=${MANAGED_BY_GATEWAY}`
+    'was not created through the AWS API and is read-only here: change its manifest, or on Kubernetes add ' +
+    `the annotation ${ANNOTATIONS.managedBy}=${MANAGED_BY_GATEWAY}`
   );
 }

@@ -39,6 +39,7 @@ export const SNAPSHOT_OPERATIONS = {
   ): Promise<aws.CreateSnapshotResponse> {
     refuseUnsupported(input);
     const cluster = await getLive(call, 'MemoryCluster', input.ClusterName);
+    if (clusterState(cluster) === 'create-failed') throw stateFault(cluster, 'failed to start');
     checkBackup({ ...cluster });
     backupLocation(call, cluster.spec.backups);
     const snapshot = await create(call, 'Snapshot', {

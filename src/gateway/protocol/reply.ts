@@ -45,7 +45,7 @@ export function resultReply(
   const serializer = CODECS[protocol].createSerializer();
   serializer.write(schema, result);
   // The copy is necessary because a serializer may reuse its buffer.
-  return { status: 200, headers, body: Buffer.from(serializer.flush()) };
+  return { status: 200, headers, body: new Uint8Array(serializer.flush()) };
 }
 
 /** @param usesQueryCodes true for a service whose clients identify errors by their query code in every protocol. */

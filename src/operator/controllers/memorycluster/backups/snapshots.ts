@@ -156,11 +156,13 @@ function expired(
 
 /** Builds a Snapshot manifest. It has no owner reference, because a backup outlives its cluster. */
 export function snapshotOf(
-  { context, clusterId }: ClusterView,
+  { context, clusterId, observed }: ClusterView,
   name: string,
   source: 'automated' | 'final',
   spec: object,
 ): Manifest {
+  // The gateway may delete the final snapshot only of a cluster that it managed.
+  const manager = observed.object.metadata.annotations?.[ANNOTATIONS.managedBy];
   return {
     apiVersion: API_VERSION,
     kind: 'Snapshot',
@@ -168,7 +170,11 @@ export function snapshotOf(
       name,
       namespace: context.namespace,
       labels: { [LABELS.managedBy]: OPERATOR_NAME, [LABELS.source]: source },
-      annotations: { [ANNOTATIONS.clusterId]: clusterId, [ANNOTATIONS.clusterUid]: context.uid },
+      annotations: {
+        [ANNOTATIONS.clusterId]: clusterId,
+        [ANNOTATIONS.clusterUid]: context.uid,
+        ...(source === 'final' && manager ? { [ANNOTATIONS.managedBy]: manager } : {}),
+      },
     },
     spec,
   };
