@@ -33,6 +33,9 @@ const NOT_RUN = {
   'needs cert-manager; test/e2e/cert-manager.test.ts creates its own issuers': [
     excerpt('block', 'docs/how-to/tls-and-encryption.md', 'issuerRef'),
   ],
+  'needs an application image; test/e2e/gateway.test.ts mounts such a token in its own pod': [
+    excerpt('block', 'docs/how-to/token-login.md', 'serviceAccountToken'),
+  ],
   'needs prometheus-adapter': [
     excerpt('block', 'docs/how-to/autoscale.md', 'externalRules'),
     excerpt('block', 'docs/how-to/autoscale.md', 'type: External'),

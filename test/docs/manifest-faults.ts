@@ -12,7 +12,7 @@ export function manifestFaults(text: string): readonly string[] {
   return documents.flatMap((document) => {
     if ('problem' in document) return [document.problem];
     const { apiVersion, kind } = document.value as Readonly<Record<string, string>>;
-    if (apiVersion === 'v1' && kind === 'PersistentVolumeClaim') return [];
+    if (apiVersion === 'v1' && ['PersistentVolumeClaim', 'Pod'].includes(kind)) return [];
     if (apiVersion === 'networking.k8s.io/v1' && kind === 'NetworkPolicy') return [];
     return isKind(kind)
       ? objectFaults(kind, document.value)

@@ -13,6 +13,9 @@ export interface ClientPodOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** The node to run on. '' lets the scheduler choose. */
   readonly node?: string;
+  readonly serviceAccount?: string;
+  /** The audience of each ServiceAccount token to mount, by its file name in /tokens. */
+  readonly tokens?: Readonly<Record<string, string>>;
 }
 
 export class ClientPod {
@@ -28,6 +31,10 @@ export class ClientPod {
   static async start(namespace: Namespace, options: ClientPodOptions): Promise<ClientPod> {
     const { name = 'client', caConfigMap, environment = {}, node = '' } = options;
     const ca = caConfigMap === '' ? [] : [{ name: 'ca', configMap: { name: caConfigMap } }];
+    const sources = Object.entries(options.tokens ?? {}).map(([path, audience]) => ({
+      serviceAccountToken: { path, audience },
+    }));
+    const volumes = sources.length === 0 ? ca : [...ca, { name: 'tokens', projected: { sources } }];
     await namespace.apply({
       apiVersion: 'v1',
       kind: 'Pod',
@@ -35,6 +42,7 @@ export class ClientPod {
       spec: {
         ...(node === '' ? {} : { nodeSelector: { 'kubernetes.io/hostname': node } }),
         terminationGracePeriodSeconds: 0,
+        serviceAccountName: options.serviceAccount,
         automountServiceAccountToken: false,
         securityContext: {
           runAsNonRoot: true,
@@ -51,10 +59,10 @@ export class ClientPod {
             // Without a CPU request, starting members starve the clients, and the delay looks like cluster downtime.
             resources: { requests: { cpu: '250m' } },
             securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
-            volumeMounts: ca.map(({ name }) => ({ name, mountPath: '/ca' })),
+            volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })),
           },
         ],
-        volumes: ca,
+        volumes,
       },
     });
     await namespace.kubectl('wait', '--for=condition=Ready', `pod/${name}`, '--timeout=120s');

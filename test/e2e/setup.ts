@@ -35,6 +35,7 @@ export async function setup(): Promise<() => Promise<void>> {
 export async function install(
   image: string,
   chart = join(PROJECT_FOLDER, 'charts', 'holdfast'),
+  moreArguments: readonly string[] = [],
 ): Promise<void> {
   const colon = image.lastIndexOf(':');
   const startedMs = performance.now();
@@ -53,7 +54,7 @@ export async function install(
     '--timeout',
     '5m',
   ];
-  const set = values.flatMap((value) => ['--set', value]);
+  const set = [...values.flatMap((value) => ['--set', value]), ...moreArguments];
   await run('helm', ['upgrade', '--install', '--take-ownership', RELEASE, chart, ...where, ...set]);
   console.log(`e2e: helm install took ${Math.round(performance.now() - startedMs)} ms`);
 }

@@ -49,7 +49,7 @@ export const LOCAL_GROUPS: readonly Group[] = [
     include: [
       ...SOURCES_WITH_CLUSTERS,
       ...testsIn('bench', 'test/allocations', 'test/conformance', 'test/crash', 'test/docs'),
-      ...testsIn('test/metrics', 'test/released', 'test/wire'),
+      ...testsIn('test/aws', 'test/metrics', 'test/released', 'test/wire'),
     ],
     exclude: [ALERT_RULES],
   },
