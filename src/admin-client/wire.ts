@@ -197,7 +197,7 @@ export interface UserSetting {
   readonly accessString: string;
   /** The `sub` claims of the tokens that log in as this user. Absent for a user without token login. */
   readonly tokenSubjects?: readonly string[];
-  /** UID of the source User object. Only the operator uses it; members ignore it. */
+  /** UID of the source User object. If it changes, members close the user's connections. */
   readonly uid?: string;
 }
 

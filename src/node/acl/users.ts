@@ -27,6 +27,8 @@ export interface UserDefinition {
   readonly accessString: string;
   /** The `sub` claims of the tokens that log in as this user. Such a user has no password. */
   readonly tokenSubjects?: readonly string[];
+  /** Distinguishes this user from a deleted one with the same name. */
+  readonly uid?: string;
 }
 
 export class User {
@@ -36,6 +38,7 @@ export class User {
   readonly selectors: readonly [Selector, ...Selector[]];
   /** The user has all permissions, so checks can be skipped. */
   readonly unrestricted: boolean;
+  readonly #uid: string;
   readonly #passwords: readonly string[];
   readonly #tokenSubjects: readonly string[] | undefined;
 
@@ -45,6 +48,7 @@ export class User {
     this.noPassword = definition.noPassword;
     this.selectors = selectors;
     this.unrestricted = selectors.some((selector) => selector.unrestricted);
+    this.#uid = definition.uid ?? '';
     this.#passwords = definition.passwordSha256;
     this.#tokenSubjects = definition.tokenSubjects;
   }
@@ -52,6 +56,11 @@ export class User {
   get loginMethod(): 'password' | 'no-password' | 'token' {
     if (this.#tokenSubjects !== undefined) return 'token';
     return this.noPassword ? 'no-password' : 'password';
+  }
+
+  /** True if `previous` was deleted and this user got its name. Settings of earlier releases have no UIDs. */
+  replaces(previous: User): boolean {
+    return this.#uid !== '' && previous.#uid !== '' && this.#uid !== previous.#uid;
   }
 
   acceptsSubject(subject: string): boolean {

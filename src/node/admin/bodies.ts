@@ -129,6 +129,7 @@ export function settingsBody(json: unknown): Body<SettingsRequest> {
         passwordSha256: user.texts('passwordSha256', 2, /^[0-9a-f]{64}$/, '64 hexadecimal digits'),
         noPassword: user.flag('noPassword'),
         accessString: user.text('accessString', /^[^\n\0]*$/, 'one line', MAX_ACCESS_STRING),
+        ...(user.has('uid') ? { uid: user.text('uid', /^[^\n\0]*$/, 'one line') } : {}),
         ...(user.has('tokenSubjects')
           ? { tokenSubjects: user.texts('tokenSubjects', MAX_TOKEN_SUBJECTS, LINE, 'subjects') }
           : {}),

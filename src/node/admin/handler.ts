@@ -172,6 +172,8 @@ export interface UserSettings {
   readonly accessString: string;
   /** The `sub` claims of the tokens that log in as this user, which then has no password. */
   readonly tokenSubjects?: readonly string[];
+  /** Distinguishes this user from a deleted one with the same name. */
+  readonly uid?: string;
 }
 
 /** PUT /v1/settings: users and parameters of the shard; replaces those of a lower revision. */

@@ -229,6 +229,17 @@ test('connections of a removed or disabled user are closed, and others get the n
   expect(app.connection.state).toBe('destroyed');
 });
 
+test('a user that is deleted and created again within one change loses its connections', () => {
+  const host = new TestHost([CLOSED_DEFAULT, APP_USER]);
+  const app = host.connect();
+  app.send('auth', 'app', 'secret');
+  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'first' }]);
+  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'first', passwordSha256: [] }]);
+  expect(app.connection.state).toBe('open');
+  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'second' }]);
+  expect(app.connection.state).toBe('destroyed');
+});
+
 test('an unauthenticated connection loses access when the default user requires authentication', () => {
   const host = new TestHost();
   const client = host.connect();

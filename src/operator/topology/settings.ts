@@ -123,12 +123,13 @@ export function decideSettings(
     kept !== null &&
     kept.revision >= newestRevision &&
     sameUsers(kept.users, users) &&
+    users.every(({ name, uid }) => (uidIn(kept, name) ?? uid) === uid) &&
     JSON.stringify(kept.tokenTrust) === JSON.stringify(tokenTrust) &&
     JSON.stringify(kept.parameters) === JSON.stringify(parameters);
   if (asApplied && users.every((user) => uidIn(kept, user.name) === user.uid)) {
     return { settings: kept, changed: false };
   }
-  // Members ignore uids, so the same users keep their revision.
+  // Settings that were stored without uids get them without a new revision.
   const revision = asApplied ? kept.revision : Math.max(kept?.revision ?? 0, newestRevision) + 1;
   const tokens = tokenTrust === undefined ? {} : { tokenTrust };
   return { settings: { revision, users, parameters, ...tokens }, changed: true };

@@ -330,7 +330,8 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     const { users } = this.host;
     const before = this.#user;
     if (this.#authenticated) {
-      if (!this.continueAs(before.name)) this.kill();
+      const isReplaced = users.find(before.name)?.replaces(before) ?? false;
+      if (isReplaced || !this.continueAs(before.name)) this.kill();
     } else {
       this.#user = users.default;
       this.authRequired = this.#needsAuth();
