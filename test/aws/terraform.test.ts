@@ -1,5 +1,5 @@
 /**
- * Runs examples/aws/main.tf with OpenTofu and the real AWS provider against local mode. The provider sleeps for minutes,
+ * Runs examples/aws/main.tf with OpenTofu and the real AWS provider against local mode. The provider is slow,
  * so the test runs only if HOLDFAST_TOFU names a conda environment with `opentofu` and `terraform-provider-aws`.
  */
 import { copyFileSync, writeFileSync } from 'node:fs';

@@ -91,6 +91,9 @@ function holdfastFaults(args: Faults): Faults {
 /** The options that the manual uses. Check `kubectl --help` before you add one. */
 const KUBECTL_OPTIONS = {
   filename: { type: 'string', short: 'f' },
+  audience: { type: 'string' },
+  clusterrole: { type: 'string' },
+  serviceaccount: { type: 'string' },
   for: { type: 'string' },
   force: { type: 'boolean' },
   'from-file': { type: 'string' },
@@ -150,7 +153,10 @@ function kubectlFaults({ args, input }: Call): Faults {
       if (what === 'set-last-applied' && values.filename === 'FILE') return [];
       return values.filename === '-' ? manifestFaults(input) : [`apply of ${values.filename}`];
     case 'create':
-      return unless(OTHER_KINDS.includes(what), `cannot create ${what}`);
+      return unless(
+        [...OTHER_KINDS, 'rolebinding', 'token'].includes(what),
+        `cannot create ${what}`,
+      );
     case 'logs':
     case 'port-forward':
       return unless(TARGETS.includes(what), `a cluster has no ${what}`);

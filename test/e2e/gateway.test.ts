@@ -191,7 +191,10 @@ test.runIf(IS_FULL)(
   'without the API server, the gateway returns 503 and token login works',
   async () => {
     const script = `${PRELUDE}
-print(db.describe_clusters() and "ready", flush=True)
+# The DNS server may run on the control plane, so resolve the names before the outage.
+import functools, socket
+socket.getaddrinfo = functools.cache(socket.getaddrinfo)
+print(db.describe_clusters() and login() and "ready", flush=True)
 while (failure := error(db.describe_clusters, ClusterName="small")) is None:
     time.sleep(0.5)
 print(failure.split(":")[0], command(login(), "SET", "offline", 1))
@@ -203,6 +206,11 @@ input()`;
     await sleep(20_000);
     await driver().heal();
     expect(await program.stop()).toEqual(['ready', "ServiceUnavailable b'OK'"]);
+    // Kubernetes has marked the pods as not ready, and the Services follow with a delay.
+    const stable = 'for _ in range(10): db.describe_clusters(), login(), time.sleep(1)';
+    await eventually('the Services work again', 180_000, async () =>
+      python(stable, await caOf('small')),
+    );
   },
 );
 

@@ -122,6 +122,27 @@ describe.skipIf(spawnSync('helm', ['version']).status !== 0)('the chart', () => 
     }
   });
 
+  test('has a gateway only on request, and renders it reproducibly with given Secrets', () => {
+    expect(JSON.stringify(render(CHART, '--set=crds.create=false,gateway=null'))).not.toContain(
+      'gateway',
+    );
+    const values = [
+      `--values=${join(ROOT, 'examples/aws/values.yaml')}`,
+      '--set=crds.create=false,networkPolicy.create=true,gateway.tlsSecretName=a,gateway.sessionSecretName=b',
+    ];
+    const objects = render(CHART, ...values);
+    expect(render(CHART, ...values)).toEqual(objects);
+    expect(
+      objects.find(({ kind, metadata }) => kind === 'Role' && metadata.name.endsWith('-gateway')),
+    ).toMatchObject({
+      metadata: { namespace: 'shop' },
+      rules: [{ resourceNames: ['deployer'], verbs: ['impersonate'] }],
+    });
+    expect(() => render(CHART, ...values, '--set=watchNamespaces={other}')).toThrow(
+      'not in watchNamespaces',
+    );
+  });
+
   test('works as an optional subchart, also with a version that has build metadata', () => {
     const version = `${readVersion(ROOT)}+0123abc`;
     const subchart = join(folder, 'charts/holdfast');
