@@ -1,6 +1,7 @@
 /** Serves the operations on clusters. Unlike MemoryDB, it accepts a change while an earlier one is in progress. */
 import type * as aws from '@aws-sdk/client-memorydb';
 import type { MemoryCluster } from '#api/kinds.ts';
+import { FINALIZERS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { Fault } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
@@ -154,5 +155,8 @@ async function requestFinalSnapshot(
   );
   if (isClaimed || (await find(call, 'Snapshot', name)) !== null)
     throw alreadyExists('Snapshot', name);
-  await update(call, KIND, nameOf(cluster), () => ({ spec: { finalSnapshotName: name } }));
+  await update(call, KIND, nameOf(cluster), () => ({
+    spec: { finalSnapshotName: name },
+    finalizer: FINALIZERS.finalSnapshot,
+  }));
 }

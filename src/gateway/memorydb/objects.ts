@@ -140,6 +140,8 @@ export async function create<K extends Kind>(
 export interface Change {
   readonly spec?: object;
   readonly annotations?: Readonly<Record<string, string | null>>;
+  /** A finalizer that the new spec needs. The operator would add it too late for a deletion that follows at once. */
+  readonly finalizer?: string;
 }
 
 /** Applies a change that depends on the current object. It is computed again if another writer was first. */
@@ -151,9 +153,10 @@ export async function update<K extends Kind>(
 ): Promise<ResourceOf[K]> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const current = await getWritable(call, kind, name);
-    const { spec, annotations } = change(current);
-    const { resourceVersion } = current.metadata;
-    const patch = asJson({ metadata: { resourceVersion, annotations }, spec });
+    const { spec, annotations, finalizer } = change(current);
+    const { resourceVersion, finalizers: present = [] } = current.metadata;
+    const finalizers = finalizer && [...new Set([...present, finalizer])];
+    const patch = asJson({ metadata: { resourceVersion, annotations, finalizers }, spec });
     try {
       return parsed(kind, await call.client.merge(kind, call.namespace, nameOf(current), patch));
     } catch (error) {

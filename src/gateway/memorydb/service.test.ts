@@ -244,6 +244,18 @@ test('the final snapshot of a cluster from a manifest is read-only, and a failed
   );
 });
 
+test('a deletion waits for its final snapshot even if the operator has not seen the request', async () => {
+  const { db, store, stored } = await withShop();
+  await store.merge('MemoryCluster', 'default', 'shop', {
+    metadata: { finalizers: ['example.com/other'] },
+  });
+  await db.deleteCluster({ ClusterName, FinalSnapshotName: 'last' });
+  expect(await stored()).toMatchObject({
+    metadata: { finalizers: ['example.com/other', 'holdfast.dev/final-snapshot'] },
+    spec: { finalSnapshotName: 'last' },
+  });
+});
+
 test('DescribeEvents filters by source', async () => {
   const { db, store, stored, clock } = await withShop();
   store.recordEvent(await stored(), { type: 'Normal', reason: 'Failover', note: 'new primary' });

@@ -1,7 +1,7 @@
 /** Serves the operations on snapshots. As in MemoryDB, deleting a snapshot deletes its backup. */
 import type * as aws from '@aws-sdk/client-memorydb';
 import type { Snapshot } from '#api/kinds.ts';
-import { ANNOTATIONS } from '#api/names.ts';
+import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
@@ -93,7 +93,10 @@ export const SNAPSHOT_OPERATIONS = {
     if (readers.length > 0)
       throw stateFault(snapshot, `is being read to create ${readers.join(', ')}`);
     if (snapshot.status?.source === 'final') {
-      await update(call, 'Snapshot', name, () => ({ spec: { deletionPolicy: 'Delete' } }));
+      await update(call, 'Snapshot', name, () => ({
+        spec: { deletionPolicy: 'Delete' },
+        finalizer: FINALIZERS.objectStore,
+      }));
     }
     return { Snapshot: describe(call, await remove(call, snapshot)) };
   },
