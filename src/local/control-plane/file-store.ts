@@ -181,10 +181,17 @@ export class FileStore implements ObjectStore {
 
   /** Stores a new version of an object. Its status and the metadata that the store assigns are kept. */
   #replace(previous: KubeObject, next: KubeObject): KubeObject {
-    const { labels, annotations, ownerReferences } = next.metadata;
+    const { labels, annotations, ownerReferences, finalizers } = next.metadata;
     const isSameSpec = isDeepStrictEqual(previous['spec'], next['spec']);
     const generation = (previous.metadata.generation ?? 1) + (isSameSpec ? 0 : 1);
-    const metadata = { ...previous.metadata, labels, annotations, ownerReferences, generation };
+    const metadata = {
+      ...previous.metadata,
+      labels,
+      annotations,
+      ownerReferences,
+      finalizers,
+      generation,
+    };
     const object = asJson({ ...next, metadata, status: previous['status'] }) as KubeObject;
     return isDeepStrictEqual(object, previous) ? previous : this.#put(object);
   }
