@@ -149,6 +149,18 @@ test('a copy between volumes can reach only DNS and mounts its source read-only'
   expect(accessTo(source, 'source').encryptionKeyFile).toBe('/source/encryption/key');
 });
 
+test('a copy within one claim mounts a single volume twice', () => {
+  const source = location({ volumeClaim: { name: 'here' } });
+  const { containers, volumes } = podOf({ ...request(source), source, visits: null });
+  expect(containers[0].volumeMounts.slice(2)).toEqual([
+    { name: 'backups', mountPath: '/backups' },
+    { name: 'backups', mountPath: '/source/backups', readOnly: true },
+  ]);
+  expect(volumes.slice(2)).toEqual([
+    { name: 'backups', persistentVolumeClaim: { claimName: 'here' } },
+  ]);
+});
+
 test("selectors for a cluster's members do not match the job", () => {
   const [secret, policy, job] = backupJobObjects(
     request(location({ volumeClaim: { name: 'backups' } })),

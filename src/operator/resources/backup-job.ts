@@ -250,7 +250,7 @@ function podSpec(request: BackupJobRequest): object {
   const locations =
     source === undefined
       ? [locationParts(backups, 'only')]
-      : [locationParts(backups, 'target'), locationParts(source, 'source')];
+      : [locationParts(backups, 'target'), locationParts(source, 'source', backups)];
   return {
     restartPolicy: 'Never',
     ...withoutEmpty({ serviceAccountName: identitiesOf(request)[0] }),

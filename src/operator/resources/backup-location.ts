@@ -89,8 +89,12 @@ export interface LocationParts {
   readonly environment: readonly object[];
 }
 
-/** Returns the pod's volumes, mounts and environment for a location. */
-export function locationParts(backups: BackupLocation, role: LocationRole): LocationParts {
+/** Returns the pod's volumes, mounts and environment for a location. The source of a copy also needs its `target`. */
+export function locationParts(
+  backups: BackupLocation,
+  role: LocationRole,
+  target?: BackupLocation,
+): LocationParts {
   const { volumeClaim, encryption } = backups;
   const bucket = bucketOf(backups);
   const before = PREFIXES[role];
@@ -105,8 +109,10 @@ export function locationParts(backups: BackupLocation, role: LocationRole): Loca
   addSecret('encryption', encryption.secretName, PATHS.encryption);
   addSecret('store-ca', bucket?.caSecretName ?? '', PATHS.storeCa);
   if (bucket === undefined && volumeClaim !== undefined) {
-    const name = `${before.name}backups`;
-    volumes.push({ name, persistentVolumeClaim: { claimName: volumeClaim.name } });
+    // The kubelet never starts a pod that has two volumes for one claim.
+    const isShared = target?.volumeClaim?.name === volumeClaim.name;
+    const name = `${(isShared ? PREFIXES.target : before).name}backups`;
+    if (!isShared) volumes.push({ name, persistentVolumeClaim: { claimName: volumeClaim.name } });
     mounts.push(mount(name, `${before.path}${PATHS.backups}`, role === 'source'));
   }
   return { volumes, mounts, environment: environmentOf(backups, role) };
