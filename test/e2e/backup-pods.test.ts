@@ -239,7 +239,7 @@ test('a backup pod whose node loses power is replaced', async ({ skip }) => {
     await namespace.waitFor('snapshot', 'power', READY, 240_000);
     console.log(`e2e: the backup was complete ${elapsedMs()} ms after the power cut`);
   });
-  expect(await namespace.eventReasons('Snapshot', 'power')).toContain('Retrying');
+  await namespace.waitForEvents('Snapshot', 'power', 'Retrying');
   await kubectl(['wait', `node/${node}`, '--for=condition=Ready', '--timeout=120s']);
   await noPodRemains();
 });

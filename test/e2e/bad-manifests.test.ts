@@ -79,8 +79,7 @@ test.each([
     status: 'False',
     reason,
   });
-  const reasons = await namespace.eventReasons('User', metadata.name);
-  expect(reasons).toContain(reason);
+  await namespace.waitForEvents('User', metadata.name, reason);
 });
 
 test('a User with an invalid access string is not Accepted', async () => {

@@ -125,7 +125,16 @@ export class Namespace {
     });
   }
 
-  /** Returns the reasons of the Events about an object. */
+  /** Waits for an Event with each reason. The operator records an Event after it has written the status. */
+  async waitForEvents(kind: string, name: string, ...reasons: readonly string[]): Promise<void> {
+    await eventually(`${kind} ${name} has the Events ${reasons.join(', ')}`, 30_000, async () => {
+      const found = await this.eventReasons(kind, name);
+      if (reasons.every((reason) => found.includes(reason))) return true;
+      throw new Error(`found only [${found.join(', ')}]`);
+    });
+  }
+
+  /** Returns the reasons of the Events that an object has so far. */
   async eventReasons(kind: string, name: string): Promise<readonly string[]> {
     const selector = `involvedObject.kind=${kind},involvedObject.name=${name}`;
     const path = 'jsonpath={range .items[*]}{.reason}{"\\n"}{end}';

@@ -70,7 +70,7 @@ test('a member whose node is gone gets a new volume on another one', async () =>
       expect(acknowledged).toBeGreaterThan(100);
     }
     expect(await nodeOf(primary)).not.toBe(node);
-    expect(await namespace.eventReasons('MemoryCluster', 'shop')).toContain('VolumeGone');
+    await namespace.waitForEvents('MemoryCluster', 'shop', 'VolumeGone');
     const left = await namespace.list('pvc', 'holdfast.dev/retired');
     expect(left.map(({ metadata }) => metadata.name)).toEqual([`${primary}-1`]);
   } finally {

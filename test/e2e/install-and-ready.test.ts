@@ -64,8 +64,7 @@ test('the created objects have the documented names', async () => {
     'shop-0003-identity',
     'shop-ca',
   ]);
-  const reasons = await namespace.eventReasons('MemoryCluster', 'shop');
-  expect(reasons).toEqual(expect.arrayContaining(['ShardFormed', 'AllSlotsServed']));
+  await namespace.waitForEvents('MemoryCluster', 'shop', 'ShardFormed', 'AllSlotsServed');
 });
 
 test('a shard without replicas still has three members in three zones', async () => {

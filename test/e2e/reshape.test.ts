@@ -70,8 +70,7 @@ test('scaling from 1 to 2, 0 and 1 replicas under load loses no write', async ()
       expect(result.acknowledged).toBeGreaterThan(100);
     }
   }
-  const reasons = await namespace.eventReasons('MemoryCluster', 'shop');
-  expect(reasons).toEqual(expect.arrayContaining(['MemberAdded', 'MemberRemoved']));
+  await namespace.waitForEvents('MemoryCluster', 'shop', 'MemberAdded', 'MemberRemoved');
   const services = await namespace.list('services', 'holdfast.dev/member');
   expect(services.map(({ metadata }) => metadata.name)).not.toContain('shop-0001-003');
 });

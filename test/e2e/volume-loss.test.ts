@@ -89,7 +89,7 @@ test('the volume of a replica, then of the primary, is lost under load', async (
     }
   }
   await namespace.settled('shop');
-  expect(await namespace.eventReasons('MemoryCluster', 'shop')).toContain('MemberReplaced');
+  await namespace.waitForEvents('MemoryCluster', 'shop', 'MemberReplaced');
   const [budget] = await namespace.list('pdb');
   expect(budget.spec).toMatchObject({ minAvailable: 2 });
 });
@@ -97,7 +97,7 @@ test('the volume of a replica, then of the primary, is lost under load', async (
 test('a member with a corrupt log is rebuilt, and its data is archived', async () => {
   const { replica } = await seats();
   await lose(replica, corruptLog);
-  expect(await namespace.eventReasons('MemoryCluster', 'shop')).toContain('DataDamaged');
+  await namespace.waitForEvents('MemoryCluster', 'shop', 'DataDamaged');
   const files = await namespace.kubectl('exec', `${replica.name}-0`, '--', 'find', '/data');
   expect(files).toMatch(new RegExp(`removed-${replica.memberId}/log/segment-`));
 });
