@@ -4,7 +4,7 @@
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
@@ -31,6 +31,7 @@ import { throughput } from './groups/throughput.ts';
 import { tls } from './groups/tls.ts';
 import { describePinning, pinServers, CPU_COUNT } from './measure/cpus.ts';
 import { select } from './selection.ts';
+import { buildBaseline, commitOf } from './servers/baseline.ts';
 import { type Program, versionOf } from './servers/peers.ts';
 
 const GROUPS: readonly Group[] = [
@@ -57,10 +58,12 @@ const GROUPS: readonly Group[] = [
   failover,
   soak,
 ];
+const COMPARING_GROUPS = GROUPS.filter(({ comparesBuilds }) => comparesBuilds);
 const PEERS: readonly Program[] = ['redis-server', 'valkey-server'];
 
 const HELP = `npm run bench [-- OPTIONS CASE…]
   CASE             GROUP:CASE or a prefix, such as throughput:get or memory (default: each group's default cases)
+  --against COMMIT also run that commit's members, in alternating rounds (${namesOf(COMPARING_GROUPS)})
   --full           include the non-default cases (all commands × pipelines × sizes × connections)
   --rounds N       runs of each case; the median is reported (default 3)
   --seconds N      duration of a run (default 2)
@@ -74,6 +77,7 @@ const HELP = `npm run bench [-- OPTIONS CASE…]
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    against: { type: 'string' },
     full: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     list: { type: 'boolean', default: false },
@@ -96,15 +100,21 @@ function describeRun({ rounds, seconds, scale }: Settings, peers: readonly Progr
   return `Medians of ${rounds} rounds of ${seconds} s. Node ${process.versions.node}, ${versions.join(', ')}; ${machine}.${size}`;
 }
 
+function namesOf(groups: readonly Group[]): string {
+  return groups.map(({ name }) => name).join(', ');
+}
+
 function minutes(sinceMs: number): string {
   return `${((performance.now() - sinceMs) / 60_000).toFixed(1)} min`;
 }
 
 /** Returns the selected cases. If a selector matches nothing, prints the available cases and returns null. */
 function chosenCases(): Map<Group, string[]> | null {
+  const groups = values.against === undefined ? GROUPS : COMPARING_GROUPS;
   try {
-    return select(GROUPS, positionals, values.full);
+    return select(groups, positionals, values.full);
   } catch (error) {
+    if (groups !== GROUPS) process.stderr.write(`--against supports ${namesOf(groups)}\n`);
     process.stderr.write(`${(error as Error).message}\n`);
     process.exitCode = 2;
     return null;
@@ -124,6 +134,12 @@ async function main(): Promise<void> {
     }
     return;
   }
+  const commit = values.against === undefined ? undefined : commitOf(values.against);
+  if (commit === null) {
+    process.stderr.write(`--against: ${values.against} is not a commit of this repository\n`);
+    process.exitCode = 2;
+    return;
+  }
   const settings: Settings = {
     rounds: Number(values.rounds),
     seconds: Number(values.seconds),
@@ -140,6 +156,7 @@ async function main(): Promise<void> {
   const directory = mkdtempSync(join(values.directory, 'holdfast-bench-'));
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  const baseline = commit === undefined ? null : buildBaseline(commit, resolve(directory, commit));
   if (!values.unpinned) pinServers();
   process.stdout.write(`${describeRun(settings, peers)}\n`);
   const startMs = performance.now();
@@ -147,7 +164,7 @@ async function main(): Promise<void> {
     const groupStartMs = performance.now();
     const own = join(directory, group.name);
     try {
-      const text = await group.run({ settings, cases, directory: own, peers });
+      const text = await group.run({ settings, cases, directory: own, peers, baseline });
       process.stdout.write(`\n## ${group.name}\n\n${text}\n`);
     } catch (error) {
       // Continue with the remaining groups.

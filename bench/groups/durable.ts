@@ -12,7 +12,8 @@ import {
   type Row,
 } from '#bench/load/comparison.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
-import { holdfast } from '#bench/servers/holdfast.ts';
+import { baselineRatios, withBaseline } from '#bench/servers/baseline.ts';
+import { holdfast, type HoldfastOptions } from '#bench/servers/holdfast.ts';
 import { appendAlways, waitAof } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
 import { startAll, stopAll } from '#bench/servers/server.ts';
@@ -24,6 +25,11 @@ const THREE = 'Holdfast, 3 voters';
 const REDIS = 'Redis, appendfsync always';
 const VALKEY = 'Valkey, appendfsync always';
 const WAIT_AOF = 'Valkey, primary + replica, WAITAOF 1 1';
+
+const CONFIGURATIONS: readonly HoldfastOptions[] = [
+  { title: SINGLE, voters: 1, durability: 'sync' },
+  { title: THREE, voters: 3, durability: 'sync' },
+];
 
 const RATIOS: readonly Ratio[] = [
   { heading: '1 voter ÷ Redis', ours: SINGLE, theirs: REDIS },
@@ -43,24 +49,33 @@ interface DurableCase {
   readonly name: string;
   readonly command: (typeof USUAL | typeof FURTHER)[number];
   readonly pipeline: number;
+  readonly connections: number;
 }
 
-const CASES: readonly DurableCase[] = [...USUAL, ...FURTHER].flatMap((command) =>
-  PIPELINES.map((pipeline) => ({ name: `${command}-p${pipeline}`, command, pipeline })),
-);
+const CASES: readonly DurableCase[] = [
+  { name: 'set-p1-c1', command: 'set', pipeline: 1, connections: 1 },
+  ...[...USUAL, ...FURTHER].flatMap((command) =>
+    PIPELINES.map((pipeline) => ({
+      name: `${command}-p${pipeline}`,
+      command,
+      pipeline,
+      connections: CONNECTIONS,
+    })),
+  ),
+];
 const NAMES = CASES.map(({ name }) => name);
 
 export const durable: Group = {
   name: 'durable',
-  usual: NAMES.slice(0, USUAL.length * PIPELINES.length),
+  usual: NAMES.slice(0, -FURTHER.length * PIPELINES.length),
   all: NAMES,
+  comparesBuilds: true,
   run,
 };
 
-async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
+async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
   const kinds = [
-    holdfast({ title: SINGLE, voters: 1, durability: 'sync' }),
-    holdfast({ title: THREE, voters: 3, durability: 'sync' }),
+    ...withBaseline(CONFIGURATIONS, baseline).map(holdfast),
     ...peers.map(appendAlways),
     ...(peers.includes('valkey-server') ? [waitAof()] : []),
   ];
@@ -73,15 +88,16 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   } finally {
     await stopAll(servers);
   }
+  const ratios = [...RATIOS, ...baselineRatios(CONFIGURATIONS, baseline)];
   const titles = servers.map(({ title }) => title);
-  const about = `${CONNECTIONS} connections, ${VALUE_BYTES}-byte values, Holdfast's load generator for all servers`;
-  return `${about}; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`;
+  const about = `${CONNECTIONS} connections unless stated otherwise, ${VALUE_BYTES}-byte values, Holdfast's load generator for all servers`;
+  return `${about}; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }
 
-function durableCase({ command, pipeline }: DurableCase): ComparedCase {
+function durableCase({ command, pipeline, connections }: DurableCase): ComparedCase {
   const load = COMMANDS[command];
   return {
-    title: `${command.toUpperCase()}, P${pipeline}`,
+    title: `${command.toUpperCase()}, P${pipeline}${connections === 1 ? ', 1 connection' : ''}`,
     on: (server) => ({
       prepare: async () => {
         await request(server, ['FLUSHALL']);
@@ -94,7 +110,7 @@ function durableCase({ command, pipeline }: DurableCase): ComparedCase {
           port: server.port,
           commands: [await toSend(load, server, VALUE_BYTES)],
           ...(server.title === WAIT_AOF ? { trailer: 'WAITAOF 1 1 0' } : {}),
-          connections: CONNECTIONS,
+          connections,
           pipeline,
           keys: load.keys,
           seconds,

@@ -6,6 +6,7 @@ import { countPrimaries } from '#bench/failover/leaders.ts';
 import { type Pause, SteadyLoad } from '#bench/failover/steady-load.ts';
 import { Latencies } from '#bench/load/latencies.ts';
 import { formatNumber, table } from '#bench/measure/markdown.ts';
+import { withBaseline } from '#bench/servers/baseline.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
@@ -13,7 +14,13 @@ const REPEATS = 100;
 const SHARD = '0001';
 const NAMES = ['kill', 'switchover'];
 
-export const failover: Group = { name: 'failover', usual: [], all: NAMES, run };
+export const failover: Group = {
+  name: 'failover',
+  usual: [],
+  all: NAMES,
+  comparesBuilds: true,
+  run,
+};
 
 interface Outcome {
   readonly pauses: readonly Pause[];
@@ -23,18 +30,20 @@ interface Outcome {
   readonly reads: number;
 }
 
-async function run({ settings, cases, directory }: GroupContext): Promise<string> {
+async function run({ settings, cases, directory, baseline }: GroupContext): Promise<string> {
   const repeats = scaled(REPEATS, settings);
   const rows: string[][] = [];
   for (const name of cases) {
-    const kind = holdfast({ title: name, voters: 3, durability: 'sync' });
-    const server = await kind.start(`${directory}/${name}`);
-    try {
-      const outcome = await repeat(server, name, repeats);
-      rows.push(rowOf(`${name}, all writers`, outcome, ({ allMs }) => allMs));
-      rows.push(rowOf(`${name}, slowest writer`, outcome, ({ longestMs }) => longestMs));
-    } finally {
-      await server.stop();
+    const builds = withBaseline([{ title: name, voters: 3, durability: 'sync' }], baseline);
+    for (const [at, options] of builds.entries()) {
+      const server = await holdfast(options).start(`${directory}/${name}-${at}`);
+      try {
+        const outcome = await repeat(server, name, repeats);
+        rows.push(rowOf(`${server.title}, all writers`, outcome, ({ allMs }) => allMs));
+        rows.push(rowOf(`${server.title}, slowest writer`, outcome, ({ longestMs }) => longestMs));
+      } finally {
+        await server.stop();
+      }
     }
   }
   const head = ['write outage, ms', 'p50', 'p99', 'longest', 'spurious elections'];

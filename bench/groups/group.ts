@@ -1,4 +1,5 @@
 /** Declares the interface of a benchmark group, which runs a set of cases and produces one table. */
+import type { Baseline } from '#bench/servers/baseline.ts';
 import type { Program } from '#bench/servers/peers.ts';
 
 export interface Settings {
@@ -20,6 +21,8 @@ export interface GroupContext {
   readonly directory: string;
   /** The comparison servers that are installed on this machine. */
   readonly peers: readonly Program[];
+  /** The build named by `--against`, or null. */
+  readonly baseline: Baseline | null;
 }
 
 export interface Group {
@@ -28,6 +31,8 @@ export interface Group {
   readonly usual: readonly string[];
   /** The names of all cases, including `usual`. */
   readonly all: readonly string[];
+  /** The group supports `--against`. */
+  readonly comparesBuilds?: true;
   /** Resolves with Markdown: a short description and the table. */
   run(context: GroupContext): Promise<string>;
 }

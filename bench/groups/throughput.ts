@@ -12,7 +12,8 @@ import {
 import { PacedBenchmark } from '#bench/load/paced.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
 import type { Command } from '#bench/load/template.ts';
-import { holdfast } from '#bench/servers/holdfast.ts';
+import { type Baseline, baselineRatios, withBaseline } from '#bench/servers/baseline.ts';
+import { holdfast, type HoldfastOptions } from '#bench/servers/holdfast.ts';
 import { inMemory, type Program } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
 import { type Server, type ServerKind, startAll, stopAll } from '#bench/servers/server.ts';
@@ -27,6 +28,11 @@ const VALKEY = 'Valkey, no persistence';
 /** The warm-up for Holdfast's load generator. redis-benchmark warms up while its rate is calibrated. */
 const WARM_UP_COMMANDS = 20_000;
 
+const CONFIGURATIONS: readonly HoldfastOptions[] = [
+  { title: ASYNC, voters: 1, durability: 'async' },
+  { title: SYNC, voters: 3, durability: 'sync' },
+];
+
 export const RATIOS: readonly Ratio[] = [
   { heading: 'async ÷ Redis', ours: ASYNC, theirs: REDIS },
   { heading: 'async ÷ Valkey', ours: ASYNC, theirs: VALKEY },
@@ -38,20 +44,20 @@ export const throughput: Group = {
   name: 'throughput',
   usual: USUAL,
   all: ALL.map(({ name }) => name),
+  comparesBuilds: true,
   run,
 };
 
 /** Returns Holdfast with both durability settings, and the comparison servers without persistence. */
-export function comparedServers(peers: readonly Program[]): ServerKind[] {
-  return [
-    holdfast({ title: ASYNC, voters: 1, durability: 'async' }),
-    holdfast({ title: SYNC, voters: 3, durability: 'sync' }),
-    ...peers.map(inMemory),
-  ];
+export function comparedServers(
+  peers: readonly Program[],
+  baseline: Baseline | null = null,
+): ServerKind[] {
+  return [...withBaseline(CONFIGURATIONS, baseline).map(holdfast), ...peers.map(inMemory)];
 }
 
-async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
-  const servers = await startAll(comparedServers(peers), directory);
+async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
+  const servers = await startAll(comparedServers(peers, baseline), directory);
   const rows: Row[] = [];
   try {
     for (const one of ALL.filter(({ name }) => cases.includes(name))) {
@@ -60,8 +66,9 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   } finally {
     await stopAll(servers);
   }
+  const ratios = [...RATIOS, ...baselineRatios(CONFIGURATIONS, baseline)];
   const titles = servers.map(({ title }) => title);
-  return `50 connections and 64-byte values unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`;
+  return `50 connections and 64-byte values unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }
 
 /** One case as a load on any server; used by the TLS table as well. */

@@ -9,15 +9,19 @@ import {
   renderComparison,
   type Row,
 } from '#bench/load/comparison.ts';
-import { holdfast } from '#bench/servers/holdfast.ts';
+import { baselineRatios, withBaseline } from '#bench/servers/baseline.ts';
+import { holdfast, type HoldfastOptions } from '#bench/servers/holdfast.ts';
 import { withTls } from '#bench/servers/peers.ts';
-import { type Server, stopAll } from '#bench/servers/server.ts';
+import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress } from './group.ts';
 import { throughputCase } from './throughput.ts';
 import { ALL } from './throughput-cases.ts';
 
 const PLAIN = 'Holdfast, async';
 const TLS = 'Holdfast, async, TLS';
+
+const SINGLE = { voters: 1, durability: 'async' } as const;
+const CONFIGURATIONS: readonly HoldfastOptions[] = [{ ...SINGLE, title: TLS, tls: true }];
 
 const RATIOS: readonly Ratio[] = [
   { heading: 'TLS: Holdfast ÷ Redis', ours: TLS, theirs: 'Redis, TLS' },
@@ -27,18 +31,23 @@ const RATIOS: readonly Ratio[] = [
 
 const NAMES = ['get', 'set'].flatMap((command) => [1, 16, 64].map((at) => `${command}-p${at}`));
 
-export const tls: Group = { name: 'tls', usual: NAMES, all: NAMES, run };
+export const tls: Group = {
+  name: 'tls',
+  usual: NAMES,
+  all: [...NAMES, 'get-p1-1k', 'get-p16-1k'],
+  comparesBuilds: true,
+  run,
+};
 
-async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
+async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
   const servers: Server[] = [];
   const rows: Row[] = [];
   try {
-    const options = { voters: 1, durability: 'async' } as const;
-    const ours = await holdfast({ ...options, title: TLS, tls: true }).start(`${directory}/tls`);
-    servers.push(ours);
-    servers.push(await holdfast({ ...options, title: PLAIN }).start(`${directory}/plain`));
+    const configurations = [...withBaseline(CONFIGURATIONS, baseline), { ...SINGLE, title: PLAIN }];
+    const ours = await startAll(configurations.map(holdfast), directory);
+    servers.push(...ours);
     for (const peer of peers) {
-      servers.push(await withTls(peer, ours.certificate).start(`${directory}/${peer}`));
+      servers.push(await withTls(peer, ours[0].certificate).start(`${directory}/${peer}`));
     }
     progress(`started ${servers.map(({ title }) => title).join('; ')}`);
     for (const one of ALL.filter(({ name }) => cases.includes(name))) {
@@ -47,6 +56,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   } finally {
     await stopAll(servers);
   }
+  const ratios = [...RATIOS, ...baselineRatios(CONFIGURATIONS, baseline)];
   const titles = servers.map(({ title }) => title);
-  return `50 connections, values of 64 bytes; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`;
+  return `50 connections, values of 64 bytes unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }

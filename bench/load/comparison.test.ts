@@ -24,6 +24,14 @@ test('ratios use medians, and a ratio with a missing server is omitted', () => {
   expect(line).toBe('| SET | 50 (1 / 2 ms; 5 µs) | 100 (1 / 2 ms; 5 µs) | **0.50×**, CPU 1.00× |');
 });
 
+test('the spread of a ratio pairs the rounds and ignores outliers', () => {
+  const ours = [20, 300, 22, 10, 90].map((rate) => run(rate));
+  const theirs = [10, 100, 10, 10, 10].map((rate) => run(rate));
+  const rows = [{ title: 'SET', outcomes: [ours, theirs] }];
+  const text = renderComparison(['a', 'b'], rows, [{ heading: 'a ÷ b', ours: 'a', theirs: 'b' }]);
+  expect(text).toContain('**2.20×** (2.00–3.00)');
+});
+
 test('a server that fails does not keep the others from being measured', async () => {
   const server = (title: string): Server => {
     return { title, port: 0, caFile: null, pids: () => [process.pid], stop: async () => {} };

@@ -57,7 +57,9 @@ export async function compare(
     report(compared, 0, servers[at], outcomes[at].at(-1));
   }
   for (let round = 1; round <= rounds; round++) {
-    for (const [at, run] of runs.entries()) {
+    // Reverse every other round, so that no server always follows the same one and inherits its background work.
+    const order = round % 2 === 1 ? [...runs.entries()] : [...runs.entries()].reverse();
+    for (const [at, run] of order) {
       if (outcomes[at].some(isFailure)) continue;
       await attempt(outcomes[at], async () => {
         await run.beforeRound?.(seconds);
@@ -100,7 +102,8 @@ const GENERATOR_BUSY = 0.93;
 export const LEGEND =
   'cells show operations per second (p50 / p99 latency of a pipeline in ms; CPU per operation of the serving ' +
   'process + its other processes in µs); `*`: the load generator was saturated; ' +
-  'ratios divide Holdfast by the other server, for operations per second and for CPU per operation (lower is better)';
+  'ratios divide Holdfast by the other server, for operations per second (with the quartiles of the rounds) and ' +
+  'for CPU per operation (lower is better)';
 
 /** Returns a sentence with the load generator's peak CPU utilization, for the text above a table. */
 export function describeGenerator(rows: readonly Row[]): string {
@@ -122,11 +125,10 @@ export function renderComparison(
   );
   const head = ['', ...titles, ...possible.map(({ heading }) => heading)];
   const lines = rows.map(({ title, outcomes }) => {
-    const middles = outcomes.map(middle);
     const quotients = possible.map(({ ours, theirs }) =>
-      quotient(middles[titles.indexOf(ours)], middles[titles.indexOf(theirs)]),
+      quotient(outcomes[titles.indexOf(ours)], outcomes[titles.indexOf(theirs)]),
     );
-    return [title, ...middles.map(describe), ...quotients];
+    return [title, ...outcomes.map(middle).map(describe), ...quotients];
   });
   return table(head, lines);
 }
@@ -154,8 +156,21 @@ function describe(outcome: Outcome): string {
   return `${formatNumber(perSecond)}${busy} (${latency}; ${formatNumber(cpuMicroseconds)}${rest} µs)`;
 }
 
-function quotient(ours: Outcome, theirs: Outcome): string {
+/** Returns the first and third quartile of the throughput ratios of the rounds, or '' for a single round. */
+function spread(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
+  const rate = (outcome: Outcome): number => (isFailure(outcome) ? Number.NaN : outcome.perSecond);
+  const ratios = ours
+    .slice(0, theirs.length)
+    .map((outcome, round) => rate(outcome) / rate(theirs[round]))
+    .sort((a, b) => a - b);
+  if (ratios.length < 2) return '';
+  const quarter = Math.floor(ratios.length / 4);
+  return ` (${ratios[quarter].toFixed(2)}–${ratios[ratios.length - 1 - quarter].toFixed(2)})`;
+}
+
+function quotient(ourRounds: readonly Outcome[], theirRounds: readonly Outcome[]): string {
+  const [ours, theirs] = [middle(ourRounds), middle(theirRounds)];
   if (isFailure(ours) || isFailure(theirs)) return '–';
   const cpu = ratio(ours.cpuMicroseconds, theirs.cpuMicroseconds);
-  return `**${ratio(ours.perSecond, theirs.perSecond)}**, CPU ${cpu}`;
+  return `**${ratio(ours.perSecond, theirs.perSecond)}**${spread(ourRounds, theirRounds)}, CPU ${cpu}`;
 }

@@ -33,6 +33,8 @@ export interface HoldfastOptions {
   readonly access?: { readonly users: readonly UserSetting[]; readonly tokenTrust: TokenTrust };
   /** Additional member options. */
   readonly nodeOptions?: Partial<Options>;
+  /** The member program of another build. */
+  readonly memberProgram?: string;
 }
 
 const MEMORY = '16Gi';
@@ -78,6 +80,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
     directory,
     basePort: 0,
     nodeOptions,
+    memberProgram: options.memberProgram,
     onEvent: (event) => {
       if (event.type === 'started') {
         pids.set(event.name, event.pid);

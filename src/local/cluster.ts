@@ -66,6 +66,8 @@ export interface LocalClusterOptions {
   readonly tokenTrust?: TokenTrust;
   /** Node options in addition to those from the manifest. */
   readonly nodeOptions?: Partial<Options>;
+  /** The entry file of another build's member, for benchmarks that compare builds. */
+  readonly memberProgram?: string | undefined;
   /**
    * Returns the host at which member `from` reaches member `to`. For tests that put their own network between members.
    */
@@ -246,6 +248,7 @@ export class LocalCluster {
       files: this.#files,
       clusterId: state.now.clusterId,
       nodeOptions,
+      memberProgram: this.#options.memberProgram,
       onEvent: (event) => onEvent?.(event),
     });
     await this.#run(members);

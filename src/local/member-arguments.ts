@@ -48,12 +48,16 @@ export interface MemberCommand {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** @param extra options in addition to those from the manifest, for tests and benchmarks. */
+/**
+ * @param extra options in addition to those from the manifest, for tests and benchmarks.
+ * @param program the member's entry file.
+ */
 export function memberCommand(
   definition: ClusterDefinition,
   member: Member & { readonly ports: MemberPorts },
   files: ClusterFiles,
   extra: Partial<Options>,
+  program: string = NODE_MAIN,
 ): MemberCommand {
   const { name, namespace, spec } = definition;
   const paths = files.member(member.name);
@@ -104,7 +108,7 @@ export function memberCommand(
       ...v8Options(member.kind, oldSpaceMib),
       '--import',
       EXIT_WITH_PARENT,
-      NODE_MAIN,
+      program,
       ...options,
     ],
     env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...MALLOC },

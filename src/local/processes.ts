@@ -42,6 +42,7 @@ export interface ProcessesOptions {
   readonly files: ClusterFiles;
   readonly clusterId: string;
   readonly nodeOptions: Partial<Options>;
+  readonly memberProgram: string | undefined;
   readonly onEvent: (event: ProcessEvent) => void;
 }
 
@@ -70,10 +71,10 @@ export class Processes {
     ports: MemberPorts,
     { operator, peerCa }: ClusterCertificates,
   ): void {
-    const { definition, files, clusterId, nodeOptions, onEvent } = this.#options;
+    const { definition, files, clusterId, nodeOptions, memberProgram, onEvent } = this.#options;
     const logFile = files.member(name).log;
     const member = { name, shard, kind, ordinal, ports, logFile };
-    const command = memberCommand(definition, member, files, nodeOptions);
+    const command = memberCommand(definition, member, files, nodeOptions, memberProgram);
     const process = new SupervisedProcess({ name, ...command, logFile, onEvent });
     const client = new NodeClient({
       host: LOOPBACK,

@@ -1,0 +1,69 @@
+/** Builds the member program of another commit, for `--against`, and adds its servers to a comparison. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Ratio } from '#bench/load/comparison.ts';
+import type { HoldfastOptions } from './holdfast.ts';
+
+const ROOT = join(import.meta.dirname, '../..');
+const INTERPRETER = 'src/node/lua/lua.wasm';
+
+export interface Baseline {
+  /** The abbreviated commit hash. */
+  readonly commit: string;
+  readonly memberProgram: string;
+}
+
+/** Returns the abbreviated hash of a Git revision, or null if it names no commit. */
+export function commitOf(revision: string): string | null {
+  try {
+    const name = `${revision}^{commit}`;
+    const args = ['rev-parse', '--quiet', '--verify', '--short', '--end-of-options', name];
+    return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
+  } catch {
+    return null;
+  }
+}
+
+/** Builds `commit` in `folder`, with this checkout's Node, packages and Lua interpreter. */
+export function buildBaseline(commit: string, folder: string): Baseline {
+  mkdirSync(folder, { recursive: true });
+  const archive = join(folder, 'source.tar');
+  execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+  execFileSync('tar', ['-xf', archive], { cwd: folder });
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+  cpSync(join(ROOT, INTERPRETER), join(folder, INTERPRETER));
+  const bundler = join(ROOT, 'node_modules/.bin/rolldown');
+  execFileSync(bundler, ['--config', '--logLevel', 'warn'], { cwd: folder });
+  return { commit, memberProgram: join(folder, 'dist/node/main.js') };
+}
+
+/** Returns each configuration, followed by the same one for the baseline if there is one. */
+export function withBaseline(
+  configurations: readonly HoldfastOptions[],
+  baseline: Baseline | null,
+): readonly HoldfastOptions[] {
+  if (baseline === null) return configurations;
+  const { memberProgram } = baseline;
+  return configurations.flatMap((options) => [
+    options,
+    { ...options, title: titleAt(options.title, baseline), memberProgram },
+  ]);
+}
+
+/** Returns the columns that divide each configuration by its baseline. */
+export function baselineRatios(
+  configurations: readonly HoldfastOptions[],
+  baseline: Baseline | null,
+): Ratio[] {
+  if (baseline === null) return [];
+  return configurations.map(({ title }) => ({
+    heading: `${title} ÷ ${baseline.commit}`,
+    ours: title,
+    theirs: titleAt(title, baseline),
+  }));
+}
+
+function titleAt(title: string, { commit }: Baseline): string {
+  return `${title} (${commit})`;
+}
