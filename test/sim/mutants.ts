@@ -44,6 +44,16 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'a deferral never expires',
+    patches: [
+      {
+        file: 'src/node/raft/leader/deferral.ts',
+        find: 'voter.deferred = false;',
+        replace: 'voter.deferred &&= true;',
+      },
+    ],
+  },
+  {
     name: 'no PreVote',
     patches: [
       {

@@ -14,6 +14,7 @@
 import type { Socket } from 'node:net';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { afterCallback, beginCallback, endCallback } from './callback-tasks.ts';
 import {
   FRAME_CLIENT,
   FRAME_HELLO,
@@ -84,6 +85,7 @@ export class Link {
     this.#writing.clear();
     this.#flush();
   };
+  readonly #flushTask = (): void => this.flush();
   #scheduled = false;
   /** If true, the socket is ended after all output is written. */
   #refusing = false;
@@ -237,7 +239,11 @@ export class Link {
     }
     clearTimeout(this.#greetingTimer);
     this.#reader.maxBytes = this.#options.maxFrameBytes;
-    this.#raw?.readInto(READ_BUFFER, (bytes, count) => this.#received(bytes, count));
+    this.#raw?.readInto(READ_BUFFER, (bytes, count) => {
+      beginCallback();
+      this.#received(bytes, count);
+      endCallback();
+    });
     this.#state = 'up';
     this.upSinceMs = performance.now();
     if (!this.dialled) this.#queue(FRAME_HELLO, encodeHello(this.#options.self));
@@ -249,7 +255,7 @@ export class Link {
     this.#sentSinceTick = true;
     if (this.#scheduled) return;
     this.#scheduled = true;
-    process.nextTick(flushLink, this);
+    afterCallback(this.#flushTask);
   }
 
   /** Writes the queued frames now, unless the previous write is still in progress. */
@@ -282,8 +288,4 @@ export class Link {
     this.#queued.clear();
     this.#owner.closed(this, this.#reason === '' ? 'closed' : this.#reason);
   }
-}
-
-function flushLink(link: Link): void {
-  link.flush();
 }

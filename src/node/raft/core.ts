@@ -141,7 +141,8 @@ export class Core {
     this.leaderId = leaderId;
     if (leaderId !== '') this.ledTerm = term;
     this.leadership = null;
-    this.granted.clear();
+    // Clearing allocates a new table, and a follower gets here for every append.
+    if (this.granted.size > 0) this.granted.clear();
   }
 
   /** Votes for `candidate` in the current term. */

@@ -42,7 +42,7 @@ export interface FollowerProgress {
   /** The time of the member's last reply in this term on the leader's clock, or the start of the term if none. */
   readonly lastContactMs: number;
   readonly bytesInFlight: number;
-  /** The member replied within the election timeout and has been sent the entire log. */
+  /** The member replied within the election timeout and has been sent the entire log, except deferred entries. */
   readonly caughtUp: boolean;
   /** The member rejected entries that it had acknowledged, so its disk was rolled back. It needs a new memberId. */
   readonly lostLog: boolean;
@@ -186,6 +186,18 @@ export class Raft {
     const core = this.#core;
     const { leadership, electionDeadlineMs } = core;
     return leadership === null ? electionDeadlineMs : leader.heartbeatDueMs(core, leadership);
+  }
+
+  /** The time at which {@link endDeferralIfDue} is due, or Infinity. It is usually before the next tick. */
+  get deferralEndMs(): number {
+    return this.#core.leadership?.deferral.endMs ?? Infinity;
+  }
+
+  /** Sends deferred entries (R15) if commits have stopped. {@link tick} does this too. */
+  endDeferralIfDue(nowMs: number): void {
+    this.#advance(nowMs);
+    const { leadership } = this.#core;
+    if (leadership !== null) leader.endDeferralIfDue(this.#core, leadership);
   }
 
   /**

@@ -4,6 +4,7 @@
  * runs right after peer input or a disk completion, before more input is read.
  */
 import type { Clock } from '#base/clock.ts';
+import { afterCallback, beginCallback, endCallback } from '#node/net/callback-tasks.ts';
 import type { Member } from '#node/shard/member.ts';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
 import { TickInterval } from '#node/shard/tick-interval.ts';
@@ -25,6 +26,7 @@ export class Loop {
   #nextTick: NodeJS.Timeout | undefined;
   #turnScheduled = false;
   #reactionScheduled = false;
+  #timedTurnScheduled = false;
 
   constructor(options: LoopOptions) {
     this.#options = options;
@@ -48,7 +50,14 @@ export class Loop {
   wakeAtOnce(): void {
     if (this.#reactionScheduled) return;
     this.#reactionScheduled = true;
-    process.nextTick(this.#react);
+    afterCallback(this.#react);
+  }
+
+  /** Schedules `turn` for a monotonic time, unless an earlier call is still pending. */
+  wakeAt(timeMs: number): void {
+    if (this.#timedTurnScheduled) return;
+    this.#timedTurnScheduled = true;
+    setTimeout(this.#timedTurn, Math.max(1, Math.ceil(timeMs - this.#options.clock.monotonicMs())));
   }
 
   #tickAfter(delayMs: number): void {
@@ -70,7 +79,15 @@ export class Loop {
 
   readonly #turn = (): void => {
     this.#turnScheduled = false;
+    beginCallback();
     this.#options.member()?.turn();
+    endCallback();
+  };
+
+  /** Timers run before input is read, so the turn is scheduled for afterwards. */
+  readonly #timedTurn = (): void => {
+    this.#timedTurnScheduled = false;
+    this.wake();
   };
 
   readonly #react = (): void => {

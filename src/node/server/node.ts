@@ -344,6 +344,7 @@ export class Node implements AdminNode {
         outdated: () => this.archiveData(),
         wake: () => this.#loop.wake(),
         wakeAtOnce: () => this.#loop.wakeAtOnce(),
+        wakeAt: (timeMs) => this.#loop.wakeAt(timeMs),
       },
       recovered({ voters, learners: [] }),
     );

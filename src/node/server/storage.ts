@@ -14,6 +14,7 @@ import type { AdminNode } from '#node/admin/member-admin.ts';
 import { SyncMedian } from '#node/admin/metrics/sync-median.ts';
 import type { Options } from '#node/config/options.ts';
 import { NO_KEYS } from '#node/log/cipher.ts';
+import { type Files, nodeFiles } from '#node/log/files.ts';
 import { KeyFile } from '#node/log/key-file.ts';
 import type { Log } from '#node/log/log.ts';
 import { openLog, reserveFor } from '#node/log/open.ts';
@@ -25,11 +26,24 @@ import {
   type SnapshotOptions,
 } from '#node/log/snapshot/files.ts';
 import { snapshotOf } from '#node/log/snapshot/format.ts';
+import { beginCallback, endCallback } from '#node/net/callback-tasks.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Recovered } from '#node/raft/raft.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
 
 const KEY_FILE_RELOAD_MS = 5000;
+
+/** The local file system, with the completion of an append as a callback of the commit path. */
+const LOG_FILES: Files = {
+  ...nodeFiles,
+  append(file, bytes, length, position, done) {
+    nodeFiles.append(file, bytes, length, position, (error) => {
+      beginCallback();
+      done(error);
+      endCallback();
+    });
+  },
+};
 
 /** The disk belongs to a shard, but its log or its initial snapshot is missing. */
 class LogLostError extends Error {
@@ -171,6 +185,7 @@ export class Storage {
     await snapshots.verifyNewest();
     const { log, recovered } = openLog({
       directory: this.#logDirectory,
+      files: LOG_FILES,
       keys,
       snapshots,
       segmentBytes: this.#options.segmentBytes,

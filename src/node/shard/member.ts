@@ -113,7 +113,9 @@ export class Member implements MemberState {
     this.users = usersOf(0, [], options.commands.catalog).table;
     const votePort = ports.heartbeat ?? options.raft.votePort;
     const standDelayMs = electionDelayOf(options, recovered.snapshot !== null);
-    this.raft = new Raft({ ...options.raft, votePort, standDelayMs }, recovered, now);
+    // Replicas are never deferred: they serve reads, count for WAIT, and need the longest log to win an election.
+    const deferrable = identity.logMembers;
+    this.raft = new Raft({ ...options.raft, votePort, standDelayMs, deferrable }, recovered, now);
     this.generations = new Generations(this.raft, options, ports);
     const formatNegotiation = new FormatNegotiation(identity.formatLevels, (id) =>
       ports.events.memberTooOld(id),
@@ -258,6 +260,7 @@ export class Member implements MemberState {
    */
   turn(): void {
     this.host.turnStarted();
+    this.raft.endDeferralIfDue(this.host.turnMs);
     this.#closeBatchIfDue();
     this.#advance();
     this.slotMigration.run();
@@ -531,7 +534,7 @@ export class Member implements MemberState {
   #drainRaft(): void {
     for (;;) {
       const ready = this.raft.takeReady();
-      if (ready === null) return;
+      if (ready === null) break;
       for (const message of ready.messages) this.#frames.send(message);
       this.applier.committed(ready.committed);
       const { fetch } = ready;
@@ -540,6 +543,7 @@ export class Member implements MemberState {
       }
       if (ready.persist !== null) this.#ports.disk.persist(ready.persist);
     }
+    if (this.raft.deferralEndMs < Infinity) this.#ports.wakeAt(this.raft.deferralEndMs);
   }
 
   #applierEvents(): EntryApplierEvents {

@@ -144,4 +144,6 @@ export interface MemberPorts {
   wake(): void;
   /** Asks the server to call {@link Member.react} as soon as the current call returns. */
   wakeAtOnce(): void;
+  /** Asks the server to call {@link Member.turn} at this monotonic time, unless such a request is already pending. */
+  wakeAt(timeMs: number): void;
 }

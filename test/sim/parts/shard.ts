@@ -427,6 +427,7 @@ export class SimShard {
         wake: () => this.#wake(node),
         lua: luaParts((_level, text) => this.#note(node, text)),
         wakeAtOnce: () => this.#wakeAtOnce(node),
+        wakeAt: this.#wakeTimer(node),
         ...this.heartbeatThreads?.start(node.id, node.clock),
       },
       node.disk.recover(this.#voters),
@@ -527,6 +528,22 @@ export class SimShard {
         member.turn();
       });
     });
+  }
+
+  /** Returns the `wakeAt` port of the member's current process. */
+  #wakeTimer(node: SimMember): (timeMs: number) => void {
+    const { generation } = node;
+    let isPending = false;
+    return (timeMs) => {
+      if (isPending) return;
+      isPending = true;
+      this.world.after(Math.max(1, Math.ceil(timeMs - node.clock.monotonicMs())), () => {
+        this.deliver(node, generation, () => {
+          isPending = false;
+          this.#wake(node);
+        });
+      });
+    };
   }
 
   #wakeAtOnce(node: SimMember): void {

@@ -23,9 +23,10 @@ const NO_ENTRIES: readonly Entry[] = [];
 
 /** Makes a candidate that has won a majority the leader. */
 export function becomeLeader(core: Core): void {
-  const { electionTimeoutMs, leaseFraction } = core.options;
+  const { electionTimeoutMs, leaseFraction, deferrable = new Set<string>() } = core.options;
   const firstIndex = core.log.lastIndex + 1;
-  const leadership = new Leadership(firstIndex, electionTimeoutMs * leaseFraction, core.nowMs);
+  const leaseMs = electionTimeoutMs * leaseFraction;
+  const leadership = new Leadership(firstIndex, leaseMs, deferrable, core.nowMs);
   core.role = 'leader';
   core.leaderId = core.id;
   core.ledTerm = core.term;
@@ -45,6 +46,7 @@ export function appendOwn(
 ): number {
   const index = core.log.lastIndex + 1;
   core.append({ index, term: core.term, kind, payload });
+  leadership.deferral.appended(index, payload.length, core.nowMs);
   leadership.appendDue = true;
   if (kind === ENTRY_CONFIG) {
     leadership.adopt(core.memberships.current, core.id, index, core.nowMs);
@@ -59,10 +61,18 @@ export function tickLeader(core: Core, leadership: Leadership, late: boolean): v
     core.follow(core.term, '');
     return;
   }
+  endDeferralIfDue(core, leadership);
   scheduleCommitUpdate(core, leadership);
   if (core.nowMs < heartbeatDueMs(core, leadership)) return;
   leadership.heartbeatSentMs = core.nowMs;
   for (const follower of leadership.followers) sendHeartbeat(core, follower);
+}
+
+/** Resumes replication to deferred voters if commits have stopped. */
+export function endDeferralIfDue(core: Core, leadership: Leadership): void {
+  if (core.nowMs < leadership.deferral.endMs) return;
+  leadership.deferral.expire(core.log);
+  leadership.appendDue = true;
 }
 
 /**
@@ -189,6 +199,7 @@ export function commitByCounting(core: Core, leadership: Leadership): void {
   // Terms never decrease along the log, so every entry from firstIndex on is from the current term.
   if (index < leadership.firstIndex || index <= log.commitIndex) return;
   core.log.commitTo(index);
+  leadership.deferral.committed(leadership.followers, log, core.nowMs);
   leadership.appendDue = true;
 }
 
@@ -208,18 +219,18 @@ export function majorityFreeBytes(core: Core, leadership: Leadership): number {
   return tally.reached();
 }
 
-/** Returns true if `follower` is reachable and has been sent the entire log. */
+/** Returns true if `follower` is reachable and has been sent the entire log, apart from deferred entries. */
 export function isCaughtUp(core: Core, follower: Progress): boolean {
   return (
     follower.state === 'replicate' &&
-    follower.next === core.log.lastIndex + 1 &&
+    (follower.next === core.log.lastIndex + 1 || follower.deferred) &&
     core.nowMs - follower.lastContactMs < core.options.electionTimeoutMs
   );
 }
 
 function replicateTo(core: Core, follower: Progress): void {
   const { log, options } = core;
-  if (follower.lostLog) return;
+  if (follower.lostLog || follower.deferred) return;
   if (follower.next < log.firstIndex) {
     if (follower.state !== 'snapshot' || !follower.waiting) offerSnapshot(core, follower);
     return;

@@ -3,6 +3,7 @@
  * transfer in progress. All of it is discarded when the member steps down.
  */
 import type { Membership } from '#node/raft/membership.ts';
+import { Deferral } from './deferral.ts';
 import { Lease } from './lease.ts';
 import { Progress } from './progress.ts';
 
@@ -19,6 +20,7 @@ export class Leadership {
   /** The first entry of this leader's own term: its no-op. */
   readonly firstIndex: number;
   readonly lease: Lease;
+  readonly deferral: Deferral;
   readonly startedMs: number;
   /** Every other member, voters and learners. */
   followers: Progress[] = [];
@@ -28,9 +30,10 @@ export class Leadership {
   /** True if some follower may need an append. */
   appendDue = true;
 
-  constructor(firstIndex: number, leaseMs: number, nowMs: number) {
+  constructor(firstIndex: number, leaseMs: number, deferrable: ReadonlySet<string>, nowMs: number) {
     this.firstIndex = firstIndex;
     this.lease = new Lease(leaseMs);
+    this.deferral = new Deferral(deferrable);
     this.startedMs = nowMs;
   }
 

@@ -43,6 +43,8 @@ export class Progress {
   commitDue = false;
   /** The follower rejected entries that it had acknowledged. For this term it gets no entries and its match is 0. */
   lostLog = false;
+  /** In the replicate state: new entries are collected for a later append (`deferral.ts`). */
+  deferred = false;
   bytesInFlight = 0;
   /** The time at which `match` last increased. */
   #matchKnownMs = -Infinity;
@@ -133,6 +135,7 @@ export class Progress {
     this.state = state;
     this.next = next;
     this.waiting = false;
+    this.deferred = false;
     this.offeredIndex = 0;
     this.emptyAppendDue = false;
     this.bytesInFlight = 0;
