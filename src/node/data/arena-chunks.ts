@@ -16,6 +16,7 @@
  * large block is returned immediately.
  */
 import { invariant } from '#base/invariant.ts';
+import { ChunkSupply } from './chunk-supply.ts';
 
 /** address >>> CHUNK_SHIFT is the number of the chunk. */
 export const CHUNK_SHIFT = 21;
@@ -86,6 +87,7 @@ export class ArenaChunks {
   #spare = 0;
   /** Buffers of released chunks, which will be reused or returned to the operating system. */
   readonly #released: ArrayBuffer[] = [];
+  readonly #supply = new ChunkSupply(CHUNK_BYTES);
 
   constructor(firstChunk: number, endChunk: number) {
     invariant(firstChunk >= 1 && endChunk <= MAX_CHUNKS, 'chunk numbers must be from 1 to 2047');
@@ -162,6 +164,7 @@ export class ArenaChunks {
 
   /** Returns one released chunk to the operating system. Returns true if more remain. */
   releaseToSystem(): boolean {
+    this.#supply.tick();
     this.#released.pop()?.transfer(0);
     return this.#released.length > 0;
   }
@@ -171,6 +174,7 @@ export class ArenaChunks {
     for (let chunk = this.#firstChunk; chunk < this.bytes.length; chunk++) {
       if (this.#use[chunk] !== NOT_HELD) this.#release(chunk);
     }
+    this.#supply.reset();
     this.#spare = 0;
     this.#source.fill(0);
     this.#freeSlabs.fill(0);
@@ -238,8 +242,8 @@ export class ArenaChunks {
         slabs.set(this.slabs);
         this.slabs = slabs;
       }
-      const released = byteLength === CHUNK_BYTES ? this.#released.pop() : undefined;
-      buffer = released ?? new ArrayBuffer(byteLength);
+      if (byteLength === CHUNK_BYTES) buffer = this.#released.pop() ?? this.#supply.take();
+      else buffer = new ArrayBuffer(byteLength);
     } catch (error) {
       throw new ArenaFullError(`could not allocate ${byteLength} bytes from the operating system`, {
         cause: error,
