@@ -15,7 +15,14 @@ import { invariant } from '#base/invariant.ts';
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
-import { EPOCH_MASK, EPOCH_SHIFT, TYPE_STRING } from '#node/keyspace/record.ts';
+import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
+import {
+  EPOCH_MASK,
+  EPOCH_SHIFT,
+  HEADER_BYTES,
+  TYPE_MASK,
+  TYPE_STRING,
+} from '#node/keyspace/record.ts';
 import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { LargeValues } from './large-values.ts';
 import { BYTES_PER_UNIT } from './open-value.ts';
@@ -30,6 +37,9 @@ const EMPTY_SLOTS_PER_RECORD = 32;
 const FIRST_COST = 8;
 /** The cost of a small collection. */
 const COLLECTION_COST = 4;
+/** The size of a cache line, and the most that is prefetched of a string record. */
+const LINE_WORDS = 16;
+const PREFETCH_WORDS = 20 * LINE_WORDS;
 
 /** The part of the store that the point-in-time scan uses. */
 interface ScanStore {
@@ -68,10 +78,16 @@ export class SnapshotScan {
   #cost = 0;
   #seen = 0;
   #costEach = FIRST_COST;
+  /** Records that the current step has found but not emitted yet. Empty between steps. */
+  readonly #found = new Int32Array(MAX_PREFETCH_KEYS);
+  #foundCount = 0;
+  /** Accumulates the prefetched words, so that the compiler cannot eliminate the reads. */
+  prefetched = 0;
   readonly #visit = (record: number): void => {
     this.#seen++;
     this.#cost++;
-    this.beforeChange(record);
+    this.#found[this.#foundCount++] = record;
+    if (this.#foundCount === MAX_PREFETCH_KEYS) this.#emitFound();
   };
 
   constructor(store: ScanStore) {
@@ -188,12 +204,33 @@ export class SnapshotScan {
     this.#cost = 0;
     const count = Math.max(1, Math.floor(budget / this.#costEach));
     this.#cursor = table.scan(root, this.#cursor, count, this.#visit);
+    this.#emitFound();
     if (this.#seen > 0) this.#costEach = (this.#costEach + this.#cost / this.#seen) / 2;
     if (this.#cursor === 0) {
       if (inIndex) this.#slot++;
       else this.#dropped.shift();
     }
     return this.#seen === 0 ? 1 / EMPTY_SLOTS_PER_RECORD : this.#cost;
+  }
+
+  /** Records are scattered over the arena. Reading several side by side lets the CPU overlap their cache misses. */
+  #emitFound(): void {
+    const { arena } = this.#store;
+    const found = this.#found;
+    const count = this.#foundCount;
+    this.#foundCount = 0;
+    let seen = arena.touch(found, count);
+    for (let i = 0; i < count; i++) {
+      const words = arena.words[found[i] >>> CHUNK_SHIFT];
+      const at = (found[i] & UNIT_MASK) << 1;
+      if ((words[at] & TYPE_MASK) !== TYPE_STRING) continue;
+      const bytes = HEADER_BYTES + words[at + 2] + words[at + 3];
+      const last = at + Math.min((bytes - 1) >>> 2, PREFETCH_WORDS);
+      for (let line = at + LINE_WORDS; line < last; line += LINE_WORDS) seen ^= words[line];
+      seen ^= words[last];
+    }
+    this.prefetched = seen;
+    for (let i = 0; i < count; i++) this.beforeChange(found[i]);
   }
 
   #end(): void {
