@@ -84,10 +84,12 @@ const MODULES: Record<string, Module> = {
       '#node/shard/ports.ts',
     ],
   },
+  'src/node/gc': { pure: false, may: ['node:'] },
   'src/node/log': {
     pure: false,
     may: [
       '#base',
+      '#node/gc',
       '#node/shard/ports.ts',
       '#node/raft/entry.ts',
       '#node/raft/hard-state.ts',
@@ -215,6 +217,7 @@ const MODULES: Record<string, Module> = {
       '#node/keyspace',
       '#node/cluster/descriptor.ts',
       '#node/config/budget.ts',
+      '#node/gc',
       '#admin-client',
       'node:',
     ],

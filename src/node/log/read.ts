@@ -2,6 +2,7 @@
  * Reads entries from the segment files: seeks to the nearest position in the sparse index (`position-index.ts`), scans
  * forward and verifies each entry.
  */
+import { countTransientBytes } from '#node/gc/collect.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import { LogCorruptionError } from './errors.ts';
 import type { Files } from './files.ts';
@@ -19,8 +20,9 @@ import type { LogIndex } from './log-index.ts';
 import type { Position } from './position-index.ts';
 import { type Segment, SegmentReader } from './segment.ts';
 
-const MIN_WINDOW_BYTES = 32 * 1024;
-const MAX_WINDOW_BYTES = 1 << 20;
+const WINDOW_BYTES = 32 * 1024;
+/** All reads share this buffer, because they are synchronous and return copies. */
+const BUFFER = new Uint8Array(1 << 20);
 
 /**
  * Returns the entries [from, toExclusive) that are in `index`: always the first, then as many as fit in `maxBytes`
@@ -38,8 +40,7 @@ export function readEntries(
   const end = Math.min(toExclusive, index.lastIndex + 1);
   const entries: Entry[] = [];
   if (from < index.firstIndex || from >= end) return entries;
-  const windowBytes = Math.min(Math.max(maxBytes, MIN_WINDOW_BYTES), MAX_WINDOW_BYTES);
-  const cursor = new Cursor(files, segments, index, windowBytes);
+  const cursor = new Cursor(files, segments, index);
   cursor.seek(from);
   let bytes = 0;
   for (let at = from; at < end; at++) {
@@ -48,6 +49,7 @@ export function readEntries(
     entries.push(cursor.entry(at));
     cursor.next();
   }
+  countTransientBytes(bytes);
   return entries;
 }
 
@@ -56,7 +58,6 @@ class Cursor {
   readonly #files: Files;
   readonly #segments: readonly Segment[];
   readonly #index: LogIndex;
-  readonly #windowBytes: number;
   #reader: SegmentReader | null = null;
   #number = 0;
   #nextPoint: Position | null = null;
@@ -65,11 +66,10 @@ class Cursor {
   #batchAt = 0;
   #batchEnd = 0;
 
-  constructor(files: Files, segments: readonly Segment[], index: LogIndex, windowBytes: number) {
+  constructor(files: Files, segments: readonly Segment[], index: LogIndex) {
     this.#files = files;
     this.#segments = segments;
     this.#index = index;
-    this.#windowBytes = windowBytes;
   }
 
   /** Moves to entry `index`, which must be in the log. */
@@ -133,7 +133,7 @@ class Cursor {
     this.#batchEnd = point.batchEnd;
     if (this.#reader?.segment.header.ordinal === point.ordinal) return;
     const segment = this.#segments[point.ordinal - this.#segments[0].header.ordinal];
-    this.#reader = new SegmentReader(this.#files, segment, this.#windowBytes);
+    this.#reader = new SegmentReader(this.#files, segment, WINDOW_BYTES, BUFFER);
   }
 
   #load(length: number): SegmentReader {

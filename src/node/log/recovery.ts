@@ -46,7 +46,7 @@ import {
 } from './segment.ts';
 import { MIN_SPARES } from './segment-supply.ts';
 
-const WINDOW_BYTES = 1 << 20;
+const WINDOW_BYTES = 128 << 10;
 /** The space for appends in the tail that recovery creates, used until a full-size segment is ready. */
 export const TAIL_SPACE_BYTES = 4 << 20;
 

@@ -177,11 +177,22 @@ export class SegmentReader {
   #plainFrom = 0;
   #plainEnd = 0;
   readonly #files: Files;
+  readonly #windowBytes: number;
 
-  constructor(files: Files, segment: Segment, windowBytes: number) {
+  /**
+   * @param windowBytes the minimum size of a read. A range that crosses the end of the window is read again.
+   * @param buffer at least that large. The reader replaces it if a range needs more.
+   */
+  constructor(
+    files: Files,
+    segment: Segment,
+    windowBytes: number,
+    buffer: Uint8Array = new Uint8Array(windowBytes),
+  ) {
+    this.#windowBytes = windowBytes;
     this.#files = files;
     this.segment = segment;
-    this.bytes = new Uint8Array(windowBytes);
+    this.bytes = buffer;
     this.view = viewOf(this.bytes);
   }
 
@@ -194,7 +205,7 @@ export class SegmentReader {
       this.bytes = new Uint8Array(alignUp(length, SEGMENT_HEADER_BYTES));
       this.view = viewOf(this.bytes);
     }
-    const count = Math.min(this.bytes.length, size - at);
+    const count = Math.min(Math.max(length, this.#windowBytes), size - at);
     this.#filled = this.#files.read(this.segment.file, this.bytes, 0, count, at);
     this.start = at;
     this.#plainFrom = at;

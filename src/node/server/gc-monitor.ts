@@ -17,7 +17,7 @@
  */
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { collectGarbage } from '#node/gc/collect.ts';
 import { mallocTrim } from './malloc-trim.ts';
 
 const MIB = 1024 * 1024;
@@ -124,17 +124,6 @@ export class GcMonitor {
     setFlagsFromString('--semi-space-growth-factor=1');
     this.#limitsYoungGeneration = false;
   }
-}
-
-let collect: (() => void) | null = null;
-
-/** Takes some milliseconds, because keys and values are not on the heap. */
-export function collectGarbage(): void {
-  if (collect === null) {
-    setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as () => void;
-  }
-  collect();
 }
 
 /** The cgroup's memory limit; 0 if there is none. An unlimited cgroup reports a huge number. */

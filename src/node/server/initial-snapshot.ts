@@ -19,6 +19,7 @@ import type {
   InitialSnapshotCheck,
 } from '#node/admin/handler.ts';
 import type { InitialSnapshotStore } from '#node/admin/member-admin.ts';
+import { countTransientBytes } from '#node/gc/collect.ts';
 import {
   openSnapshots,
   type SnapshotDirectory,
@@ -147,6 +148,7 @@ export class InitialSnapshotFiles implements InitialSnapshotStore {
       incoming.sizeBytes += slice.length;
       await turn();
     }
+    countTransientBytes(octets.length);
     const { sink } = incoming;
     while (sink.pendingBytes > MAX_PENDING_BYTES) await delay(DISK_PAUSE_MS);
     if (sink.error === null) return { ok: {} };

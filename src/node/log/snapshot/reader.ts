@@ -3,6 +3,7 @@
  * and every frame is verified before any of its bytes are returned.
  */
 import { invariant } from '#base/invariant.ts';
+import { countTransientBytes } from '#node/gc/collect.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { SnapshotDamagedError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';
@@ -118,6 +119,7 @@ export async function* readInSlices(
     const first = Math.floor(at / FRAME_CONTENT_BYTES);
     const last = Math.min(first + SLICE_FRAMES, Math.ceil(end / FRAME_CONTENT_BYTES));
     const bytes = new Uint8Array(Math.min(frameAt(last), fileEnd) - frameAt(first));
+    countTransientBytes(bytes.length);
     const count = await files.readAsync(file, bytes, bytes.length, frameAt(first));
     for (let number = first; number < last; number++) {
       const from = frameAt(number) - frameAt(first);
