@@ -186,9 +186,13 @@ export class NodeClient {
     return { index: numberIn(reply, 'index') };
   }
 
-  /** The member's snapshot files, ascending by index. */
-  async snapshots(): Promise<readonly SnapshotFile[]> {
-    const { files } = await this.#call('GET', '/v1/snapshots');
+  /**
+   * The member's snapshot files, ascending by index.
+   * @param awaitedIndex if no file covers this index, the member gives its running snapshot priority for a second.
+   */
+  async snapshots(awaitedIndex = 0): Promise<readonly SnapshotFile[]> {
+    const query = awaitedIndex === 0 ? '' : `?awaited=${awaitedIndex}`;
+    const { files } = await this.#call('GET', `/v1/snapshots${query}`);
     if (!Array.isArray(files)) {
       throw new NodeClientError('MalformedReply', 'the snapshots response has no files field');
     }
@@ -320,8 +324,12 @@ function exchange(options: RequestOptions, payload: Uint8Array | null): Promise<
           sent.destroy(new NodeClientError('MalformedReply', 'the response is too long'));
         }
       });
+      // The list is emptied, because the request outlives the minor collections that could free the chunks.
       response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, bytes: Buffer.concat(chunks, length) }),
+        resolve({
+          status: response.statusCode ?? 0,
+          bytes: Buffer.concat(chunks.splice(0), length),
+        }),
       );
       response.on('error', reject);
     });

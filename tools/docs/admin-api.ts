@@ -35,7 +35,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'POST /v1/checkpoint':
     'Requests a snapshot and returns a log `index`. A snapshot file that covers this index contains every write acknowledged before the request.',
   'GET /v1/snapshots':
-    'Lists the complete snapshot files of the member, with the index, term and size of each.',
+    'Lists the complete snapshot files of the member, with the index, term and size of each. If no file covers the index in the query parameter `awaited`, the running snapshot gets priority for one second.',
   'GET /v1/snapshots/<index>':
     'Returns a chunk of a snapshot file as binary data. The query parameters are `offset` and `bytes` (at most 4 MiB).',
   'PUT /v1/seed':

@@ -3,7 +3,7 @@
  * fail or restart in the meantime. The download uses the primary only if no other member has the file.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
+import type { NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
 import type { SlotRange } from '#backup/catalog/manifest.ts';
@@ -21,6 +21,8 @@ const POLL_INTERVAL_MS = 250;
 const PRIMARY_LAST_MS = 10_000;
 /** A download fails if its member is unreachable for this long. */
 const UNREACHABLE_TIMEOUT_MS = 30_000;
+/** Larger chunks would cause full garbage collections. */
+const CHUNK_BYTES = 1 << 20;
 /** Chunk size for reading a snapshot's header. */
 const HEAD_BYTES = 64 * 1024;
 
@@ -171,7 +173,7 @@ export class ShardSource {
     client: SourceClient,
     index: number,
     offset: number,
-    maxBytes = MAX_PIECE_BYTES,
+    maxBytes = CHUNK_BYTES,
   ): Promise<Uint8Array> {
     const deadlineMs = performance.now() + UNREACHABLE_TIMEOUT_MS;
     for (;;) {
@@ -211,7 +213,7 @@ export class ShardSource {
     const found: { rank: number; file: SourceFile }[] = [];
     for (const { client, status } of seen) {
       try {
-        const file = (await client.snapshots()).find((candidate) => candidate.index >= index);
+        const file = (await client.snapshots(index)).find((candidate) => candidate.index >= index);
         if (file === undefined) continue;
         const rank = { log: 0, replica: 1, primary: 2, unformed: 2 }[status.role];
         found.push({ rank, file: { ...file, client } });

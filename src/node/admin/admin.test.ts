@@ -212,6 +212,7 @@ test('a snapshot chunk is streamed, and an error during streaming closes the con
   const ask = await start(handler);
   expect((await ask('POST', '/v1/checkpoint', {})).json).toEqual({ index: 21 });
   expect((await ask('GET', '/v1/snapshots')).json).toEqual({ files: [] });
+  expect(await ask('GET', '/v1/snapshots?awaited=x')).toMatchObject({ status: 400 });
   const port = await listen(handler);
   const url = `http://127.0.0.1:${port}/v1/snapshots/17`;
   const answer = await fetch(`${url}?offset=5&bytes=9000000`);

@@ -236,6 +236,14 @@ export function pieceQuery(
   return problems.length > 0 ? { problems } : { value: piece };
 }
 
+/** Parses the log index for which the caller awaits a snapshot; 0 for none. */
+export function snapshotsQuery(query: URLSearchParams): Body<number> {
+  const problems: string[] = [];
+  const fields = new Fields({ awaited: 0, ...numbersOf(query) }, '', problems);
+  const value = fields.number('awaited', 0, Number.MAX_SAFE_INTEGER);
+  return problems.length > 0 ? { problems } : { value };
+}
+
 /** Converts numeric values. Other values stay strings, which a numeric field then rejects. */
 function numbersOf(query: URLSearchParams): Record<string, unknown> {
   return Object.fromEntries(

@@ -324,7 +324,8 @@ export interface AdminHandler {
   digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>>;
   /** Requests a snapshot. A file that covers `index` contains every write that was acknowledged before the call. */
   checkpoint(): Promise<Answer<{ readonly index: number }>>;
-  snapshots(): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
+  /** @param awaitedIndex the caller waits for a file that covers this index; 0 if it does not wait. */
+  snapshots(awaitedIndex: number): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>>;
   /** Stores the next chunk of the initial snapshot. Offset 0 restarts the upload. */
   putInitialSnapshot(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;

@@ -343,9 +343,10 @@ export class MemberAdmin implements AdminHandler {
     return Promise.resolve(index === null ? notPrimary(member) : { ok: { index } });
   }
 
-  snapshots(): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>> {
+  snapshots(awaitedIndex: number): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>> {
     const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
+    member.snapshots.expedite(awaitedIndex);
     const files = member.snapshots.files.map(({ index, term, sizeBytes }) => ({
       index,
       term,

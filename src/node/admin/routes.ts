@@ -10,6 +10,7 @@ import {
   initialSnapshotBody,
   archiveDataBody,
   settingsBody,
+  snapshotsQuery,
 } from './bodies.ts';
 import type { Body } from './bodies.ts';
 import type { AdminHandler, Answer } from './handler.ts';
@@ -94,7 +95,8 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
     GET: {
       body: 'none',
       allowsBackupJob: true,
-      answer: async (handler) => answered(await handler.snapshots()),
+      answer: (handler, { query }) =>
+        checked(snapshotsQuery(query), async (index) => answered(await handler.snapshots(index))),
     },
   },
   '/v1/snapshots/<index>': {

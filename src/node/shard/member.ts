@@ -268,6 +268,7 @@ export class Member implements MemberState {
     this.#drainRaft();
     this.host.turnEnded();
     if (this.role.advanceSwitchover()) this.#drainRaft();
+    if (this.snapshots.scanMore()) this.#ports.wake();
   }
 
   /**

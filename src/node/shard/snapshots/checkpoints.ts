@@ -105,8 +105,12 @@ export class Checkpoints {
     const logIsShort = (): boolean => this.#logIsShort;
     const keyspaceDiffers = (): boolean => parts.convergence.differs;
     const ends = { settledIndex, spaceIsShort, holdsTwo, logIsShort, keyspaceDiffers };
+    const sizes = {
+      logBytes: () => parts.applier.bytesSinceCheckpoint,
+      freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),
+    };
     this.snapshots = new Snapshots(
-      { clusterId, shard, keyspace, clock, files, peers, formatNegotiation, ...ends },
+      { clusterId, shard, keyspace, clock, files, peers, formatNegotiation, ...ends, ...sizes },
       this.#events(),
     );
   }

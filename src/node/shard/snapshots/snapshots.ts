@@ -30,11 +30,18 @@ import { readVersion, type SnapshotHead } from '#node/snapshot/format.ts';
 import { SnapshotWriter } from '#node/snapshot/writer.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
+import { SnapshotPace } from './pace.ts';
 
 /** The time and record limits of the scan in one tick. */
 const SCAN_SLICE_MS = 2;
-const SCAN_RECORDS = 256;
+const YIELDING_SLICE_MS = 0.3;
+const SCAN_RECORDS = 128;
 const SCAN_RECORDS_IN_TICK = 20_000;
+/** An awaited scan continues after each tick, with one slice in each of the next event-loop iterations. */
+const EXTRA_SLICES = 6;
+const EXTRA_SLICE_MS = 1;
+/** A scan does not yield while more deleted data than this waits to be freed. */
+const MAX_DEAD_BYTES = 1 << 20;
 /** The scan pauses while more than this is encoded but not written. */
 const MAX_PENDING_BYTES = 4 << 20;
 /** How long a file is kept after another member last read from it. */
@@ -67,6 +74,10 @@ export interface SnapshotsOptions {
   readonly holdsTwo: () => boolean;
   /** The log will soon run out of space, so less of it is kept. */
   readonly logIsShort: () => boolean;
+  /** The bytes of log that were applied since the last checkpoint. */
+  readonly logBytes: () => number;
+  /** The least free disk space of any voter that this member knows about. */
+  readonly freeBytes: () => number;
   /** The keyspace differs from the primary's, so the next file is fetched instead of created. */
   readonly keyspaceDiffers: () => boolean;
 }
@@ -108,6 +119,8 @@ interface Making {
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #missed = new MissedTicks();
+  readonly #pace = new SnapshotPace();
+  #extraSlices = 0;
   readonly #events: SnapshotsEvents;
   readonly #frame = new ByteWriter();
   #making: Making | null = null;
@@ -254,8 +267,23 @@ export class Snapshots {
     this.#startFetch(meta.index, from, nowMs);
   }
 
+  /** Speeds up the scan for a moment, unless a file already covers `index`. The caller repeats this while it waits. */
+  expedite(index: number): void {
+    if (index > (this.newest?.index ?? 0)) this.#pace.awaited(this.#options.clock.monotonicMs());
+  }
+
+  /** Continues an awaited scan between ticks. Returns true if it needs another event-loop iteration. */
+  scanMore(): boolean {
+    const making = this.#making;
+    if (this.#extraSlices === 0 || making?.state !== 'scanning') return false;
+    this.#extraSlices--;
+    this.#scanSlice(making, EXTRA_SLICE_MS, SCAN_RECORDS_IN_TICK);
+    return this.#extraSlices > 0;
+  }
+
   tick(nowMs: number): void {
-    if (this.#making?.state === 'scanning') this.#scan(this.#making);
+    this.#pace.observe(nowMs, this.#options.logBytes());
+    if (this.#making?.state === 'scanning') this.#scan(this.#making, nowMs);
     if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);
     this.#fetch?.tick(nowMs);
     if (this.#readers.size > 0) this.#forgetReaders(nowMs);
@@ -274,15 +302,32 @@ export class Snapshots {
     if (this.#making !== null && this.#making.state !== 'publishing') this.#abandonMaking(reason);
   }
 
-  #scan(making: Making): void {
+  #scan(making: Making, nowMs: number): void {
     const { clock } = this.#options;
     if (making.writer.abandoned) {
       this.#abandonMaking('changes in the scanned keys were undone');
       return;
     }
     const ticks = this.#missed.take(clock.monotonicMs());
-    const endMs = clock.monotonicMs() + ticks * SCAN_SLICE_MS;
-    let records = ticks * SCAN_RECORDS_IN_TICK;
+    const pace = this.#pace.of(nowMs, making.sizeBytes(), this.#needsSpace);
+    this.#extraSlices = pace === 'awaited' ? EXTRA_SLICES : 0;
+    const sliceMs = pace === 'yielding' ? YIELDING_SLICE_MS : SCAN_SLICE_MS;
+    this.#scanSlice(making, ticks * sliceMs, ticks * SCAN_RECORDS_IN_TICK);
+    if (making.state === 'scanning') this.#missed.leftOver(clock.monotonicMs());
+  }
+
+  /** A slower scan could fill a disk with log, or would keep deleted data in memory. */
+  get #needsSpace(): boolean {
+    const { keyspace, logIsShort, freeBytes } = this.#options;
+    if (keyspace === null || logIsShort()) return true;
+    const { heldBytes, memoryBytes } = keyspace;
+    return freeBytes() < memoryBytes || heldBytes - memoryBytes > MAX_DEAD_BYTES;
+  }
+
+  #scanSlice(making: Making, sliceMs: number, maxRecords: number): void {
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + sliceMs;
+    let records = maxRecords;
     while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
       if (making.writer.step(SCAN_RECORDS)) {
         making.state = 'scanned';
@@ -291,7 +336,6 @@ export class Snapshots {
       records -= SCAN_RECORDS;
       if (clock.monotonicMs() >= endMs) break;
     }
-    this.#missed.leftOver(clock.monotonicMs());
   }
 
   /** A confirmed snapshot exists that is newer than this member's newest. */
