@@ -3,6 +3,7 @@
  * with status 1 if the task failed, and 2 if no task file was given.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { setFlagsFromString } from 'node:v8';
 import type { Report, Task } from './catalog/task.ts';
 import { run } from './job/run-task.ts';
 
@@ -15,6 +16,9 @@ if (path === undefined) {
   process.exit(2);
 }
 const task = JSON.parse(readFileSync(path, 'utf8')) as Task;
+// V8 counts new buffers as heap growth. A backup's heap stays at about 10 MiB, so by default a few chunks in flight
+// would cause a full collection.
+if (task.task === 'backup') setFlagsFromString('--heap-growing-percent=400');
 let last: Report | null = null;
 const done = await run(task, (report) => {
   last = report;

@@ -6,15 +6,18 @@
  * (rule S2 in src/node/snapshot/FORMAT.md), so every block gets a new checksum although only the head's content
  * changes.
  */
+import { ByteWriter } from '#base/bytes.ts';
 import { BlockReader } from '#node/snapshot/block-reader.ts';
 import { BlockWriter } from '#node/snapshot/block-writer.ts';
 import {
   BLOCK_DATA,
   BLOCK_HEAD,
+  BLOCK_HEADER_BYTES,
   BLOCK_TRAILER,
   decodeHead,
   encodeHead,
   MAGIC,
+  MAX_PAYLOAD_BYTES,
   PREAMBLE_BYTES,
   SnapshotCorruptError,
 } from '#node/snapshot/format.ts';
@@ -50,13 +53,15 @@ class SettingsFilter {
   /** Known once the filter has produced output. */
   removedBytes = 0;
   readonly #reader = new BlockReader();
-  readonly #writer = new BlockWriter((bytes) => this.#output.push(bytes.slice()), BLOCK_DATA);
-  readonly #output: Uint8Array[] = [];
+  readonly #writer = new BlockWriter((bytes) => this.#output.raw(bytes), BLOCK_DATA);
+  #output = new ByteWriter(0);
   #offset = 0;
   #isComplete = false;
 
   /** Returns the blocks that `piece` completes. */
   push(piece: Uint8Array): Uint8Array {
+    // The first block may have started in the previous piece.
+    this.#output = new ByteWriter(piece.length + BLOCK_HEADER_BYTES + MAX_PAYLOAD_BYTES);
     for (let at = 0; at < piece.length; ) {
       if (this.#isComplete)
         throw new SnapshotCorruptError(this.#offset + at, 'unexpected data after the trailer');
@@ -64,13 +69,7 @@ class SettingsFilter {
       if (this.#reader.complete) this.#copyBlock();
     }
     this.#offset += piece.length;
-    const output = new Uint8Array(this.#output.reduce((sum, { length }) => sum + length, 0));
-    let at = 0;
-    for (const block of this.#output.splice(0)) {
-      output.set(block, at);
-      at += block.length;
-    }
-    return output;
+    return this.#output.written;
   }
 
   end(): void {
@@ -98,7 +97,7 @@ class SettingsFilter {
     const preamble = new Uint8Array(PREAMBLE_BYTES);
     preamble.set(MAGIC);
     new DataView(preamble.buffer).setUint32(MAGIC.length, version, true);
-    this.#output.push(preamble);
+    this.#output.raw(preamble);
     this.#writer.head(payload, BLOCK_HEAD);
   }
 }

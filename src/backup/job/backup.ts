@@ -19,6 +19,7 @@ import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { invariant } from '#base/invariant.ts';
+import { countTransientBytes } from '#node/gc/collect.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
@@ -168,6 +169,7 @@ class SnapshotTransfer {
   async *#read(): AsyncIterable<Uint8Array> {
     for await (const piece of this.#source.read(this.#file)) {
       yield piece;
+      countTransientBytes(piece.length);
       this.readBytes += piece.length;
       this.#progress.done(piece.length);
     }

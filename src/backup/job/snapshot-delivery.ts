@@ -1,6 +1,6 @@
 /** Uploads the same initial snapshot in chunks to all first voters of a new shard, and has each of them verify it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
+import type { NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
 import type { ShardAccess } from '#backup/catalog/task.ts';
 import { BackupJobError } from './errors.ts';
@@ -8,13 +8,23 @@ import { BackupJobError } from './errors.ts';
 /** If a member is unreachable for this long, the restore fails and must start over. */
 const UNREACHABLE_TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 250;
+const FINISH_POLL_MS = 25;
+/** Each shard has up to three buffers of this size: one in flight, one full and one being filled. */
+const CHUNK_BYTES = 1 << 20;
 
 export class SnapshotDelivery {
   readonly shard: ShardAccess;
   readonly #clients: readonly NodeClient[];
-  #pending: Uint8Array[] = [];
-  #pendingBytes = 0;
+  /** The number of bytes added so far, sent or not. */
+  totalBytes = 0;
+  /** Unsent chunks. Only the last one may be incomplete. */
+  readonly #pending: Uint8Array[] = [];
+  /** The buffer of a delivered chunk, for reuse. */
+  #spare: Uint8Array | null = null;
   #sentBytes = 0;
+  /** Stops the retries of the chunk in flight. */
+  readonly #closing = new AbortController();
+  #inFlight: Promise<void> = Promise.resolve();
 
   constructor(shard: ShardAccess, clients: readonly NodeClient[]) {
     this.shard = shard;
@@ -37,32 +47,43 @@ export class SnapshotDelivery {
     }
   }
 
-  /** The number of bytes added so far, sent or not. */
-  get totalBytes(): number {
-    return this.#sentBytes + this.#pendingBytes;
-  }
-
   /** Queues a copy of the bytes, so the caller may reuse its buffer. */
   add(bytes: Uint8Array): void {
-    this.#pending.push(bytes.slice());
-    this.#pendingBytes += bytes.length;
+    for (let at = 0; at < bytes.length; ) {
+      const filled = this.totalBytes % CHUNK_BYTES;
+      if (filled === 0) {
+        this.#pending.push(this.#spare ?? new Uint8Array(CHUNK_BYTES));
+        this.#spare = null;
+      }
+      const part = bytes.subarray(at, at + CHUNK_BYTES - filled);
+      this.#pending[this.#pending.length - 1].set(part, filled);
+      this.totalBytes += part.length;
+      at += part.length;
+    }
   }
 
-  /** Sends all full chunks. With `all`, also sends the remainder. */
+  /**
+   * Sends all full chunks. The last one stays in flight while the caller prepares the next, and a later call reports
+   * its failure. With `all`, which ends the upload, also sends the remainder and waits for it.
+   */
   async send(all: boolean): Promise<void> {
-    if (this.#pendingBytes < (all ? 1 : MAX_PIECE_BYTES)) return;
-    const bytes = Buffer.concat(this.#pending);
-    let at = 0;
-    while (bytes.length - at >= (all ? 1 : MAX_PIECE_BYTES)) {
-      const piece = bytes.subarray(at, at + MAX_PIECE_BYTES);
-      const offset = this.#sentBytes;
-      await Promise.all(this.#clients.map((client) => put(client, offset, piece)));
-      this.#sentBytes += piece.length;
-      at += piece.length;
+    while (this.totalBytes - this.#sentBytes >= (all ? 1 : CHUNK_BYTES)) {
+      await this.#inFlight;
+      this.#inFlight = this.#sendChunk();
+      // Prevent an unhandled rejection before the chunk is awaited.
+      this.#inFlight.catch(() => undefined);
     }
-    const rest = bytes.subarray(at);
-    this.#pending = rest.length > 0 ? [rest] : [];
-    this.#pendingBytes = rest.length;
+    if (all) await this.#inFlight;
+  }
+
+  async #sendChunk(): Promise<void> {
+    const [buffer] = this.#pending.splice(0, 1);
+    const offset = this.#sentBytes;
+    const chunk = buffer.subarray(0, this.totalBytes - offset);
+    this.#sentBytes += chunk.length;
+    const { signal } = this.#closing;
+    await Promise.all(this.#clients.map((client) => put(client, offset, chunk, signal)));
+    this.#spare = buffer;
   }
 
   /** Resolves when every member has verified this digest and stored the snapshot. */
@@ -81,19 +102,26 @@ export class SnapshotDelivery {
               `the snapshot that ${name} received differs from the one that was sent`,
             );
           }
-          await sleep(POLL_INTERVAL_MS);
+          await sleep(FINISH_POLL_MS);
         }
       }),
     );
   }
 
   close(): void {
+    this.#closing.abort();
     for (const client of this.#clients) client.close();
   }
 }
 
-async function put(client: NodeClient, offset: number, piece: Uint8Array): Promise<void> {
+async function put(
+  client: NodeClient,
+  offset: number,
+  piece: Uint8Array,
+  signal: AbortSignal,
+): Promise<void> {
   await retryWhileUnreachable(async () => {
+    signal.throwIfAborted();
     try {
       await client.putInitialSnapshot(offset, piece);
     } catch (error) {

@@ -16,6 +16,7 @@ import {
 import type { ListedBackup } from '#backup/catalog/task.ts';
 import { MAGIC_TEXT } from '#backup/store/encrypted-format.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
+import { countTransientBytes } from '#node/gc/collect.ts';
 import { SnapshotCorruptError } from '#node/snapshot/format.ts';
 import type { SnapshotReader } from '#node/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
@@ -103,6 +104,7 @@ export async function* paced(
 ): AsyncIterable<Uint8Array> {
   for await (const piece of store.read(object)) {
     yield piece;
+    countTransientBytes(piece.length);
     await after(piece.length);
   }
 }

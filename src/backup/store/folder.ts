@@ -31,8 +31,8 @@ import {
 const READ_BYTES = 1 << 20;
 /** Longer than writing one object can take. */
 const ABANDONED_MS = 2 * 86_400_000;
-/** The file is synced after this many bytes, instead of all at once at the end. */
-const SYNC_BYTES = 64 << 20;
+/** The file is synced in the background after this many bytes, instead of all at once at the end. */
+const SYNC_BYTES = 16 << 20;
 
 const CODES: Readonly<Record<string, StoreErrorCode>> = {
   EEXIST: 'Exists',
@@ -194,16 +194,21 @@ async function writeWhole(
   try {
     let bytes = 0;
     let syncedBytes = 0;
+    let syncing = Promise.resolve();
     for await (const piece of content) {
       await writeAll(file, piece);
       bytes += piece.length;
       if (bytes - syncedBytes < SYNC_BYTES) continue;
-      await file.datasync();
+      await syncing;
+      syncing = file.datasync();
+      // Prevent an unhandled rejection before the sync is awaited.
+      syncing.catch(() => undefined);
       syncedBytes = bytes;
     }
     if (bytes !== sizeBytes) {
       throw new StoreError('Failed', `received ${bytes} bytes for an object of ${sizeBytes} bytes`);
     }
+    await syncing;
     await file.sync();
   } finally {
     await file.close();

@@ -136,7 +136,7 @@ export class OpReader implements ElementSource, ElementVisitor {
 
   /** The op's long byte strings, from the pieces before it. */
   get pieces(): Uint8Array {
-    return this.#pieces.written;
+    return this.#pieces.length === 0 ? NOTHING : this.#pieces.written;
   }
 
   /** The number of elements in the op. */
@@ -187,7 +187,8 @@ export class OpReader implements ElementSource, ElementVisitor {
   #beginOp(op: number): void {
     this.kind = op;
     this.start = this.#at - 1;
-    this.#change.set(this.content.sum);
+    const change = this.#change;
+    for (let word = 0; word < change.length; word++) change[word] = this.content.sum[word];
     this.#elementsBefore = this.elements;
   }
 

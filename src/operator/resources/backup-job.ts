@@ -35,7 +35,7 @@ const MAX_RETRIES = 4;
 const DEADLINE_SECONDS = 86_400;
 /** The job uses up to 240 MiB for the process and a few chunks in flight. */
 const BASE_MIB = 384;
-/** A restore builds the initial snapshots of all shards concurrently, each in chunks of 4 MiB. */
+/** A restore builds the initial snapshots of all shards concurrently, each with a few chunks in memory. */
 const SHARD_MIB = 8;
 /** A copy job buffers downloads and uploads at the same time. */
 const SECOND_STORE_MIB = 128;
