@@ -3,31 +3,29 @@
  * with BGSAVE of Redis and Valkey, which writes to the server's own disk.
  */
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Access, ClusterAccess, Report, Task } from '#backup/catalog/task.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
+import { untilQuiet } from '#bench/measure/until.ts';
 import { benchDefinition, holdfast } from '#bench/servers/holdfast.ts';
+import { incompressible } from '#bench/servers/incompressible.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
 import type { Server } from '#bench/servers/server.ts';
 import { LocalCluster } from '#local/cluster.ts';
+import { BACKUP_MAIN } from '#local/programs.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const KEYS = 5_000_000;
-/** The value has no repeated text, because otherwise the RDB file would compress to a tenth of the data. */
-const VALUE = Array.from({ length: 25 }, (_, i) =>
-  createHash('sha1').update(String(i)).digest('hex'),
-).join('');
+const VALUE = incompressible(1000);
 const WRITERS = 10;
 /** The duration of one latency measurement. */
 const SECONDS = 5;
 const POLL_MS = 100;
 const NAMES = ['folder'];
-const PROGRAM = join(import.meta.dirname, '../../src/backup/main.ts');
 
 export const backups: Group = { name: 'backups', usual: [], all: NAMES, run };
 
@@ -52,20 +50,24 @@ async function run({ settings, directory, peers }: GroupContext): Promise<string
     'longest',
     'p99 before',
     'longest before',
+    'writes, × before',
+    'speed, × last row',
   ];
+  const lastSeconds = rows[rows.length - 1].seconds;
+  const lines = rows.map(({ cells, seconds }) => [...cells, formatNumber(lastSeconds / seconds)]);
   return (
     `${keys.toLocaleString('en')} keys with ${VALUE.length}-byte values and ${WRITERS} concurrent writers. Memory is the ` +
-    `peak of the backup job, or the copy-on-write size of the fork.\n\n${table(head, rows)}`
+    `peak of the backup job, or the copy-on-write size of the fork.\n\n${table(head, lines)}`
   );
 }
 
-async function ours(directory: string, keys: number): Promise<string[][]> {
+async function ours(directory: string, keys: number): Promise<Row[]> {
   const server = await holdfast({ title: 'ours', voters: 3, durability: 'sync' }).start(directory);
   const access: Access = {
     store: { kind: 'folder', path: join(directory, 'backups') },
     encryptionKeyFile: '',
   };
-  const rows: string[][] = [];
+  const rows: Row[] = [];
   let manifest = '';
   try {
     await filled(server, keys);
@@ -112,7 +114,7 @@ async function ours(directory: string, keys: number): Promise<string[][]> {
 }
 
 /** Measures BGSAVE. Its memory is the copy-on-write size of the fork. */
-async function saved(server: Server, keys: number, file: string): Promise<string[]> {
+async function saved(server: Server, keys: number, file: string): Promise<Row> {
   await filled(server, keys);
   const before = await latencies(server, keys);
   await request(server, ['BGSAVE']);
@@ -136,11 +138,14 @@ async function info(server: Server, section: string): Promise<Map<string, string
 async function filled(server: Server, keys: number): Promise<void> {
   progress(`backups, ${server.title}: writing ${keys} keys`);
   await fill(server, [`SET key:__next_int__ ${VALUE}`], keys, keys);
+  // The fill causes snapshots, which would compete with the measurement.
+  for (const pid of server.pids()) await untilQuiet(pid);
 }
 
 interface Latencies {
   readonly p99Ms: number;
   readonly longestMs: number;
+  readonly perSecond: number;
 }
 
 function latencies({ port }: Server, keys: number): Promise<Latencies> {
@@ -148,7 +153,7 @@ function latencies({ port }: Server, keys: number): Promise<Latencies> {
   return runLoad({ port, commands, connections: WRITERS, pipeline: 1, keys, seconds: SECONDS });
 }
 
-/** Returns the worst latencies measured until `over` settles. */
+/** Returns the worst latencies and write rate measured until `over` settles. */
 async function latenciesUntil(
   server: Server,
   keys: number,
@@ -156,12 +161,13 @@ async function latenciesUntil(
 ): Promise<Latencies> {
   const end = new AbortController();
   void over.finally(() => end.abort()).catch(() => undefined);
-  let worst: Latencies = { p99Ms: 0, longestMs: 0 };
+  let worst: Latencies = { p99Ms: 0, longestMs: 0, perSecond: Infinity };
   do {
-    const { p99Ms, longestMs } = await latencies(server, keys);
+    const { p99Ms, longestMs, perSecond } = await latencies(server, keys);
     worst = {
       p99Ms: Math.max(worst.p99Ms, p99Ms),
       longestMs: Math.max(worst.longestMs, longestMs),
+      perSecond: Math.min(worst.perSecond, perSecond),
     };
   } while (!end.signal.aborted);
   return worst;
@@ -175,7 +181,9 @@ async function runBackupJob(
   const file = join(directory, 'task.json');
   writeFileSync(file, JSON.stringify(task));
   const startedMs = performance.now();
-  const child = spawn(process.execPath, [PROGRAM, file], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [BACKUP_MAIN, file], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const { pid } = child;
   let peakBytes = 0;
   const poller = setInterval(() => {
@@ -198,6 +206,11 @@ function statusOf(pid: number): string {
   }
 }
 
+interface Row {
+  readonly cells: readonly string[];
+  readonly seconds: number;
+}
+
 function row(
   what: string,
   seconds: number,
@@ -205,7 +218,7 @@ function row(
   memoryBytes: number,
   during?: Latencies,
   before?: Latencies,
-): string[] {
+): Row {
   const times = [during?.p99Ms, during?.longestMs, before?.p99Ms, before?.longestMs];
   const cells = [
     what,
@@ -214,8 +227,9 @@ function row(
     formatNumber(sizeBytes / 1e6 / seconds),
     mebibytes(memoryBytes),
     ...times.map((ms) => (ms === undefined ? '' : formatNumber(ms))),
+    during && before ? formatNumber(during.perSecond / before.perSecond) : '',
   ];
   // Print the row now, because the table appears much later.
   progress(`backups, ${cells.join(' | ')}`);
-  return cells;
+  return { cells, seconds };
 }
