@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
 import { connectionStorms } from './groups/connection-storms.ts';
+import { delays } from './groups/delays.ts';
 import { durable } from './groups/durable.ts';
 import { failover } from './groups/failover.ts';
 import { forwarding } from './groups/forwarding.ts';
@@ -37,6 +38,7 @@ import { type Program, versionOf } from './servers/peers.ts';
 const GROUPS: readonly Group[] = [
   throughput,
   durable,
+  delays,
   blocking,
   replica,
   forwarding,
@@ -67,6 +69,7 @@ const HELP = `npm run bench [-- OPTIONS CASE…]
   --full           include the non-default cases (all commands × pipelines × sizes × connections)
   --rounds N       runs of each case; the median is reported (default 3)
   --seconds N      duration of a run (default 2)
+  --warm-up N      duration of the discarded first run (default: that of a run)
   --minutes N      duration of a soak run (default 1)
   --scale F        multiplier for key and item counts (default 1)
   --unpinned       let the servers and the load generator share all CPUs
@@ -83,6 +86,7 @@ const { values, positionals } = parseArgs({
     list: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '2' },
+    'warm-up': { type: 'string' },
     minutes: { type: 'string', default: '1' },
     scale: { type: 'string', default: '1' },
     directory: { type: 'string', default: tmpdir() },
@@ -143,6 +147,7 @@ async function main(): Promise<void> {
   const settings: Settings = {
     rounds: Number(values.rounds),
     seconds: Number(values.seconds),
+    warmUpSeconds: Number(values['warm-up'] ?? values.seconds),
     minutes: Number(values.minutes),
     scale: Number(values.scale),
   };

@@ -94,7 +94,11 @@ async function run({ settings, cases, directory, peers, baseline }: GroupContext
   return `${about}; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }
 
-function durableCase({ command, pipeline, connections }: DurableCase): ComparedCase {
+export function durableCase({
+  command,
+  pipeline,
+  connections,
+}: Omit<DurableCase, 'name'>): ComparedCase {
   const load = COMMANDS[command];
   return {
     title: `${command.toUpperCase()}, P${pipeline}${connections === 1 ? ', 1 connection' : ''}`,

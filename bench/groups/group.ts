@@ -7,6 +7,8 @@ export interface Settings {
   readonly rounds: number;
   /** Length of one run. */
   readonly seconds: number;
+  /** Length of the discarded first run. */
+  readonly warmUpSeconds: number;
   /** Length of a long run. */
   readonly minutes: number;
   /** A multiplier for all item and key counts and for the duration of long loads. Use less than 1 for a quick trial. */

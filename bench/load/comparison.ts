@@ -40,19 +40,25 @@ export interface Ratio {
   readonly theirs: string;
 }
 
+interface Rounds {
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly warmUpSeconds?: number;
+}
+
 export async function compare(
   servers: readonly Server[],
   compared: ComparedCase,
-  { rounds, seconds }: { readonly rounds: number; readonly seconds: number },
+  { rounds, seconds, warmUpSeconds = seconds }: Rounds,
 ): Promise<Row> {
   const outcomes: Outcome[][] = servers.map(() => []);
   const runs = servers.map((server) => compared.on(server));
   for (const [at, run] of runs.entries()) {
     await attempt(outcomes[at], async () => {
       await run.prepare();
-      // Run a warm-up round, because JIT compilation for a new load takes a second or two of the server's CPU.
-      await run.beforeRound?.(seconds);
-      await run.run(seconds);
+      // Run a warm-up round, because JIT compilation for a new load takes several seconds of the server's CPU.
+      await run.beforeRound?.(warmUpSeconds);
+      await run.run(warmUpSeconds);
     });
     report(compared, 0, servers[at], outcomes[at].at(-1));
   }

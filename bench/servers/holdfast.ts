@@ -5,6 +5,7 @@ import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import type { Options } from '#node/config/options.ts';
+import { Network, routeThroughProxies } from '../../test/crash/network.ts';
 import type { ReplicatedServer, Server, ServerKind } from './server.ts';
 
 export interface HoldfastServer extends Server {
@@ -35,6 +36,8 @@ export interface HoldfastOptions {
   readonly nodeOptions?: Partial<Options>;
   /** The member program of another build. */
   readonly memberProgram?: string;
+  /** Added to each disk write and to each round trip between members. If set, the members load `slow-disk.ts`. */
+  readonly delayMs?: number;
 }
 
 const MEMORY = '16Gi';
@@ -44,6 +47,7 @@ const SHARD = '0001';
  * Lets each member's inspector choose a free port, because all members run on one machine. Node reads this variable.
  */
 const NODE_OPTIONS = '--inspect-port=0';
+const SLOW_DISK = `--import=${import.meta.resolve('./slow-disk.ts')}`;
 
 /**
  * With sync durability, a write is acknowledged once it is on two of three disks (3 voters) or on the only disk (1
@@ -71,7 +75,11 @@ export function holdfastWithReplica(
 async function start(options: HoldfastOptions, directory: string): Promise<HoldfastServer> {
   const pids = new Map<string, number>();
   const startedMs = new Map<string, number>();
-  process.env['NODE_OPTIONS'] = NODE_OPTIONS;
+  const { delayMs } = options;
+  const network = delayMs ? new Network(delayMs) : null;
+  process.env['NODE_OPTIONS'] =
+    delayMs === undefined ? NODE_OPTIONS : `${NODE_OPTIONS} ${SLOW_DISK}`;
+  process.env['BENCH_DISK_DELAY_MS'] = String(delayMs ?? 0);
   // Disable the memory limit, which the measured structures could reach.
   const { durability } = options;
   const nodeOptions: Partial<Options> = { maxmemory: 0, durability, ...options.nodeOptions };
@@ -81,6 +89,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
     basePort: 0,
     nodeOptions,
     memberProgram: options.memberProgram,
+    ...(network && { hostFor: (from, to) => network.hostFor(from, to) }),
     onEvent: (event) => {
       if (event.type === 'started') {
         pids.set(event.name, event.pid);
@@ -93,8 +102,10 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
       }
     },
   });
+  const stop = (): Promise<void> => cluster.stop().finally(() => network?.close());
   try {
     await cluster.start();
+    if (network !== null) await routeThroughProxies(cluster, network);
     const primary = await cluster.primaryOf(SHARD);
     const member = cluster.members().find(({ name }) => name === primary);
     if (primary === null || member === undefined) throw new Error('the shard has no primary');
@@ -116,10 +127,10 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
         [primary, ...[...pids.keys()].filter((name) => name !== primary)].map(
           (name) => pids.get(name) ?? 0,
         ),
-      stop: () => cluster.stop(),
+      stop,
     };
   } catch (error) {
-    await cluster.stop();
+    await stop();
     throw error;
   } finally {
     delete process.env['NODE_OPTIONS'];

@@ -5,9 +5,11 @@
  * the cut heals. Needs all of 127/8 on the loopback interface (Linux).
  */
 import { createServer, connect, type Server, type Socket } from 'node:net';
-import type { LocalMember } from '#local/cluster.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { LocalCluster, LocalMember } from '#local/cluster.ts';
 
 const LOOPBACK = '127.0.0.1';
+const LINKED_WITHIN_MS = 10_000;
 
 export const isNetworkPossible = process.platform === 'linux';
 
@@ -25,6 +27,12 @@ export class Network {
   readonly #servers: Server[] = [];
   readonly #flows = new Set<Flow>();
   readonly #cut = new Set<string>();
+  readonly #roundTripMs: number;
+
+  /** @param roundTripMs a delay for one direction of each connection. */
+  constructor(roundTripMs = 0) {
+    this.#roundTripMs = roundTripMs;
+  }
 
   /** Returns the address at which `from` reaches `to`. */
   hostFor(from: string, to: string): string {
@@ -85,8 +93,8 @@ export class Network {
   ): Promise<void> {
     const server = createServer({ pauseOnConnect: true }, (dialler) => {
       const target = connect(port, LOOPBACK);
-      this.#pipe(dialler, target, { from, to, source: dialler, what });
-      this.#pipe(target, dialler, { from: to, to: from, source: target, what });
+      this.#pipe(dialler, target, { from, to, source: dialler, what }, this.#roundTripMs);
+      this.#pipe(target, dialler, { from: to, to: from, source: target, what }, 0);
     });
     this.#servers.push(server);
     await new Promise<void>((resolve, reject) => {
@@ -95,12 +103,16 @@ export class Network {
     });
   }
 
-  #pipe(source: Socket, sink: Socket, flow: Flow): void {
+  #pipe(source: Socket, sink: Socket, flow: Flow, delayMs: number): void {
     this.#flows.add(flow);
     source.setNoDelay(true);
-    source.on('data', (bytes) => {
+    const forward = (bytes: Buffer): void => {
       if (!sink.write(bytes)) source.pause();
-    });
+    };
+    source.on(
+      'data',
+      delayMs === 0 ? forward : (bytes: Buffer) => setTimeout(forward, delayMs, bytes),
+    );
     sink.on('drain', () => {
       if (!this.#isCut(flow)) source.resume();
     });
@@ -122,5 +134,38 @@ export class Network {
       if (this.#isCut(flow)) flow.source.pause();
       else flow.source.resume();
     }
+  }
+}
+
+/**
+ * Routes all links through the proxies. The members first connected directly, so this restarts them one at a time. They
+ * then use the proxy addresses that they were given.
+ */
+export async function routeThroughProxies(cluster: LocalCluster, network: Network): Promise<void> {
+  const members = cluster.members();
+  await network.listen(members);
+  await cluster.ready();
+  for (const { name } of members) {
+    cluster.kill(name, 'SIGKILL');
+    const restarts = cluster.restartsOf(name);
+    while (cluster.restartsOf(name) === restarts) await delay(10);
+    await cluster.ready();
+  }
+  for (const { name: from } of members) {
+    for (const { name: to } of members) {
+      if (from !== to) await linked(network, from, to);
+    }
+  }
+}
+
+async function linked(network: Network, from: string, to: string): Promise<void> {
+  const deadlineMs = performance.now() + LINKED_WITHIN_MS;
+  const isLinked = (): boolean =>
+    network.connects(from, to, 'links') && network.connects(from, to, 'heartbeats');
+  while (!isLinked()) {
+    if (performance.now() > deadlineMs) {
+      throw new Error(`${from} and ${to} are not linked through the network`);
+    }
+    await delay(10);
   }
 }

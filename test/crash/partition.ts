@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { expectWrites, type FaultOptions, type FaultReport, leaseOver } from './freeze.ts';
-import { Network } from './network.ts';
+import { Network, routeThroughProxies } from './network.ts';
 import { longestGapMs } from './rounds.ts';
 import { SHARD, trial, type Trial, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
@@ -25,8 +25,6 @@ type Cut =
   /** Every member is isolated. */
   | 'all';
 const CUTS: readonly Cut[] = ['primary', 'to-primary', 'pair', 'from-primary', 'replica', 'all'];
-
-const LINKED_WITHIN_MS = 10_000;
 
 export async function partition(options: FaultOptions): Promise<FaultReport> {
   const random = new Prng(options.seed);
@@ -56,39 +54,6 @@ export async function partition(options: FaultOptions): Promise<FaultReport> {
     return { lines: result, ...outcome };
   } finally {
     network.close();
-  }
-}
-
-/**
- * Routes all links through the proxies. The members first connected directly, so this restarts them one at a time. They
- * then use the proxy addresses that they were given.
- */
-async function routeThroughProxies(cluster: LocalCluster, network: Network): Promise<void> {
-  const members = cluster.members();
-  await network.listen(members);
-  await cluster.ready();
-  for (const { name } of members) {
-    cluster.kill(name, 'SIGKILL');
-    const restarts = cluster.restartsOf(name);
-    while (cluster.restartsOf(name) === restarts) await delay(10);
-    await cluster.ready();
-  }
-  for (const { name: from } of members) {
-    for (const { name: to } of members) {
-      if (from !== to) await linked(network, from, to);
-    }
-  }
-}
-
-async function linked(network: Network, from: string, to: string): Promise<void> {
-  const deadlineMs = performance.now() + LINKED_WITHIN_MS;
-  const isLinked = (): boolean =>
-    network.connects(from, to, 'links') && network.connects(from, to, 'heartbeats');
-  while (!isLinked()) {
-    if (performance.now() > deadlineMs) {
-      throw new Error(`${from} and ${to} are not linked through the network`);
-    }
-    await delay(10);
   }
 }
 
