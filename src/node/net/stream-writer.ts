@@ -8,7 +8,10 @@ import type { Socket } from 'node:net';
 import { discardLarge } from '#base/bytes.ts';
 
 const PIECE_BYTES = 64 * 1024;
-/** Up to this size a string is the cheaper copy: it needs no memory outside the heap. */
+/**
+ * A string is the cheaper copy, because V8 starts full collections as buffers are allocated. A write that joins a
+ * backlog uses one only up to this size, to keep the heap small.
+ */
 const STRING_BYTES = 16 * 1024;
 /** Heap memory of a write that waits in the stream, besides its bytes. */
 const WRITE_BYTES = 128;
@@ -34,13 +37,13 @@ export class StreamWriter {
     return this.#socket.writableLength;
   }
 
-  /** Memory of those bytes, including the encrypted copy of the piece that is being written. */
+  /** Memory of those bytes, including Node's plain and encrypted copies of the piece that is being written. */
   get memoryBytes(): number {
     const { pendingBytes } = this;
     if (pendingBytes === 0) return 0;
     const writeBytes = Math.min(this.#writes, pendingBytes) * WRITE_BYTES;
     return (
-      Math.max(pendingBytes, this.#copyBytes) + Math.min(pendingBytes, PIECE_BYTES) + writeBytes
+      Math.max(pendingBytes, this.#copyBytes) + 2 * Math.min(pendingBytes, PIECE_BYTES) + writeBytes
     );
   }
 
@@ -51,7 +54,8 @@ export class StreamWriter {
     const length = end - start;
     this.#writes = pendingBytes === 0 ? 1 : this.#writes + 1;
     this.#setJoining(pendingBytes + length <= PIECE_BYTES);
-    if (length <= STRING_BYTES) socket.write(latin1Slice.call(bytes, start, end), 'latin1');
+    const maxStringBytes = pendingBytes === 0 ? PIECE_BYTES : STRING_BYTES;
+    if (length <= maxStringBytes) socket.write(latin1Slice.call(bytes, start, end), 'latin1');
     else if (length <= PIECE_BYTES) socket.write(Buffer.from(bytes.subarray(start, end)));
     else this.writeOwned(new Uint8Array(bytes.subarray(start, end)));
   }
