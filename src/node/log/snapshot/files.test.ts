@@ -103,11 +103,13 @@ test('empty content and lengths around a frame boundary round-trip', async () =>
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   const lengths = [0, 1, FRAME_CONTENT_BYTES - 1, FRAME_CONTENT_BYTES, FRAME_CONTENT_BYTES + 1];
+  // One write holds sixteen frames.
+  lengths.push(...[-1, 0, 1].map((more) => 16 * FRAME_CONTENT_BYTES + more));
   for (const [i, length] of lengths.entries()) await put(snapshots, i + 1, content(i, length));
   const again = open(disk);
   expect(again.files.map(({ sizeBytes }) => sizeBytes)).toEqual(lengths);
   for (const [i, length] of lengths.entries()) {
-    expect(again.read(i + 1, 0, 1e9)).toEqual(content(i, length));
+    expect(Buffer.compare(again.read(i + 1, 0, 1e9), content(i, length))).toBe(0);
     await again.verify(i + 1);
     again.check(i + 1);
   }
@@ -138,15 +140,15 @@ test('bytes wait in memory while the disk is slow, and are counted', async () =>
   const bytes = content(3, FRAME_CONTENT_BYTES);
   for (let i = 1; i <= 37; i++) {
     sink.write(bytes);
-    expect(sink.pendingBytes).toBe(i * FRAME_CONTENT_BYTES);
+    expect(sink.pendingBytes).toBe((i - (i % 16)) * FRAME_CONTENT_BYTES);
   }
-  // A partial frame waits for more data. It is not counted, so that no caller waits for it to be written.
+  // A partial run of frames waits for more data. It is not counted, so that no caller waits for it to be written.
   sink.write(bytes.subarray(0, 1000));
   // One write holds sixteen frames.
-  for (const left of [37, 21, 5]) {
+  for (const left of [32, 16]) {
     expect(sink.pendingBytes).toBe(left * FRAME_CONTENT_BYTES);
     // The space check and the file creation precede the first frame.
-    for (let steps = left === 37 ? 3 : 1; steps > 0; steps--) {
+    for (let steps = left === 32 ? 3 : 1; steps > 0; steps--) {
       disk.step();
       await settle();
     }
@@ -193,7 +195,7 @@ test('a full disk fails the snapshot, reports the error on publish, and frees th
   disk.capacityBytes = 5 * FRAME_BYTES;
   const free = disk.space().freeBytes;
   const sink = snapshots.create(2, 1);
-  sink.write(content(2, 10 * FRAME_CONTENT_BYTES));
+  sink.write(content(2, 20 * FRAME_CONTENT_BYTES));
   while (sink.pendingBytes > 0) await settle();
   await settle();
   expect(disk.space().freeBytes).toBe(free);
@@ -241,7 +243,7 @@ test('an abandoned file leaves nothing, and does not harm the next one of the sa
   const snapshots = open(disk);
   disk.eager = false;
   const first = snapshots.create(9, 1);
-  first.write(content(1, 2 * FRAME_CONTENT_BYTES));
+  first.write(content(1, 18 * FRAME_CONTENT_BYTES));
   first.abandon();
   first.write(content(1, 100));
   const second = snapshots.create(9, 1);

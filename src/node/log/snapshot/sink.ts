@@ -28,8 +28,9 @@ import {
 const SYNC_BYTES = 4 << 20;
 /** Frames per write. Each write takes one event-loop iteration, and a busy member has only a few hundred per second. */
 const RUN_FRAMES = 16;
-/** The number of frame buffers kept for reuse, which is the most that are queued during a keyspace scan. */
-const SPARE_FRAMES = 64;
+const RUN_BYTES = RUN_FRAMES * FRAME_BYTES;
+/** The number of run buffers kept for reuse, which is the most that are queued during a keyspace scan. */
+const SPARE_RUNS = 4;
 
 /** The dependencies and settings of a sink. */
 export interface SinkOptions {
@@ -52,14 +53,13 @@ export class FrameSink implements SnapshotSink {
   #error: Error | null = null;
   #done: ((error: Error | null) => void) | null = null;
   #wake: (() => void) | null = null;
-  /** The frame that is being filled, and how far. */
-  #frame: Uint8Array = new Uint8Array(FRAME_BYTES);
-  #filled = FRAME_CHECK_BYTES;
-  /** Whole frames that wait to be written, oldest first. */
+  /** The consecutive frames for the next write, and their length so far. */
+  #run: Uint8Array = new Uint8Array(RUN_BYTES);
+  #filled = 0;
+  #sealedFrames = 0;
+  /** Full runs that wait to be written, oldest first. */
   readonly #waiting: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
-  /** The buffer in which frames are concatenated for one write. */
-  #run = new Uint8Array(0);
   #contentBytes = 0;
   #unsynced = 0;
   /** Resolves when the file is published or discarded. Rejects if `done` throws. */
@@ -71,9 +71,9 @@ export class FrameSink implements SnapshotSink {
     this.finished = this.#work();
   }
 
-  /** See {@link SnapshotSink}. A frame that is not full yet (less than 64 KiB) is not counted. */
+  /** See {@link SnapshotSink}. A run of frames that is not full yet (less than 1 MiB) is not counted. */
   get pendingBytes(): number {
-    return this.#waiting.length * FRAME_CONTENT_BYTES;
+    return this.#waiting.length * RUN_FRAMES * FRAME_CONTENT_BYTES;
   }
 
   /** The error that failed this snapshot, or null if none has occurred so far. */
@@ -87,11 +87,13 @@ export class FrameSink implements SnapshotSink {
     if (this.#state === 'abandoned' || this.#error !== null) return;
     this.#contentBytes += bytes.length;
     for (let at = 0; at < bytes.length; ) {
-      const count = Math.min(bytes.length - at, FRAME_BYTES - this.#filled);
-      this.#frame.set(bytes.subarray(at, at + count), this.#filled);
+      if (this.#filled % FRAME_BYTES === 0) this.#filled += FRAME_CHECK_BYTES;
+      const count = Math.min(bytes.length - at, FRAME_BYTES - (this.#filled % FRAME_BYTES));
+      this.#run.set(bytes.subarray(at, at + count), this.#filled);
       this.#filled += count;
       at += count;
-      if (this.#filled === FRAME_BYTES) this.#frameFull();
+      if (this.#filled % FRAME_BYTES === 0) this.#sealLastFrame();
+      if (this.#filled === RUN_BYTES) this.#runFull();
     }
   }
 
@@ -112,10 +114,17 @@ export class FrameSink implements SnapshotSink {
     this.#resume();
   }
 
-  #frameFull(): void {
-    this.#waiting.push(this.#frame);
-    this.#frame = this.#spare.pop() ?? new Uint8Array(FRAME_BYTES);
-    this.#filled = FRAME_CHECK_BYTES;
+  /** Runs as soon as a frame is complete, while its bytes are in the CPU cache. */
+  #sealLastFrame(): void {
+    const number = this.#sealedFrames++;
+    const frame = this.#run.subarray((number % RUN_FRAMES) * FRAME_BYTES, this.#filled);
+    sealFrame(frame, number, this.#protection);
+  }
+
+  #runFull(): void {
+    this.#waiting.push(this.#run);
+    this.#run = this.#spare.pop() ?? new Uint8Array(RUN_BYTES);
+    this.#filled = 0;
     this.#resume();
   }
 
@@ -163,15 +172,15 @@ export class FrameSink implements SnapshotSink {
     for (let number = 0; ; ) {
       if (this.#state === 'abandoned') return false;
       if (this.#waiting.length > 0) {
-        const frames = this.#waiting.slice(0, RUN_FRAMES);
-        await this.#writeRun(file, frames, number);
-        number += frames.length;
-        this.#waiting.splice(0, frames.length);
-        if (this.#spare.length < SPARE_FRAMES) this.#spare.push(...frames);
+        const [run] = this.#waiting;
+        await this.#writeRun(file, run, number);
+        number += RUN_FRAMES;
+        this.#waiting.shift();
+        if (this.#spare.length < SPARE_RUNS) this.#spare.push(run);
       } else if (this.#state === 'publishing') {
-        if (this.#filled > FRAME_CHECK_BYTES) {
-          await this.#writeRun(file, [this.#frame.subarray(0, this.#filled)], number);
-        }
+        if (this.#filled % FRAME_BYTES !== 0) this.#sealLastFrame();
+        if (this.#filled > 0)
+          await this.#writeRun(file, this.#run.subarray(0, this.#filled), number);
         return true;
       } else {
         await new Promise<void>((resolve) => {
@@ -182,18 +191,10 @@ export class FrameSink implements SnapshotSink {
   }
 
   /** Writes consecutive frames, starting with frame number `first`. */
-  async #writeRun(file: number, frames: readonly Uint8Array[], first: number): Promise<void> {
+  async #writeRun(file: number, run: Uint8Array, first: number): Promise<void> {
     const { files } = this.#options;
-    const maxBytes = frames.length * FRAME_BYTES;
-    if (this.#run.length < maxBytes) this.#run = new Uint8Array(maxBytes);
-    let length = 0;
-    for (const [at, frame] of frames.entries()) {
-      sealFrame(frame, first + at, this.#protection);
-      this.#run.set(frame, length);
-      length += frame.length;
-    }
-    await files.writeAsync(file, this.#run, length, frameAt(first));
-    this.#unsynced += length;
+    await files.writeAsync(file, run, run.length, frameAt(first));
+    this.#unsynced += run.length;
     if (this.#unsynced < SYNC_BYTES) return;
     this.#unsynced = 0;
     await files.syncAsync(file);
