@@ -195,6 +195,12 @@ export class RaftLog {
     this.#commitIndex = index;
   }
 
+  /** Marks all committed entries as delivered without reading them. Returns the commit index. */
+  skipCommitted(): number {
+    this.#deliveredIndex = this.#commitIndex;
+    return this.#commitIndex;
+  }
+
   /** Returns the next committed entries that were not yet delivered, up to about `maxBytes`. More may remain. */
   takeCommitted(maxBytes: number): readonly Entry[] {
     if (this.#deliveredIndex === this.#commitIndex) return [];

@@ -257,6 +257,14 @@ export class Raft {
   }
 
   /**
+   * Omits the entries committed so far from {@link takeReady}, for a host that will read them from disk itself. Returns
+   * the index of the last one.
+   */
+  skipCommitted(): number {
+    return this.#core.log.skipCommitted();
+  }
+
+  /**
    * Reports that a local snapshot is complete, verified and durable. The log can then be compacted up to its index, and
    * it is offered to followers that need compacted entries. It is ignored if it is not newer than the last one.
    */

@@ -533,6 +533,7 @@ export class Member implements MemberState {
   }
 
   #drainRaft(): void {
+    if (this.applier.loading) this.applier.committedIndex = this.raft.skipCommitted();
     for (;;) {
       const ready = this.raft.takeReady();
       if (ready === null) break;

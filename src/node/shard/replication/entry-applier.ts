@@ -146,6 +146,11 @@ export class EntryApplier {
     return this.appliedIndex < this.#rebuildUpTo || this.#restore !== null;
   }
 
+  /** A snapshot is being loaded. Entries that are committed meanwhile are read from disk afterward. */
+  get loading(): boolean {
+    return this.#restore !== null;
+  }
+
   /** The payloads of entries up to this index are no longer needed. */
   get releasedIndex(): number {
     const kept = this.#queueAt < this.#queue.length;
