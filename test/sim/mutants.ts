@@ -68,9 +68,9 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/raft/leader/leader.ts',
-        find: 'new Leadership(firstIndex, electionTimeoutMs * leaseFraction, core.nowMs)',
+        find: 'const leaseMs = electionTimeoutMs * leaseFraction;',
         replace:
-          'new Leadership(firstIndex, (electionTimeoutMs / leaseFraction) * 1.2, core.nowMs)',
+          'const leaseMs = (electionTimeoutMs / leaseFraction) * 1.2;',
       },
     ],
   },
