@@ -34,7 +34,7 @@ import { SnapshotPace } from './pace.ts';
 
 /** The time and record limits of the scan in one tick. */
 const SCAN_SLICE_MS = 2;
-const YIELDING_SLICE_MS = 0.3;
+const YIELDING_SLICE_MS = 0.2;
 const SCAN_RECORDS = 128;
 const SCAN_RECORDS_IN_TICK = 20_000;
 /** An awaited scan continues after each tick, with one slice in each of the next event-loop iterations. */
