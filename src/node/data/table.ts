@@ -62,6 +62,8 @@ export class Table {
   readonly #key1: number;
   /** Sort buffer for a scan step, with hash * 2^21 + slot for each entry. */
   #order = new Float64Array(1024);
+  /** The entries that a scan step prefetches. */
+  readonly #found = new Int32Array(512);
   #iteratorRoot = 0;
   #iteratorPosition = 0;
   #iteratorSegment = 0;
@@ -481,16 +483,19 @@ export class Table {
     const slots = this.#segments.slots(segment);
     if (this.#order.length < slots) this.#order = new Float64Array(slots);
     const order = this.#order;
-    // With the sign bit flipped, signed integers compare like the unsigned ones, and much faster than doubles.
-    const low = (from ^ SIGN) | 0;
-    const high = ((until - 1) ^ SIGN) | 0;
+    const found = this.#found;
+    // One comparison of the distance from `from` replaces two that the CPU could not predict. With the sign bit
+    // flipped, signed integers compare like the unsigned ones, and much faster than doubles.
+    const low = from ^ SIGN;
+    const maxDistance = (until - 1 - from) ^ SIGN;
     const end = at + (slots << 1);
     let count = 0;
     for (let i = at + 2; i < end; i += 2) {
-      const hash = words[i] ^ SIGN;
-      if (hash < low || hash > high || words[i + 1] === 0) continue;
-      order[count++] = ((hash ^ SIGN) >>> 0) * SLOT_RANGE + ((i - at) >> 1);
+      if (((words[i] - low) | 0) > maxDistance || words[i + 1] === 0) continue;
+      if (count < found.length) found[count] = words[i + 1];
+      order[count++] = (words[i] >>> 0) * SLOT_RANGE + ((i - at) >> 1);
     }
+    found[0] = this.#arena.touch(found, Math.min(count, found.length));
     sortStart(order, count);
     for (let i = 0; i < count; i++) {
       const slot = order[i] - Math.floor(order[i] / SLOT_RANGE) * SLOT_RANGE;
