@@ -379,7 +379,9 @@ export class KeyspaceCore {
    * cannot be undone. The slots must have no uncommitted changes.
    */
   dropSlots(first: number, last: number): number {
-    return dropExportedSlots(this.store, first, last);
+    const count = dropExportedSlots(this.store, first, last);
+    this.#compaction.postpone();
+    return count;
   }
 
   /** Frees about `maxElements` deleted elements and returns memory to the system. Returns true if work remains. */

@@ -22,6 +22,8 @@ const RETRY_AFTER_BYTES = 64 * 1024 * 1024;
 const PROGRESS_RATIO = 0.9;
 /** A round may only prepare for the next one, for example when the last block of a chunk is not moved yet. */
 const MAX_ROUNDS_WITHOUT_PROGRESS = 4;
+/** The number of slices that {@link Compaction.postpone} skips. A busy member runs them in two seconds. */
+const POSTPONED_SLICES = 200;
 const EMPTY_SLOTS_PER_UNIT = 32;
 const SCANNED_RECORDS = 256;
 
@@ -46,6 +48,9 @@ export class Compaction {
   #wasteAtStart = 0;
   #roundsWithoutProgress = 0;
   #wasteGivenUp = 0;
+  #postponedSlices = 0;
+  /** The size of the arena when the postponement began. */
+  #postponedAtBytes = 0;
   readonly #moved = (old: number, next: number): void => this.#recordMoved(old, next);
   readonly #collect = (record: number): void => {
     if (this.#store.records.typeOf(record) !== TYPE_STRING) this.#records.push(record);
@@ -57,11 +62,23 @@ export class Compaction {
 
   /** Processes about `budget` records and elements. Returns true if work remains. */
   slice(budget: number): boolean {
+    if (this.#postponedSlices > 0) this.#postponedSlices--;
     if (!this.active && !this.#startIfNeeded()) return false;
+    const hasGrown = this.#store.arena.reservedBytes > this.#postponedAtBytes;
+    if (this.#postponedSlices > 0 && !hasGrown) return true;
     this.#store.forget();
     let left = budget;
     while (left > 0 && this.active) left -= this.#step(left);
     return this.active;
+  }
+
+  /**
+   * Delays compaction after slots were exported, because it would move keys that are likely to leave next. The delay
+   * applies only while the arena does not grow.
+   */
+  postpone(): void {
+    if (this.#postponedSlices === 0) this.#postponedAtBytes = this.#store.arena.reservedBytes;
+    this.#postponedSlices = POSTPONED_SLICES;
   }
 
   /** Stops compaction after the keyspace was emptied. */

@@ -15,6 +15,25 @@ function commit({ keyspace }: Driver): void {
   keyspace.committed(batch);
 }
 
+test.for([false, true])('compaction waits after an export unless the arena grows: %s', (grows) => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  const text = 'v'.repeat(8000);
+  for (let i = 0; i < 12_000; i++) {
+    driver.set(`k${i}`, text);
+    commit(driver);
+  }
+  const fullBytes = keyspace.reservedBytes;
+  keyspace.dropSlots(0, 12_000);
+  while (keyspace.freeSlice(100_000));
+  if (grows) driver.set('large', 'v'.repeat(LARGEST_CLASS_BYTES));
+  commit(driver);
+  for (let slice = 0; slice < 20; slice++) keyspace.compactSlice(100_000);
+  expect(keyspace.reservedBytes < fullBytes).toBe(grows);
+  while (keyspace.compactSlice(100_000));
+  expect(keyspace.reservedBytes).toBeLessThan(fullBytes);
+});
+
 test('compaction releases fragmented memory and changes no data', () => {
   const seed = 5;
   const random = new Prng(seed);
