@@ -137,10 +137,33 @@ test('a large value that changes after it was digested is digested again, also i
   expect(client.ask('GETRANGE', 'k', '0', '0')).toBe('y');
 });
 
+test('a large value migrates intact if its pieces are retransmitted', () => {
+  const { moments, migrate } = largeMigration();
+  moments.arm('piece', () => moments.lose('piece'));
+  for (let lost = 0; lost < 2; lost++) moments.arm('piece', () => {});
+  moments.arm('piece', () => moments.disarm());
+  expect(migrate()).toContain('prepare!');
+});
+
 test('a large value migrates to a shard whose version does not digest in advance', () => {
   const { moments, migrate } = largeMigration();
   moments.lose('digest');
   expect(migrate()).toEqual(['prepare!']);
+});
+
+test('the target takes a snapshot after the last slice instead of between slices', () => {
+  const limits = { snapshotLogBytes: 1 << 20, snapshotLogPercent: 50 };
+  const cluster = new SimCluster(HALVES, { seed: 1, limits });
+  cluster.ready();
+  const [source, target] = cluster.shards.map(({ primary }) => primary?.member);
+  invariant(!!source && !!target, 'both shards have a primary');
+  const client = new ClusterClient(cluster);
+  const keys = Array.from({ length: 80 }, (_, i) => `k${i}`).filter((key) => slotOf(key) < 8192);
+  for (const key of keys) client.ask('SETRANGE', key, '60000', 'x');
+  source.slotMigration.migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[0, 8191]] }]);
+  expect(cluster.world.runUntilDone(() => target.ownership.isWhole, 20_000)).toBe(true);
+  expect(target.snapshots.newest).toBeNull();
+  expect(cluster.world.runUntilDone(() => target.snapshots.newest !== null, 5000)).toBe(true);
 });
 
 test('slots migrate back and forth while clients increment counters, and no increment is lost', () => {

@@ -173,13 +173,16 @@ export function decodeMigrationEntry(payload: Uint8Array): MigrationEntry {
   }
 }
 
+const pieceWriter = new ByteWriter();
+
+/** Encodes a piece as an entry. The bytes are valid until the next call. */
 export function encodePiece({ from, number, piece, endsEffect, bytes }: Piece): Uint8Array {
-  const writer = new ByteWriter(bytes.length + 32);
-  writeName(writer, { from, number });
-  writer.uint53(piece);
-  writer.uint8(endsEffect ? 1 : 0);
-  writer.raw(bytes);
-  return writer.copy();
+  pieceWriter.clear();
+  writeName(pieceWriter, { from, number });
+  pieceWriter.uint53(piece);
+  pieceWriter.uint8(endsEffect ? 1 : 0);
+  pieceWriter.raw(bytes);
+  return pieceWriter.written;
 }
 
 /** The inverse of {@link encodePiece}; its bytes are a view. */

@@ -42,6 +42,8 @@ export interface MigrationHost {
   readonly newestBatch: number;
   readonly committedBatch: number;
   readonly shardTimeMs: number;
+  /** The size at which this member splits effects into several log entries. */
+  readonly maxEntryBytes: number;
   /** Returns true if this member has applied all committed entries and no other member can be the leader. */
   isConfirmedLeader(): boolean;
   /** True if a checkpoint is due or in progress. */
@@ -52,6 +54,7 @@ export interface MigrationHost {
   readonly hasCapacity: boolean;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
+  /** Like {@link propose}, for a piece of imported keys. `payload` is copied. */
   proposePiece(payload: Uint8Array): number;
   /** Returns the encoded function libraries and stored scripts if `shard` has no slots, and empty arrays otherwise. */
   codeFor(shard: string): Pick<Offer, 'libraries' | 'scripts'>;

@@ -23,6 +23,8 @@ const SLICE_SLOTS = 512;
 const PAUSE_MS = 1000;
 /** The longest time that redirects are delayed while the new owner has not announced its ownership. */
 const LONGEST_WAIT_MS = 2000;
+/** A migration is assumed to continue with another slice for this long after a slice has ended. */
+const BETWEEN_SLICES_MS = 1000;
 
 export interface Goal {
   readonly shard: string;
@@ -70,6 +72,8 @@ export class Migrations {
   readonly #deliveries = new Map<number, DecisionDelivery>();
   #released: ReleasedSpan[] = [];
   #failure: { readonly reason: string; readonly atMs: number } | null = null;
+  /** The last time at which a slice was being imported or exported. */
+  #migratedMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: MigrationHost) {
     this.#host = host;
@@ -96,6 +100,10 @@ export class Migrations {
   /** True if no checkpoint may be proposed, because keys are staged or about to be. */
   get holdsCheckpoint(): boolean {
     return this.#host.ledger.coming.size > 0 || this.#slotImports.hasPendingProposal;
+  }
+
+  isMigrating(nowMs: number): boolean {
+    return nowMs - this.#migratedMs < BETWEEN_SLICES_MS;
   }
 
   /** Returns true if a command on `slot` (-1 for no slot) must wait. Call it only while {@link active}. */
@@ -153,6 +161,7 @@ export class Migrations {
   /** Advances all migrations. Called between execution units while this member is the primary. */
   run(nowMs: number): void {
     const { ledger } = this.#host;
+    if (ledger.coming.size > 0 || this.#slotExport !== null) this.#migratedMs = nowMs;
     this.#slotImports.run(nowMs);
     for (const leaving of ledger.leaving.values()) this.#follow(leaving, nowMs);
     for (const number of this.#deliveries.keys()) {
@@ -284,8 +293,12 @@ export class Migrations {
     if (this.#goal.length === 0 || !mayBegin || checkpointIsDue) return;
     if (this.#failure !== null && nowMs - this.#failure.atMs < PAUSE_MS) return;
     const order = this.#nextSlice();
-    if (order === null) this.#goal = [];
-    else this.#slotExport = new SlotExport(this.#host, order, nowMs);
+    if (order === null) {
+      this.#goal = [];
+      return;
+    }
+    this.#slotExport = new SlotExport(this.#host, order, nowMs);
+    this.#host.wake();
   }
 
   #nextSlice(): ExportSlice | null {

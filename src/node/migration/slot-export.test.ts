@@ -24,3 +24,36 @@ test('while either shard is digesting, reads continue and the two-second timeout
   slotExport.run(8100);
   expect(slotExport.failure).toBe('timed out waiting for shard 0001 to take over the slots');
 });
+
+test.for([32_000, 1 << 20])(
+  'pieces fit entries of %i bytes and stay intact until they are committed',
+  (maxEntryBytes) => {
+    const { host, apply, proposed, sent } = testHost(true);
+    const loadBytes = 270_000;
+    let loads = 0;
+    host.keys.copySlots = (_first, _last, out) => ({
+      keys: 0,
+      needsWritePause: true,
+      forward: () => {},
+      step: () => {
+        out.raw(new Uint8Array(loadBytes).fill(++loads));
+        return false;
+      },
+    });
+    const slotExport = new SlotExport(
+      { ...host, maxEntryBytes },
+      { first: 0, last: 9, to: '0001' },
+      0,
+    );
+    slotExport.run(0);
+    apply(proposed[0]);
+    slotExport.run(0);
+    slotExport.receive({ type: 'taken', ...NAME, pieces: 0 }, 0);
+    for (let run = 0; run < 3; run++) slotExport.run(0);
+    const pieces = sent.filter((frame) => frame.type === 'piece');
+    expect(pieces).toHaveLength(3 * Math.ceil(loadBytes / maxEntryBytes));
+    expect(pieces.filter(({ endsEffect }) => endsEffect).map(({ bytes }) => bytes[0])).toEqual([
+      1, 2, 3,
+    ]);
+  },
+);

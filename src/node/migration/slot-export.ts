@@ -31,8 +31,10 @@ import { RETRANSMIT_MS } from './timing.ts';
 
 /** Bytes of keys that are copied at a time. */
 const LOAD_BYTES = 256 * 1024;
-/** The maximum size of a piece. */
-const PIECE_BYTES = 128 * 1024;
+/** The maximum size of a piece. A load and the key that ends it usually fit, so the target commits it as one entry. */
+const MAX_PIECE_BYTES = LOAD_BYTES + 64 * 1024;
+/** Pieces are smaller if log entries are, but this size fits the smallest log segment. */
+const MIN_PIECE_BYTES = 16 * 1024;
 /** Copying pauses while the target has more than this many bytes to commit. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 /** The export aborts above this backlog, because clients write faster than the target commits. */
@@ -76,6 +78,8 @@ export class SlotExport {
   #copy: Copy | null = null;
   #isCopied = false;
   readonly #out = new ByteWriter();
+  /** The memory of the last load. It is reused, because large discarded buffers cause full garbage collections. */
+  #loadBytes: Uint8Array | null = null;
   /** The offset up to which the open batch's effects have been passed to the copy. */
   #passed = 0;
   /** Pieces that the target has not committed yet. The first {@link #sent} of them have been sent. */
@@ -196,6 +200,7 @@ export class SlotExport {
     if (appliedIndex < this.#index) return;
     this.phase = ledger.leaving.has(number) ? 'offering' : 'over';
     if (this.phase === 'over') this.failure = 'the shard no longer owns all of the slots';
+    else this.#host.wake();
   }
 
   #begin(): void {
@@ -221,15 +226,25 @@ export class SlotExport {
   #cut(): void {
     const out = this.#out;
     const batch = this.#host.newestBatch;
-    for (let at = 0; at < out.length; at += PIECE_BYTES) {
-      const end = Math.min(at + PIECE_BYTES, out.length);
-      const bytes = out.bytes.slice(at, end);
+    const size = Math.max(MIN_PIECE_BYTES, Math.min(this.#host.maxEntryBytes, MAX_PIECE_BYTES));
+    for (let at = 0; at < out.length; at += size) {
+      const end = Math.min(at + size, out.length);
+      const bytes = this.#retain(out.bytes.subarray(at, end));
       const endsEffect = end === out.length;
       this.#pieces.push({ piece: this.#nextPiece++, endsEffect, batch, bytes });
       this.#waitingBytes += bytes.length;
       this.bytes += bytes.length;
     }
     out.clear();
+  }
+
+  /** Returns a copy of a piece that stays valid while the piece is in {@link #pieces}. */
+  #retain(piece: Uint8Array): Uint8Array {
+    if (piece.length < LOAD_BYTES) return piece.slice();
+    const load = (this.#loadBytes ??= new Uint8Array(MAX_PIECE_BYTES));
+    if (this.#pieces.some(({ bytes }) => bytes.buffer === load.buffer)) return piece.slice();
+    load.set(piece);
+    return load.subarray(0, piece.length);
   }
 
   #sendPieces(nowMs: number): void {

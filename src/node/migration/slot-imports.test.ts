@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { decodePiece } from './entries.ts';
 import { SlotImports } from './slot-imports.ts';
 import { testHost } from './testing/host.ts';
 
@@ -59,4 +60,18 @@ test('pieces that are far ahead do not displace the next pieces from the reorder
     );
   }
   expect(proposed).toBe(256);
+});
+
+test('pieces that arrive early keep their bytes until they are proposed', () => {
+  const { host, apply } = testHost(true);
+  const proposed: number[] = [];
+  const proposePiece = (payload: Uint8Array): number =>
+    proposed.push(...decodePiece(payload).bytes);
+  const slotImports = new SlotImports({ ...host, proposePiece });
+  apply(IMPORT);
+  for (const piece of [3, 2, 1, 2, 4]) {
+    const bytes = Uint8Array.of(piece);
+    slotImports.receive({ type: 'piece', ...NAME, piece, endsEffect: true, bytes }, 0);
+  }
+  expect(proposed).toEqual([1, 2, 3, 4]);
 });

@@ -182,7 +182,10 @@ export class SlotImports {
     if (piece <= coming.pieces) progress.reportedPieces = -1;
     const { early } = progress;
     if (piece <= progress.proposed || piece > progress.proposed + MAX_EARLY) return;
-    early.set(piece, encodePiece({ from, number, piece, endsEffect, bytes }));
+    const payload = encodePiece({ from, number, piece, endsEffect, bytes });
+    const isProposed = piece === progress.proposed + 1 && this.#host.proposePiece(payload) !== 0;
+    if (isProposed) early.delete(++progress.proposed);
+    else early.set(piece, payload.slice());
     for (let next = early.get(progress.proposed + 1); next !== undefined; ) {
       if (this.#host.proposePiece(next) === 0) return;
       early.delete(++progress.proposed);

@@ -2,8 +2,7 @@ import { expect, test } from 'vitest';
 import { Throttle } from './throttle.ts';
 
 test.for([
-  [1, 8],
-  [20, 40],
+  [20, 30],
   [500, 550],
 ])('if a load is committed in %i ms, the next is copied at %i ms', ([takenMs, nextMs]) => {
   const throttle = new Throttle();
@@ -22,3 +21,18 @@ test('an empty load needs no acknowledgment', () => {
   throttle.copied(0, 0);
   expect(throttle.allows(8)).toBe(true);
 });
+
+test.for([1, 10])(
+  'quick loads start every 3 ms on average if the source runs every %i ms',
+  (stepMs) => {
+    const throttle = new Throttle();
+    let loads = 0;
+    for (let nowMs = 0; nowMs < 3000; nowMs += stepMs) {
+      while (throttle.allows(nowMs)) {
+        throttle.copied(++loads, nowMs);
+        throttle.taken(loads, nowMs);
+      }
+    }
+    expect(loads).toBeCloseTo(1000, -1);
+  },
+);

@@ -1,11 +1,15 @@
 /**
- * Limits the rate at which a slot migration copies keys. The source sends one chunk of keys (called a load here), waits
- * until the target has committed it, and then pauses for as long as that took, up to 50 ms. A client's write therefore
- * queues behind at most one chunk, and slow or busy disks, links and CPUs slow the migration automatically.
+ * Limits the rate at which a slot migration copies keys. The source sends one chunk of keys (called a load here) and
+ * waits until the target has committed it, so a client's write queues behind at most one chunk. If the commit was slow,
+ * the source also pauses, which leaves busy disks, links and CPUs to clients.
  */
 
-/** The minimum interval between the starts of two loads. */
-const EVERY_MS = 8;
+/** The minimum average interval between the starts of two loads. */
+const EVERY_MS = 3;
+/** Loads may catch up by this much, because a member without clients continues only at its next tick. */
+const CATCH_UP_MS = 10;
+/** The pause after a load is the time by which its commit exceeded this. */
+const QUICK_MS = 10;
 /** The longest pause. A load that took longer was lost or delayed by an election. */
 const LONGEST_REST_MS = 50;
 
@@ -24,14 +28,14 @@ export class Throttle {
   copied(piece: number, nowMs: number): void {
     this.#piece = piece;
     this.#copiedMs = nowMs;
-    this.#nextMs = nowMs + EVERY_MS;
+    this.#nextMs = Math.max(this.#nextMs, nowMs - CATCH_UP_MS) + EVERY_MS;
   }
 
   /** Records that the target has committed `pieces` pieces. */
   taken(pieces: number, nowMs: number): void {
     if (this.#piece === 0 || pieces < this.#piece) return;
     this.#piece = 0;
-    const restMs = Math.min(nowMs - this.#copiedMs, LONGEST_REST_MS);
+    const restMs = Math.min(nowMs - this.#copiedMs - QUICK_MS, LONGEST_REST_MS);
     this.#nextMs = Math.max(this.#nextMs, nowMs + restMs);
   }
 }

@@ -439,7 +439,10 @@ export class Member implements MemberState {
 
   get checkpointBytes(): number {
     const { snapshotLogBytes, snapshotLogPercent } = this.#options.limits;
-    return Math.max(snapshotLogBytes, (this.keyspace.memoryBytes * snapshotLogPercent) / 100);
+    const shareBytes = (this.keyspace.memoryBytes * snapshotLogPercent) / 100;
+    // A snapshot saves little during a migration: imported keys are no smaller than in the log, and others soon leave.
+    if (this.slotMigration.isMigrating) return snapshotLogBytes + 2 * shareBytes;
+    return Math.max(snapshotLogBytes, shareBytes);
   }
 
   get minCheckpointBytes(): number {

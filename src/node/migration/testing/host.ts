@@ -47,6 +47,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     newestBatch: 0,
     committedBatch: 0,
     shardTimeMs: 0,
+    maxEntryBytes: 1 << 20,
     checkpointIsDue: false,
     mayBegin: true,
     hasCapacity: true,

@@ -53,6 +53,7 @@ export class SlotMigration implements MigrationHost {
   readonly ledger: Ledger;
   readonly keys: Keyspace;
   readonly migrations: Migrations;
+  readonly maxEntryBytes: number;
   readonly wake: () => void;
   readonly #member: MigratingMember;
   readonly #map: SlotMap;
@@ -62,13 +63,14 @@ export class SlotMigration implements MigrationHost {
 
   constructor(
     member: MigratingMember,
-    { identity, map, ownership }: MemberOptions,
+    { identity, limits, map, ownership }: MemberOptions,
     ports: MemberPorts,
     proposals: Proposals,
   ) {
     const { clock, peers } = ports;
     this.#member = member;
     this.shard = identity.shard;
+    this.maxEntryBytes = limits.maxEntryBytes;
     this.wake = () => ports.wake();
     this.#map = map;
     this.#peers = peers;
@@ -90,6 +92,11 @@ export class SlotMigration implements MigrationHost {
     // A paused script has its unit open. The frame is dropped, and the sender repeats it.
     if (!this.#member.serves || this.#member.host.runner.scripts.paused) return;
     this.migrations.receive(fromMemberId, bytes, this.#monotonicMs());
+  }
+
+  /** True while a slice is imported or exported, and between slices. */
+  get isMigrating(): boolean {
+    return this.migrations.isMigrating(this.#monotonicMs());
   }
 
   status(): MigrationStatus {
