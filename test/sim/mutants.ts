@@ -69,8 +69,7 @@ export const MUTANTS: readonly Mutant[] = [
       {
         file: 'src/node/raft/leader/leader.ts',
         find: 'const leaseMs = electionTimeoutMs * leaseFraction;',
-        replace:
-          'const leaseMs = (electionTimeoutMs / leaseFraction) * 1.2;',
+        replace: 'const leaseMs = (electionTimeoutMs / leaseFraction) * 1.2;',
       },
     ],
   },
