@@ -1,7 +1,7 @@
 /**
  * Simulates replica reads (READONLY) of a pair of counters that another client increments in one EXEC. In any role, a
  * data member must return only committed data and whole execution units, and values must never decrease on one
- * connection.
+ * connection. One reader omits READONLY, so it must be redirected or get the latest value.
  *
  * Only one seed in four runs these clients (profile.ts). Extra traffic changes a run, and the other seeds were meant to
  * stay unchanged.
@@ -32,7 +32,8 @@ export class Readers extends SideClients {
   constructor(shard: SimShard, workload: Workload, seed: number) {
     super(shard, workload, seed ^ 0x4ead);
     this.later(5, () => this.#raise(null));
-    for (let i = 0; i < READERS; i++) this.later(5, () => this.#visit());
+    for (let i = 0; i < READERS; i++) this.later(5, () => this.#visit(true));
+    this.later(5, () => this.#visit(false));
   }
 
   #raise(kept: SimConnection | null): void {
@@ -69,18 +70,19 @@ export class Readers extends SideClients {
   }
 
   /** Reads from one member until the connection closes or the reader randomly disconnects. */
-  #visit(): void {
+  #visit(readOnly: boolean): void {
     const connection = connectTo(this.shard, '', this.random);
     if (connection === null) {
-      this.later(20, () => this.#visit());
+      this.later(20, () => this.#visit(readOnly));
       return;
     }
     let last = 0;
     const read = (): void => {
+      if (!readOnly) last = this.#shown;
       if (this.reads % 2 === 0) connection.command('MGET', ...PAIR);
       else connection.command('EVAL_RO', READ_PAIR, '2', ...PAIR);
     };
-    connection.onClosed = () => this.later(20, () => this.#visit());
+    connection.onClosed = () => this.later(20, () => this.#visit(readOnly));
     connection.onReply = (reply) => {
       if (Array.isArray(reply)) last = this.#read(reply, last);
       // Defer this, to avoid reentering the member that is sending the reply.
@@ -90,7 +92,7 @@ export class Readers extends SideClients {
         else read();
       });
     };
-    connection.command('READONLY');
+    connection.command(readOnly ? 'READONLY' : 'READWRITE');
   }
 
   #read(reply: readonly Reply[], last: number): number {
