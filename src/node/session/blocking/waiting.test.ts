@@ -3,6 +3,7 @@
  * which permissions.
  */
 import { expect, test } from 'vitest';
+import { slotOfKey } from '#base/slot.ts';
 import { APP_USER, CLOSED_DEFAULT, type TestClient, TestHost } from '#node/session/testing/host.ts';
 
 /** Creates a host with `count` connections. */
@@ -177,4 +178,16 @@ test('CLIENT UNBLOCK inside EXEC unblocks other clients after the EXEC has repli
     '-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n',
   ]);
   expect(writer.send('llen', 'k')).toBe(':1\r\n');
+});
+
+test('XREADGROUP stays blocked for its redirect after its stream has migrated to another shard', () => {
+  const { host, clients } = setUp(2);
+  const [reader, writer] = clients;
+  writer.send('xgroup', 'create', 's', 'g', '$', 'mkstream');
+  expect(reader.send('xreadgroup', 'group', 'g', 'c', 'block', 0, 'streams', 's', '>')).toBe('');
+  const slot = slotOfKey(Buffer.from('s'), 0, 1);
+  host.refusals.set(slot, { kind: 'park' });
+  host.keyspace.dropSlots(slot, slot);
+  expect(writer.send('set', 'other', 'v')).toBe('+OK\r\n');
+  expect(reader.connection.take()).toBe('');
 });

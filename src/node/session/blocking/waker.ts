@@ -14,7 +14,7 @@ import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { errorCode } from '#node/session/checks.ts';
+import { errorCode, slotOf } from '#node/session/checks.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ExecutionUnit } from '#node/session/execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
@@ -31,6 +31,7 @@ export interface WakerHost
     Pick<UnitBoundaries, 'beginUnit' | 'endUnit' | 'refreshTime'> {
   readonly clientTracking: ClientTracking;
   readonly pushes: Pushes;
+  owns(slot: number): boolean;
 }
 
 /** The part of the runner that retries blocked commands. */
@@ -193,6 +194,9 @@ export class Waker {
   #answerWithin(session: Session): boolean {
     const { blockedCommand: command, blockedEntry: entry } = session;
     if (command === null || entry === null) return false;
+    // The keys of an exported slot only look deleted. The command is redirected when the new owner is known.
+    const slot = slotOf(entry, session.blockedArgs, this.#host.keyspace);
+    if (slot >= 0 && !this.#host.owns(slot)) return false;
     const from = this.#begin(session, entry);
     const refusal = session.authRequired
       ? ERRORS.noAuth
