@@ -24,9 +24,9 @@ test('ratios use medians, and a ratio with a missing server is omitted', () => {
   expect(line).toBe('| SET | 50 (1 / 2 ms; 5 µs) | 100 (1 / 2 ms; 5 µs) | **0.50×**, CPU 1.00× |');
 });
 
-test('the spread of a ratio pairs the rounds and ignores outliers', () => {
-  const ours = [20, 300, 22, 10, 90].map((rate) => run(rate));
-  const theirs = [10, 100, 10, 10, 10].map((rate) => run(rate));
+test('a ratio pairs the rounds and ignores outliers', () => {
+  const ours = [20, 300, 44, 10, 90].map((rate) => run(rate));
+  const theirs = [10, 100, 20, 10, 10].map((rate) => run(rate));
   const rows = [{ title: 'SET', outcomes: [ours, theirs] }];
   const text = renderComparison(['a', 'b'], rows, [{ heading: 'a ÷ b', ours: 'a', theirs: 'b' }]);
   expect(text).toContain('**2.20×** (2.00–3.00)');

@@ -162,21 +162,22 @@ function describe(outcome: Outcome): string {
   return `${formatNumber(perSecond)}${busy} (${latency}; ${formatNumber(cpuMicroseconds)}${rest} µs)`;
 }
 
-/** Returns the first and third quartile of the throughput ratios of the rounds, or '' for a single round. */
-function spread(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
+/** Divides the throughputs round by round, and returns the median ratio with the first and third quartile. */
+function pairedRatio(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
   const rate = (outcome: Outcome): number => (isFailure(outcome) ? Number.NaN : outcome.perSecond);
   const ratios = ours
     .slice(0, theirs.length)
     .map((outcome, round) => rate(outcome) / rate(theirs[round]))
     .sort((a, b) => a - b);
-  if (ratios.length < 2) return '';
+  const typical = `**${ratio(median(ratios), 1)}**`;
+  if (ratios.length < 2) return typical;
   const quarter = Math.floor(ratios.length / 4);
-  return ` (${ratios[quarter].toFixed(2)}–${ratios[ratios.length - 1 - quarter].toFixed(2)})`;
+  return `${typical} (${ratios[quarter].toFixed(2)}–${ratios[ratios.length - 1 - quarter].toFixed(2)})`;
 }
 
 function quotient(ourRounds: readonly Outcome[], theirRounds: readonly Outcome[]): string {
   const [ours, theirs] = [middle(ourRounds), middle(theirRounds)];
   if (isFailure(ours) || isFailure(theirs)) return '–';
   const cpu = ratio(ours.cpuMicroseconds, theirs.cpuMicroseconds);
-  return `**${ratio(ours.perSecond, theirs.perSecond)}**${spread(ourRounds, theirRounds)}, CPU ${cpu}`;
+  return `${pairedRatio(ourRounds, theirRounds)}, CPU ${cpu}`;
 }
