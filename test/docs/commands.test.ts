@@ -83,10 +83,14 @@ test('the options and cases of `npm run bench` exist', async () => {
   const calls = typed
     .filter((text) => text.includes('npm run bench -- '))
     .flatMap((text) => shell.paste(text));
-  const words = calls.flatMap(({ args }) => args.slice(args.indexOf('--') + 1 || args.length));
-  expect(words.length).toBeGreaterThan(5);
-  const list = [join(ROOT, 'bench/main.ts'), '--list', ...words];
-  await expect(promisify(execFile)(process.execPath, list)).resolves.toBeDefined();
+  const lines = calls.map(({ args }) => args.slice(args.indexOf('--') + 1 || args.length));
+  expect(lines.flat().length).toBeGreaterThan(5);
+  // `--against` accepts only some groups, so the calls with it are checked separately.
+  for (const compares of [false, true]) {
+    const words = lines.filter((line) => line.includes('--against') === compares).flat();
+    const list = [join(ROOT, 'bench/main.ts'), '--list', ...words];
+    await expect(promisify(execFile)(process.execPath, list)).resolves.toBeDefined();
+  }
 });
 
 test.each([
