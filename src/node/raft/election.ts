@@ -13,6 +13,25 @@ import { becomeLeader } from './leader/leader.ts';
 import { majorityOf } from './leader/quorum.ts';
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts';
 
+/** The fraction of the election timeout by which another voter's promise may end later than this member's. */
+const PROMISE_SKEW = 0.05;
+
+/**
+ * Starts a pre-vote as soon as the promises have ended, if no other voter would compete. The random part of the timeout
+ * only prevents split votes. The regular timeout stays as a second attempt.
+ */
+export function startPreVoteIfUnopposed(core: Core): void {
+  const { electionDeadlineMs, options, id, leaderId } = core;
+  if (core.role !== 'follower' || leaderId === '' || core.standDelayMs > 0) return;
+  if (core.nowMs < core.promisedUntilMs + options.electionTimeoutMs * PROMISE_SKEW) return;
+  const hasRival = core.memberships.current.voters.some(
+    (voter) => voter !== id && voter !== leaderId && !options.deferrable?.has(voter),
+  );
+  if (hasRival) return;
+  startPreVote(core);
+  core.electionDeadlineMs = electionDeadlineMs;
+}
+
 /** Handles an election timeout by starting a pre-vote. */
 export function startPreVote(core: Core): void {
   core.restartElectionTimer();

@@ -54,7 +54,10 @@ export interface RaftOptions {
   maxInFlightBytes: number;
   /** The size limit for cached entries, in addition to those that are not yet persisted and applied. */
   maxCachedBytes: number;
-  /** The members that may receive entries late while commits do not need them (`leader/deferral.ts`). Default: none. */
+  /**
+   * The members that may receive entries late while commits do not need them (`leader/deferral.ts`), and that delay
+   * their own elections. Default: none.
+   */
   deferrable?: ReadonlySet<string>;
   reader: LogReader;
   /** Returns the free bytes on this member's disk. Each reply reports the value to the leader (rule W7). */

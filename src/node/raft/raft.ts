@@ -181,6 +181,11 @@ export class Raft {
     }
   }
 
+  /** Reports, directly after a {@link tick}, that there is no connection to the leader. */
+  leaderIsDisconnected(): void {
+    election.startPreVoteIfUnopposed(this.#core);
+  }
+
   /** The time at which the next {@link tick} is due if there is no input before then. */
   get dueMs(): number {
     const core = this.#core;

@@ -185,6 +185,7 @@ export class Member implements MemberState {
       electionDelayOf(this.#options, this.rebuilding || this.convergence.differs),
     );
     this.raft.tick(now);
+    if (!this.#ports.peers.isUp(this.raft.leaderId)) this.raft.leaderIsDisconnected();
     this.role.switchOverIfUnfit(now, stalled);
     if (this.deletesByItself(now)) {
       this.keyspace.nowMs = this.shardTimeMs();
