@@ -27,6 +27,10 @@ const MODULES: Record<string, Module> = {
   'src/node/config': { pure: true, may: ['#base'] },
   'src/node/lua': { pure: true, may: ['#base', '#node/resp'] },
   'src/node/pubsub': { pure: true, may: ['#base', '#node/resp'] },
+  'src/node/search': {
+    pure: true,
+    may: ['#base', '#node/resp', '#node/data', '#node/json', '#node/keyspace', '#node/vectors'],
+  },
   'src/node/commands': {
     pure: true,
     may: [
