@@ -3,8 +3,8 @@
  * Holdfast does not implement. Users with the same rules must be displayed identically and have the same permissions.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ACL_CATEGORIES } from '#node/acl/categories.ts';
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { ACL_CATEGORIES, MODULE_CATEGORIES } from '#node/acl/categories.ts';
+import { MODULE_COMMANDS, REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { OPEN_USER, request, TestHost } from '#node/session/testing/host.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
@@ -46,6 +46,8 @@ const AFTER_72 = /^(client.(capa|import-source)|cluster.slot-stats|script.show|w
 
 /** Returns whether this command is the same on `oracle` and on Redis 7.2. */
 function isComparable(name: string, oracle: OracleName): boolean {
+  // The real servers run without modules.
+  if (MODULE_COMMANDS.some((command) => command.name === name)) return false;
   return !AFTER_72.test(name) && !(oracle === 'redis-server' && AFTER_70.test(name));
 }
 
@@ -69,7 +71,7 @@ const RULES = [
 for (const oracle of ORACLES) {
   test(`ACL CAT lists the same commands as ${oracle} in every category`, async () => {
     const client = new TestHost().connect();
-    for (const category of ACL_CATEGORIES) {
+    for (const category of new Set(ACL_CATEGORIES).difference(new Set(MODULE_CATEGORIES))) {
       const [ours, theirs] = [
         client.send('ACL', 'CAT', category),
         await connectionTo(oracle).call('ACL', 'CAT', category),

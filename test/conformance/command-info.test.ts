@@ -4,6 +4,7 @@
  * fails.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { MODULE_COMMANDS } from '#node/acl/redis-commands.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { TestHost } from '#node/session/testing/host.ts';
@@ -21,11 +22,10 @@ afterAll(async () => {
   for (const server of servers.values()) await server.stop();
 });
 
-/** Every command and subcommand, by full name. */
-const NAMES = [...new CommandIndex(COMMANDS).commands].flatMap(({ fullName, subcommands }) => [
-  fullName,
-  ...subcommands.map((sub) => sub.fullName),
-]);
+/** Every command and subcommand, by full name, except those of modules, which the real servers do not load. */
+const NAMES = [...new CommandIndex(COMMANDS).commands]
+  .flatMap(({ fullName, subcommands }) => [fullName, ...subcommands.map((sub) => sub.fullName)])
+  .filter((name) => !MODULE_COMMANDS.some((command) => command.name === name));
 
 /** Sends the same commands to Holdfast and to the real server in RESP3, and returns both sets of replies. */
 async function ask(

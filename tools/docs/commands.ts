@@ -16,6 +16,8 @@ const GROUPS: Readonly<Record<CommandGroup, string>> = {
   bitmap: 'Bitmaps',
   hyperloglog: 'HyperLogLog',
   geo: 'Geospatial indexes',
+  json: 'JSON',
+  search: 'Search',
   pubsub: 'Pub/Sub',
   transactions: 'Transactions',
   scripting: 'Scripts and functions',

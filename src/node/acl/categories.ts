@@ -1,3 +1,6 @@
+/** The categories that Redis and Valkey have only with their JSON and search modules. */
+export const MODULE_CATEGORIES = ['json', 'search'] as const;
+
 /** Redis' ACL categories, in the order of ACL CAT (redis.io/docs/management/security/acl). */
 export const ACL_CATEGORIES = [
   'keyspace',
@@ -21,6 +24,7 @@ export const ACL_CATEGORIES = [
   'connection',
   'transaction',
   'scripting',
+  ...MODULE_CATEGORIES,
 ] as const;
 
 export type AclCategoryName = (typeof ACL_CATEGORIES)[number];

@@ -13,6 +13,7 @@
  */
 import { type AclCommand, CommandCatalog } from './catalog.ts';
 import type { AclCategoryName } from './categories.ts';
+import { MODULE_TABLE } from './module-commands.ts';
 
 export interface RedisCommand {
   /** Lower case: `get`, `client|list`. */
@@ -397,18 +398,24 @@ zscore 3 read,sortedset,fast r:1
 zunion -3 read,sortedset,slow r:1#
 zunionstore -4 write,sortedset,slow w:1 r:2#`;
 
-export const REDIS_COMMANDS: readonly RedisCommand[] = TABLE.trim()
-  .split('\n')
-  .map((line) => {
-    const [name, arity, categories, ...argumentSpecs] = line.split(' ');
-    return {
-      name,
-      container: containerOf(name),
-      arity: Number(arity),
-      categories: categories.split(',') as AclCategoryName[],
-      argumentSpecs,
-    };
-  });
+export const REDIS_COMMANDS = parseTable(TABLE);
+export const MODULE_COMMANDS = parseTable(MODULE_TABLE);
+
+function parseTable(table: string): readonly RedisCommand[] {
+  return table
+    .trim()
+    .split('\n')
+    .map((line) => {
+      const [name, arity, categories, ...argumentSpecs] = line.split(' ');
+      return {
+        name,
+        container: containerOf(name),
+        arity: Number(arity),
+        categories: categories.split(',') as AclCategoryName[],
+        argumentSpecs,
+      };
+    });
+}
 
 /**
  * The commands that only engine version 7.3 has. An access string may name them under any version, because a User can
@@ -432,7 +439,7 @@ export function catalogOf(commands: readonly AclCommand[]): CommandCatalog {
   );
   let next = known.size;
   const lackingIn = (container: string | null): AclCommand[] =>
-    [...REDIS_COMMANDS, ...LATER_COMMANDS]
+    [...REDIS_COMMANDS, ...MODULE_COMMANDS, ...LATER_COMMANDS]
       .filter((one) => one.container === container && !known.has(one.name))
       .map(({ name, categories }) => ({
         id: next++,

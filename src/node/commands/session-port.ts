@@ -14,6 +14,8 @@ export interface SessionPort {
   /** CLIENT ID: increasing, and unique for the life of the process. */
   readonly id: number;
   readonly protocol: 2 | 3;
+  /** The name that the client sent with CLIENT SETINFO LIB-NAME; '' if none. */
+  readonly libraryName: string;
   /** The memory that one command may use. */
   readonly limits: CommandLimits;
   /** Name of the authenticated user, or '' before authentication. */

@@ -57,7 +57,9 @@ export type AclCategory =
   | 'dangerous'
   | 'connection'
   | 'transaction'
-  | 'scripting';
+  | 'scripting'
+  | 'json'
+  | 'search';
 
 export type CommandGroup =
   | 'generic'
@@ -70,6 +72,8 @@ export type CommandGroup =
   | 'bitmap'
   | 'hyperloglog'
   | 'geo'
+  | 'json'
+  | 'search'
   | 'pubsub'
   | 'scripting'
   | 'transactions'
@@ -206,7 +210,7 @@ export interface CommandSpec {
    * The format level of the data that the command can create. The command is rejected until every member of the shard
    * can read that level.
    */
-  readonly formatLevel?: 2 | 3;
+  readonly formatLevel?: 2 | 3 | 6;
   readonly arguments?: readonly ArgumentDoc[];
   readonly tips?: readonly string[];
   /** The text of a HELP subcommand. */

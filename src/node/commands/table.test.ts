@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { MODULE_COMMANDS, REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import type { CommandSpec, KeySpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
@@ -50,7 +50,9 @@ test('the ACL catalog has the same arity, categories and keys as each command sp
   for (const entry of index.commands.flatMap((one) => [one, ...one.subcommands])) {
     const { fullName, spec } = entry;
     const known = findRedisCommand(Arguments.of(...fullName.split('|')), index.catalog);
-    const categories = REDIS_COMMANDS.find(({ name }) => name === fullName)?.categories;
+    const categories = [...REDIS_COMMANDS, ...MODULE_COMMANDS].find(
+      ({ name }) => name === fullName,
+    )?.categories;
     expect([fullName, known?.spec.arity, categories, known && keyPositionsOf(known.spec)]).toEqual([
       fullName,
       spec.arity,

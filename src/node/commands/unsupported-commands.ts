@@ -4,10 +4,12 @@
  */
 import { invariant } from '#base/invariant.ts';
 import type { CommandCatalog } from '#node/acl/catalog.ts';
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { MODULE_COMMANDS, REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { CheckedCommand } from './permissions.ts';
 import type { ChannelSpec, KeyFlag, KeySpec } from './spec.ts';
+
+const KNOWN_COMMANDS = [...REDIS_COMMANDS, ...MODULE_COMMANDS];
 
 /** Matches the key and channel position notation of `redis-commands.ts`. */
 const POSITION =
@@ -26,11 +28,11 @@ export function findRedisCommand(
   catalog: CommandCatalog,
 ): CheckedCommand | undefined {
   const name = args.text(0).toLowerCase();
-  const subcommands = REDIS_COMMANDS.filter(({ container }) => container === name);
+  const subcommands = KNOWN_COMMANDS.filter(({ container }) => container === name);
   const found =
     subcommands.length > 0 && args.count > 1
       ? subcommands.find((sub) => sub.name === `${name}|${args.text(1).toLowerCase()}`)
-      : REDIS_COMMANDS.find((one) => one.container === null && one.name === name);
+      : KNOWN_COMMANDS.find((one) => one.container === null && one.name === name);
   if (found === undefined) return undefined;
   const id = catalog.find(found.name)?.id;
   invariant(id !== undefined, 'the catalog contains every Redis command');

@@ -176,6 +176,14 @@ export const PARAMETER_OPTIONS = {
     100_000_000,
     'Maximum number of keys tracked for client-side caching.',
   ),
+  moduleReplyDialect: choiceOption({
+    of: ['auto', 'redis', 'valkey'],
+    default: 'auto',
+    scope: 'cluster',
+    change: 'live',
+    description:
+      'Whether JSON and search commands reply like the modules of Redis or of Valkey. auto: valkey for GLIDE clients, and redis for all others.',
+  }),
 } as const;
 
 function parameter(

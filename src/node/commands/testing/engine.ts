@@ -136,6 +136,7 @@ export class Engine {
       session: strictStub(`${spec.name}: session`, {
         database: 0,
         inTransaction: false,
+        libraryName: '',
         limits: this.limits,
       }) as SessionPort,
       node: strictStub(`${spec.name}: node`, {

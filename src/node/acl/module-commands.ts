@@ -1,0 +1,31 @@
+/** Lists the commands that Redis and Valkey provide as modules, in the notation of redis-commands.ts. */
+export const MODULE_TABLE = `
+json.arrappend -4 write,slow,json rw:1
+json.arrindex -4 read,slow,json r:1
+json.arrinsert -5 write,slow,json rw:1
+json.arrlen -2 read,slow,json r:1
+json.arrpop -2 write,slow,json rw:1
+json.arrtrim 5 write,slow,json rw:1
+json.clear -2 write,slow,json rw:1
+json.debug -2 slow,json
+json.debug|depth 3 read,slow,json r:2
+json.debug|fields -3 read,slow,json r:2
+json.debug|help 2 slow,json
+json.debug|memory -3 read,slow,json r:2
+json.del -2 write,slow,json rw:1
+json.forget -2 write,slow,json rw:1
+json.get -2 read,slow,json r:1
+json.merge 4 write,slow,json rw:1
+json.mget -3 read,slow,json r:1..-2
+json.mset -4 write,slow,json rw:1..-1/3
+json.numincrby 4 write,slow,json rw:1
+json.nummultby 4 write,slow,json rw:1
+json.objkeys -2 read,slow,json r:1
+json.objlen -2 read,slow,json r:1
+json.resp -2 read,slow,json r:1
+json.set -4 write,slow,json rw:1
+json.strappend -3 write,slow,json rw:1
+json.strlen -2 read,slow,json r:1
+json.toggle -2 write,slow,json rw:1
+json.type -2 read,slow,json r:1
+`;
