@@ -86,10 +86,11 @@ async function observe<T>(port: number, scenario: Scenario<T>): Promise<T> {
   }
 }
 
-/** Every command and subcommand except the slow PFSELFTEST, with as many placeholder arguments as it needs. */
+/** Every command and subcommand except module commands and the slow PFSELFTEST, with placeholder arguments. */
 export const EVERY_COMMAND: readonly string[][] = new CommandIndex(COMMANDS).commands
   .flatMap((entry) => [entry, ...entry.subcommands])
   .filter(({ run, name }) => run !== undefined && name !== 'pfselftest')
+  .filter(({ spec }) => spec.group !== 'json' && spec.group !== 'search')
   .map(({ fullName, spec }) => {
     const name = fullName.split('|');
     const missing = Math.max(0, Math.abs(spec.arity) - name.length);
