@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { VALUE_TYPES } from '#node/keyspace/record.ts';
+import { JSON_TYPE_NAME, VALUE_TYPES } from '#node/keyspace/record.ts';
 import { drawSamples } from '#node/rdb/testing/forms.ts';
 import { normalize } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
@@ -88,7 +88,9 @@ for (const oracle of ORACLES) {
         await expectSame(oracle, redis, other, key);
       }
     }
-    expect(seen).toEqual(new Set(Object.keys(VALUE_TYPES).map((type) => `+${type}\r\n`)));
+    // The real servers have no JSON module.
+    const types = Object.keys(VALUE_TYPES).filter((type) => type !== JSON_TYPE_NAME);
+    expect(seen).toEqual(new Set(types.map((type) => `+${type}\r\n`)));
     redis.close();
   });
 

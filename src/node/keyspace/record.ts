@@ -20,7 +20,15 @@ import { invariant } from '#base/invariant.ts';
  * The value types. Their numbers are permanent, because snapshots and digests contain them. Numbers 1 to 6 are stored
  * as the three-bit type tag. Every further type is an extended type and takes a number from 8 to 127.
  */
-export const VALUE_TYPES = { string: 1, hash: 2, list: 3, set: 4, zset: 5, stream: 6 } as const;
+export const VALUE_TYPES = {
+  string: 1,
+  hash: 2,
+  list: 3,
+  set: 4,
+  zset: 5,
+  stream: 6,
+  'ReJSON-RL': 8,
+} as const;
 
 /** The names that TYPE returns and SCAN's TYPE option accepts. */
 export type TypeName = keyof typeof VALUE_TYPES;
@@ -38,6 +46,11 @@ export const TYPE_LIST = VALUE_TYPES.list;
 export const TYPE_SET = VALUE_TYPES.set;
 export const TYPE_SORTED_SET = VALUE_TYPES.zset;
 export const TYPE_STREAM = VALUE_TYPES.stream;
+/** Clients recognize a JSON document by the type name of the Redis module. */
+export const JSON_TYPE_NAME = 'ReJSON-RL';
+export const TYPE_JSON = VALUE_TYPES[JSON_TYPE_NAME];
+/** The format level that a member needs to read JSON documents. */
+export const JSON_LEVEL = 6;
 
 /** The type tag that all extended types share. It is not the number of a type. */
 export const EXTENDED_TAG = 7;

@@ -85,6 +85,7 @@ const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
   'maxmemory-samples': ['number', '5', [1, 64]],
   'min-replicas-max-lag': ['number', '10', INT],
   'min-replicas-to-write': ['number', '0', INT],
+  'module-reply-dialect': [['auto', 'redis', 'valkey'], 'auto'],
   'notify-keyspace-events': ['events', ''],
   port: ['number', '6379', [0, 65_535]],
   'proto-max-bulk-len': ['bytes', '536870912', [1_048_576, MAX_INT64]],

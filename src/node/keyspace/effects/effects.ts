@@ -97,6 +97,11 @@ export const EFFECT = {
   scriptPut: 52,
   /** SHA-1. Format level 6. */
   scriptDelete: 53,
+  /**
+   * key, page name, offset, count, bytes: replaces `count` bytes of a JSON document's page. Creates the page and the key
+   * if necessary, and deletes them when they become empty. Format level 6.
+   */
+  jsonPatch: 64,
 } as const;
 
 /** Operations that occur only in undo rows. Their numbers do not overlap with those of effects. */
@@ -158,6 +163,7 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   streamDeliver: ['bytes', 'bytes', 'float64', 'float64', 'integer', 'uint8'],
   streamGive: ['bytes', 'bytes', 'bytes', 'float64', 'integer'],
   streamAcknowledge: ['bytes', 'bytes'],
+  jsonPatch: ['bytes', 'integer', 'integer', 'bytes'],
   libraryPut: ['bytes'],
   libraryDelete: [],
   scriptPut: ['bytes'],

@@ -21,7 +21,7 @@ import { tableOf } from '#node/keyspace/databases.ts';
 import { EFFECT, EffectWriter } from '#node/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import { EffectReader } from '#node/keyspace/effects/reader.ts';
-import type { ValueType } from '#node/keyspace/record.ts';
+import { JSON_LEVEL, TYPE_JSON, type ValueType } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import type { PartCopy } from './part-copy.ts';
@@ -46,6 +46,8 @@ type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table
 export class SlotCopy {
   /** Number of keys that were copied. */
   keys = 0;
+  /** The format level that the receiver needs for the output so far; 0 if every member that can import slots reads it. */
+  formatLevel = 0;
   readonly #store: SlotCopyStore;
   readonly #first: number;
   readonly #last: number;
@@ -166,6 +168,7 @@ export class SlotCopy {
   /** Returns the recorder of the value's type, set to the value's key. */
   #beginElements({ type, key, encoding, expiresAtMs }: RecordReader): ElementRecorder {
     const elements = (this.#elements[type] ??= DECLARATIONS[type].createRecorder(this.#recorder));
+    if (type === TYPE_JSON) this.formatLevel = JSON_LEVEL;
     elements.begin(key, encoding, expiresAtMs);
     return elements;
   }
@@ -243,7 +246,8 @@ export class SlotCopy {
   }
 
   #forwardWhole(): void {
-    const { bytes, start, end } = this.#effects;
+    const { op, bytes, start, end } = this.#effects;
+    if (op === EFFECT.jsonPatch) this.formatLevel = JSON_LEVEL;
     this.#out.raw(bytes, start, end);
   }
 

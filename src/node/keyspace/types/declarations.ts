@@ -2,6 +2,7 @@
 import {
   type CollectionType,
   TYPE_HASH,
+  TYPE_JSON,
   TYPE_LIST,
   TYPE_SET,
   TYPE_SORTED_SET,
@@ -10,6 +11,7 @@ import {
 } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration, StringDeclaration } from './declaration.ts';
 import { hashType } from './hash/declaration.ts';
+import { jsonType } from './json/declaration.ts';
 import { listType } from './list/declaration.ts';
 import { setType } from './set/declaration.ts';
 import { sortedSetType } from './sorted-set/declaration.ts';
@@ -27,4 +29,5 @@ export const DECLARATIONS: Declarations = {
   [TYPE_SET]: setType,
   [TYPE_SORTED_SET]: sortedSetType,
   [TYPE_STREAM]: streamType,
+  [TYPE_JSON]: jsonType,
 };
