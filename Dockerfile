@@ -8,7 +8,7 @@ RUN npm ci --omit=dev --omit=optional --no-audit --no-fund \
     && find node_modules -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.[cm]ts' \) -delete
 
 # The bundled JavaScript starts in less than two thirds of the time of the sources. This stage also compiles the Lua
-# interpreter, which takes a minute, unless the checkout already has it.
+# interpreter and the vector kernel, which takes a minute, unless the checkout already has them.
 FROM node:24-bookworm-slim AS programs
 WORKDIR /holdfast
 COPY package.json package-lock.json ./

@@ -38,6 +38,7 @@ const PROGRAMS = [
   'node/admin/probe-worker',
   'node/io-threads/io-worker',
   'node/heartbeat/heartbeat-worker',
+  'node/vector-threads/link-worker',
   'operator/main',
   'local/exit-with-parent',
 ];
@@ -49,7 +50,7 @@ const PROGRAMS = [
 const BEFORE_PACKAGES = ['operator/pki/reflection'];
 
 /** Files that are copied unchanged. */
-const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt'];
+const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt', 'node/vectors/vectors.wasm'];
 
 /**
  * The only package that the build includes. As a dependency, it would install client-node 0.20 and its vulnerable

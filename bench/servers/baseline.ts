@@ -6,7 +6,7 @@ import type { Ratio } from '#bench/load/comparison.ts';
 import type { HoldfastOptions } from './holdfast.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const INTERPRETER = 'src/node/lua/lua.wasm';
+const WASM_PROGRAMS = ['src/node/lua/lua.wasm', 'src/node/vectors/vectors.wasm'];
 
 export interface Baseline {
   /** The abbreviated commit hash. */
@@ -25,14 +25,14 @@ export function commitOf(revision: string): string | null {
   }
 }
 
-/** Builds `commit` in `folder`, with this checkout's Node, packages and Lua interpreter. */
+/** Builds `commit` in `folder`, with this checkout's Node, packages and WebAssembly programs. */
 export function buildBaseline(commit: string, folder: string): Baseline {
   mkdirSync(folder, { recursive: true });
   const archive = join(folder, 'source.tar');
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT });
   execFileSync('tar', ['-xf', archive], { cwd: folder });
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-  cpSync(join(ROOT, INTERPRETER), join(folder, INTERPRETER));
+  for (const path of WASM_PROGRAMS) cpSync(join(ROOT, path), join(folder, path));
   const bundler = join(ROOT, 'node_modules/.bin/rolldown');
   execFileSync(bundler, ['--config', '--logLevel', 'warn'], { cwd: folder });
   return { commit, memberProgram: join(folder, 'dist/node/main.js') };

@@ -62,7 +62,7 @@ beforeAll(async () => {
   await run(repository, 'git', 'add', '--all');
   await run(repository, 'git', ...author, 'commit', '--quiet', '--message', 'as it is');
   // Compile the interpreter only once. This leaves a copy in the cache folder.
-  await run(ROOT, join(ROOT, 'node_modules/.bin/node'), 'src/node/lua/build.ts');
+  await run(ROOT, join(ROOT, 'node_modules/.bin/node'), 'tools/build/wasm/main.ts');
   // As in a fresh clone, nothing is installed yet.
   const output = await run(repository, 'npm', 'pack', '--json', '--pack-destination', folder);
   [packed] = JSON.parse(output.slice(output.indexOf('[\n'))) as [Packed];

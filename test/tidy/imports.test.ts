@@ -67,6 +67,7 @@ const MODULES: Record<string, Module> = {
     may: [
       '#base',
       '#node/migration',
+      '#node/vectors',
       '#node/raft',
       '#node/keyspace',
       '#node/commands',
@@ -90,6 +91,8 @@ const MODULES: Record<string, Module> = {
       '#node/shard/ports.ts',
     ],
   },
+  'src/node/vectors': { pure: true, may: ['#base'] },
+  'src/node/vector-threads': { pure: false, may: ['#base', '#node/gc', '#node/vectors', 'node:'] },
   'src/node/gc': { pure: false, may: ['node:'] },
   'src/node/log': {
     pure: false,
@@ -278,8 +281,6 @@ const GENERATORS = new Set([
   'src/monitoring/alerts/generate.ts',
   'src/api/generate.ts',
   'src/node/config/generate.ts',
-  'src/node/lua/build.ts',
-  'src/node/lua/sources.ts',
   'src/monitoring/dashboards/generate.ts',
 ]);
 

@@ -1,5 +1,5 @@
 /**
- * Runs Lua scripts and functions in Redis' own interpreter and libraries, compiled to WebAssembly by `build.ts`.
+ * Runs Lua scripts and functions in Redis' own interpreter and libraries, compiled to WebAssembly.
  *
  * Data is copied to and from the interpreter through the exchange buffer, an area of its WebAssembly memory that both
  * sides use. The arguments of redis.call are not copied: they are read in place from that memory. The memory may grow

@@ -1,5 +1,5 @@
 /**
- * Provides the process-level dependencies of Lua scripts: the interpreter (lua.wasm, built by src/node/lua/build.ts),
+ * Provides the process-level dependencies of Lua scripts: the interpreter (lua.wasm, built by tools/build/wasm),
  * SHA-1 and logging.
  */
 import { hash } from 'node:crypto';

@@ -52,6 +52,7 @@ import { PeerNetwork } from './peers.ts';
 import { createProbeServer } from './probe-server.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
+import { vectorPlatform } from './vector-platform.ts';
 
 /** The delay that lets a response be sent before the process exits. */
 const EXIT_DELAY_MS = 100;
@@ -337,6 +338,7 @@ export class Node implements AdminNode {
         peers: this.#peers.links,
         events: logMemberEvents(this.#logger),
         lua: luaParts(this.#logger),
+        vectors: vectorPlatform(options, this.#logger, () => this.#loop.wake()),
         tokens: new TokenVerifier(this.#logger),
         audit: this.#audit,
         heartbeat: this.#peers.heartbeat.command,

@@ -7,6 +7,7 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Ledger } from '#node/migration/ledger.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Raft } from '#node/raft/raft.ts';
+import type { VectorStore } from '#node/vectors/store.ts';
 import type { ServingState } from './options.ts';
 import type { Batches } from './replication/batches.ts';
 import type { EntryApplier } from './replication/entry-applier.ts';
@@ -19,6 +20,7 @@ export interface MemberState {
   readonly batches: Batches;
   readonly applier: EntryApplier;
   readonly keyspace: Keyspace;
+  readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
   readonly ownership: Ownership;
   readonly users: UserTable;

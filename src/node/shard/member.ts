@@ -19,6 +19,7 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { VectorStore } from '#node/vectors/store.ts';
 import { ServingHost } from './clients/serving.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
@@ -66,6 +67,7 @@ export class Member implements MemberState {
   readonly batches: Batches;
   readonly applier: EntryApplier;
   readonly keyspace: Keyspace;
+  readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
   readonly host: ServingHost;
   readonly role: Role;
@@ -125,6 +127,7 @@ export class Member implements MemberState {
     this.keyspace = new Keyspace({ hashSeed: options.hashSeed });
     this.keyspace.role = 'replica';
     this.keyspace.recording = false;
+    this.vectors = new VectorStore(ports.vectors);
     this.convergence = new Convergence(this, ports.peers, ports.events);
     this.keyspace.conflicts.listener = (conflict) => this.convergence.conflict(conflict);
     this.#expiry = new Expiry(this.keyspace, ports.clock);

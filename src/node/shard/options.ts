@@ -8,6 +8,7 @@ import type { InfoData } from '#node/commands/server/info-data.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
 import type { LuaParts, SessionLimits } from '#node/session/host.ts';
+import type { VectorPlatform } from '#node/vectors/platform.ts';
 import type { MemberIdentity } from './identity.ts';
 import type { MemberEvents } from './info/events.ts';
 import type { Disk, Forwarder, Peers, HeartbeatPort, SnapshotFiles } from './ports.ts';
@@ -131,6 +132,7 @@ export interface MemberPorts {
   readonly peers: Peers;
   readonly events: MemberEvents;
   readonly lua: LuaParts;
+  readonly vectors: VectorPlatform;
   /** If absent, every login token is refused. */
   readonly tokens?: TokenPort;
   readonly audit?: AuditPort;

@@ -18,6 +18,7 @@ export class BlockWriter {
   readonly #emit: (bytes: Uint8Array) => void;
   readonly #bytes = new Uint8Array(BLOCK_HEADER_BYTES + MAX_PAYLOAD_BYTES);
   readonly #view = new DataView(this.#bytes.buffer);
+  #extension: Uint8Array | null = null;
   #at = BLOCK_HEADER_BYTES;
   #kind: number;
   #ordinal = 0;
@@ -36,6 +37,16 @@ export class BlockWriter {
     const view = new DataView(bytes.buffer);
     this.#salt = this.#seal(view, bytes.length, kind);
     this.#emit(bytes);
+  }
+
+  /** Emits a block of another kind, which does not count in {@link payloadBytes}. The current block stays open. */
+  extension(payload: Uint8Array, kind: number): void {
+    invariant(payload.length <= MAX_PAYLOAD_BYTES, 'a payload must fit into one block');
+    const bytes = (this.#extension ??= new Uint8Array(this.#bytes.length));
+    const end = BLOCK_HEADER_BYTES + payload.length;
+    bytes.set(payload, BLOCK_HEADER_BYTES);
+    this.#seal(new DataView(bytes.buffer), end, kind);
+    this.#emit(bytes.subarray(0, end));
   }
 
   /** Flushes the current block and sets the kind of the following blocks. */

@@ -34,6 +34,8 @@ export const BLOCK_TRAILER = 3;
 
 /** From version 2 on, this bit marks a head section or block that a reader may skip if it does not know the type. */
 export const MAY_BE_SKIPPED = 0x8000;
+/** A block with a part of a vector index's graph. */
+export const BLOCK_GRAPH = MAY_BE_SKIPPED | 0x10;
 /** The section with {@link SnapshotHead.ownership}. */
 const SECTION_OWNERSHIP = 1;
 /** The section with {@link SnapshotHead.formatLevel}. */

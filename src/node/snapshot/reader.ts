@@ -15,6 +15,7 @@ import type { RecordPartVisitor } from '#node/keyspace/transfer/record-visitor.t
 import { BlockReader } from './block-reader.ts';
 import {
   BLOCK_DATA,
+  BLOCK_GRAPH,
   BLOCK_HEAD,
   BLOCK_TRAILER,
   decodeHead,
@@ -26,6 +27,8 @@ import { type OpListener, OpReader } from './op-reader.ts';
 export class SnapshotReader {
   /** Null until it has been read. */
   head: SnapshotHead | null = null;
+  /** Receives the payload of each graph block, which is valid only during the call. */
+  onGraphBlock: ((payload: Uint8Array) => void) | null = null;
   readonly #keyspace: KeyspaceCore | null;
   readonly #blocks = new BlockReader();
   readonly #ops: OpReader;
@@ -95,6 +98,8 @@ export class SnapshotReader {
       this.#keyspace?.scripts.load(scripts);
     } else if (blocks.kind === BLOCK_TRAILER) {
       this.#trailer();
+    } else if (blocks.kind === BLOCK_GRAPH) {
+      this.onGraphBlock?.(blocks.bytes.subarray(blocks.start, blocks.end));
     } else if (blocks.kind === BLOCK_DATA) {
       this.#payloadBytes += blocks.end - blocks.start;
       this.#ops.read(blocks.bytes, blocks.view, blocks.start, blocks.end, blocks.offset);

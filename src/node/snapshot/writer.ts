@@ -6,10 +6,16 @@ import { invariant } from '#base/invariant.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
 import type { SnapshotScan } from '#node/keyspace/transfer/snapshot-scan.ts';
 import { FileWriter } from './file-writer.ts';
-import type { SnapshotHead } from './format.ts';
+import { BLOCK_GRAPH, type SnapshotHead, versionOf } from './format.ts';
+
+/** The first format version with vector indexes. */
+const GRAPH_VERSION = 7;
 
 export class SnapshotWriter {
   readonly #file: FileWriter;
+  readonly #allowsGraphs: boolean;
+  #graphBlocks: Iterator<Uint8Array, void> | null = null;
+  #isScanned = false;
   #scan: SnapshotScan | null = null;
   /** The sequence number of this writer's scan. */
   #number = 0;
@@ -18,6 +24,7 @@ export class SnapshotWriter {
   /** Emits the head immediately. `emit` must copy the bytes that it receives. */
   constructor(head: SnapshotHead, emit: (bytes: Uint8Array) => void) {
     this.#file = new FileWriter(head, emit);
+    this.#allowsGraphs = versionOf(head) >= GRAPH_VERSION;
   }
 
   /**
@@ -33,11 +40,15 @@ export class SnapshotWriter {
     return this.#state === 'abandoned';
   }
 
-  /** Starts a snapshot of the keyspace's current content. */
-  begin({ snapshotScan }: KeyspaceCore): void {
+  /** Starts a snapshot of the keyspace's current content. `graphBlocks` are written after the records. */
+  begin(
+    { snapshotScan }: KeyspaceCore,
+    graphBlocks: Iterator<Uint8Array, void> | null = null,
+  ): void {
     invariant(this.#state === 'made', 'a SnapshotWriter can write only one file');
     this.#state = 'writing';
     this.#scan = snapshotScan;
+    if (this.#allowsGraphs) this.#graphBlocks = graphBlocks;
     snapshotScan.begin(this.#file.records);
     this.#number = snapshotScan.begun;
   }
@@ -50,20 +61,30 @@ export class SnapshotWriter {
     const scan = this.#scan;
     invariant(scan !== null, 'begin() must be called before step()');
     if (this.#state !== 'writing') return this.#state === 'done';
+    if (this.#isScanned) return this.#writeGraphBlockOrFinish();
     if (scan.begun === this.#number && !scan.step(maxRecords)) return false;
-    if (scan.completed === this.#number) this.#finish();
-    else this.#state = 'abandoned';
-    return !this.abandoned;
+    this.#isScanned = scan.completed === this.#number;
+    if (this.#isScanned) return this.#writeGraphBlockOrFinish();
+    this.#state = 'abandoned';
+    return false;
   }
 
   /** Stops writing and leaves an unfinished file incomplete. */
   abandon(): void {
-    if (this.#state === 'writing' && this.#scan?.begun === this.#number) this.#scan.abandon();
+    const isScanning = this.#state === 'writing' && !this.#isScanned;
+    if (isScanning && this.#scan?.begun === this.#number) this.#scan.abandon();
     if (this.#state !== 'done') this.#state = 'abandoned';
   }
 
-  #finish(): void {
+  /** Returns true if the file is complete. */
+  #writeGraphBlockOrFinish(): boolean {
+    const block = this.#graphBlocks?.next();
+    if (block !== undefined && !block.done) {
+      this.#file.out.extension(block.value, BLOCK_GRAPH);
+      return false;
+    }
     this.#file.finish();
     this.#state = 'done';
+    return true;
   }
 }

@@ -23,6 +23,7 @@ import type { MemberLimits } from '#node/shard/options.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import type { Settings } from '#node/shard/replication/payload.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
+import { testPlatform } from '#node/vectors/testing/platform.ts';
 import { SimConnection } from '../clients/client.ts';
 import { describe, newId } from '../naming.ts';
 import { NO_OBSERVER, type Observer } from '../observer.ts';
@@ -425,6 +426,7 @@ export class SimShard {
           userRefused: (message) => this.#note(node, message),
         },
         wake: () => this.#wake(node),
+        vectors: testPlatform,
         lua: luaParts((_level, text) => this.#note(node, text)),
         wakeAtOnce: () => this.#wakeAtOnce(node),
         wakeAt: this.#wakeTimer(node),

@@ -25,6 +25,7 @@ import {
   type Settings,
 } from '#node/shard/replication/payload.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
+import type { VectorStore } from '#node/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
 
@@ -45,6 +46,7 @@ const RESTED_FREE_FRACTION = 1 / 8;
 /** The part of the member that checkpoints use. */
 export interface CheckpointOwner {
   readonly settings: Settings | null;
+  readonly vectors: VectorStore;
   /** The format level that the log, and therefore a snapshot, may use. */
   readonly formatLevel: number;
   /** The member is the primary and runs commands. */
@@ -110,7 +112,18 @@ export class Checkpoints {
       freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),
     };
     this.snapshots = new Snapshots(
-      { clusterId, shard, keyspace, clock, files, peers, formatNegotiation, ...ends, ...sizes },
+      {
+        clusterId,
+        shard,
+        keyspace,
+        vectors: owner.vectors,
+        clock,
+        files,
+        peers,
+        formatNegotiation,
+        ...ends,
+        ...sizes,
+      },
       this.#events(),
     );
   }
@@ -149,7 +162,7 @@ export class Checkpoints {
     const { keyspace, ports } = this.#parts;
     const file = ports.snapshots.files.find((candidate) => candidate.index === index) ?? null;
     invariant(file !== null || index === 0, 'the snapshot that precedes the log exists');
-    return file === null ? null : new Restore(ports.snapshots, file, keyspace);
+    return file === null ? null : new Restore(ports.snapshots, file, keyspace, this.#owner.vectors);
   }
 
   #events(): SnapshotsEvents {

@@ -7,6 +7,7 @@ import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
 import { readSnapshotHead, SnapshotReader } from '#node/snapshot/reader.ts';
+import type { VectorStore } from '#node/vectors/store.ts';
 
 /** The bytes loaded in one step: about three milliseconds for small keys. */
 const SLICE_BYTES = 256 << 10;
@@ -15,16 +16,23 @@ export class Restore {
   readonly file: SnapshotFile;
   readonly #files: SnapshotFiles;
   readonly #keyspace: Keyspace | null;
+  readonly #vectors: VectorStore;
   #reader: SnapshotReader | null = null;
   #offset = 0;
 
   /**
    * @param keyspace a replica's keyspace, empty at the first step; null on a log member, which needs only the header.
    */
-  constructor(files: SnapshotFiles, file: SnapshotFile, keyspace: Keyspace | null) {
+  constructor(
+    files: SnapshotFiles,
+    file: SnapshotFile,
+    keyspace: Keyspace | null,
+    vectors: VectorStore,
+  ) {
     this.#files = files;
     this.file = file;
     this.#keyspace = keyspace;
+    this.#vectors = vectors;
   }
 
   /**
@@ -33,7 +41,7 @@ export class Restore {
    */
   step(): SnapshotHead | null {
     const { file } = this;
-    const reader = (this.#reader ??= new SnapshotReader(this.#keyspace));
+    const reader = (this.#reader ??= this.#createReader());
     const bytes = this.#files.read(file.index, this.#offset, SLICE_BYTES);
     this.#offset += bytes.length;
     reader.push(bytes);
@@ -41,6 +49,12 @@ export class Restore {
     if (this.#offset < file.sizeBytes && bytes.length > 0) return null;
     reader.end();
     return reader.head;
+  }
+
+  #createReader(): SnapshotReader {
+    const reader = new SnapshotReader(this.#keyspace);
+    if (this.#keyspace !== null) reader.onGraphBlock = this.#vectors.load();
+    return reader;
   }
 }
 

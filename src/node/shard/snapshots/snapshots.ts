@@ -28,6 +28,7 @@ import type { FormatNegotiation } from '#node/shard/replication/format-negotiati
 import type { CheckpointDigest } from '#node/shard/replication/payload.ts';
 import { readVersion, type SnapshotHead } from '#node/snapshot/format.ts';
 import { SnapshotWriter } from '#node/snapshot/writer.ts';
+import type { VectorStore } from '#node/vectors/store.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 import { SnapshotPace } from './pace.ts';
@@ -62,6 +63,7 @@ export interface SnapshotsOptions {
   readonly shard: string;
   /** Null on a log member: it fetches its files. */
   readonly keyspace: Keyspace | null;
+  readonly vectors: VectorStore;
   readonly clock: Clock;
   readonly files: SnapshotFiles;
   readonly peers: Peers;
@@ -230,7 +232,7 @@ export class Snapshots {
       state: 'scanning',
     };
     this.#making = making;
-    writer.begin(keyspace);
+    writer.begin(keyspace, this.#options.vectors.save());
     this.#events.started(head.index);
   }
 

@@ -1,30 +1,22 @@
 import { createServer } from 'node:http';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, expect, test, vi } from 'vitest';
 import { applyPatch } from './patch.ts';
-import { findSources, sha256 } from './sources.ts';
+import { findSources, sha256 } from './lua-sources.ts';
+import { ownSources, pathOf, PROGRAMS, readSums, REDIS_PREFIX } from './programs.ts';
 
 afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-test('SHA256SUMS matches the current shim and lua.wasm', () => {
-  const lines = readFileSync(join(import.meta.dirname, 'SHA256SUMS'), 'utf8')
-    .trimEnd()
-    .split('\n');
-  const own = lines.filter((line) => !line.slice(66).startsWith('lua/'));
-  const names = [
-    'lua.wasm',
-    ...readdirSync(join(import.meta.dirname, 'shim')).map((name) => `shim/${name}`),
-  ];
-  const sums = names.map(
-    (name) => `${sha256(readFileSync(join(import.meta.dirname, name)))}  ${name}`,
-  );
-  expect(own.toSorted()).toEqual(sums.toSorted());
+test.each(PROGRAMS)('SHA256SUMS matches $file and its current sources', (program) => {
+  const pinned = [...readSums(program)].filter(([path]) => !path.startsWith(REDIS_PREFIX));
+  const paths = [program.file, ...ownSources(program)];
+  expect(pinned).toEqual(paths.map((path) => [path, sha256(readFileSync(pathOf(program, path)))]));
 });
 
 test('a patch applies only to the exact file and lines that it names', () => {

@@ -14,8 +14,9 @@ declare namespace WebAssembly {
     readonly buffer: ArrayBuffer;
   }
 
-  type Imports = Record<string, Record<string, (...args: number[]) => number | void>>;
+  type Imports = Record<string, Record<string, Memory | ((...args: number[]) => number | void)>>;
 
+  const Memory: new (pages: { initial: number; maximum: number; shared: boolean }) => Memory;
   const Module: new (bytes: Uint8Array) => Module;
   const Instance: new (module: Module, imports: Imports) => Instance;
 }
