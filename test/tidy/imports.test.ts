@@ -201,6 +201,7 @@ const MODULES: Record<string, Module> = {
       '#node/keyspace',
       '#node/snapshot',
       '#node/rdb',
+      '#node/json',
       '#node/data',
       '#node/commands/scripting/library-text.ts',
     ],

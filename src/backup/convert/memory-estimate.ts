@@ -7,10 +7,11 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { blockBytes } from '#node/data/arena.ts';
+import { SINGLE_HEADER_BYTES } from '#node/data/json/page-map.ts';
 import { ID_BYTES, PART } from '#node/data/stream/parts.ts';
 import { estimateTableBytes } from '#node/data/table-segments.ts';
 import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
-import { HEADER_BYTES, ROOT_BYTES } from '#node/keyspace/record.ts';
+import { HEADER_BYTES, ROOT_BYTES, TYPE_JSON } from '#node/keyspace/record.ts';
 import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 
 const EXPIRY_BYTES = 12;
@@ -51,6 +52,8 @@ export class MemoryEstimate {
   #entryBytes = 0;
   #entries = 0;
   #longest = 0;
+  /** A JSON document with one page is one block. With more pages, it is a hash. */
+  #isSinglePage = false;
   /** The total length of the field names in the previous stream entry. */
   #nameBytes = 0;
 
@@ -62,7 +65,10 @@ export class MemoryEstimate {
         return next.addString(head, key, value);
       },
       begin: (head, key, size) => {
-        this.#addKey(head, key, ROOT_BYTES);
+        const isDocument = head.type === TYPE_JSON;
+        // The record of an extended type ends with its type number.
+        this.#addKey(head, key, ROOT_BYTES + Number(isDocument));
+        this.#isSinglePage = isDocument && size === 1;
         this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#nameBytes = 0;
         return next.begin(head, key, size);
       },
@@ -120,6 +126,7 @@ export class MemoryEstimate {
   }
 
   #collectionBytes(): number {
+    if (this.#isSinglePage) return blockBytes(SINGLE_HEADER_BYTES + this.#longest);
     const bytes = PACKED.headerBytes + Math.ceil(this.#packedBytes);
     if (bytes <= PACKED.bytes && this.#entries <= PACKED.elements && this.#longest <= PACKED.length)
       return blockBytes(bytes);

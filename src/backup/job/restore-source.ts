@@ -17,7 +17,6 @@ import {
   importRdb,
   type PartSource,
   planImport,
-  RDB_LEVEL,
   type RdbContent,
   RdbCorruptError,
 } from '#backup/convert/rdb/rdb.ts';
@@ -140,7 +139,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   return {
     kind: 'rdb',
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-    heads: [{ shardTimeMs: plan.nowMs, formatLevel: RDB_LEVEL, libraries: plan.libraries }],
+    heads: [{ shardTimeMs: plan.nowMs, formatLevel: plan.formatLevel, libraries: plan.libraries }],
     engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
     leftOut: plan.files.flatMap((file, at) =>

@@ -90,6 +90,8 @@ export interface NodePort {
   readonly engine: EngineIdentity;
   /** False in standalone mode, in which clients see a single Redis without slots. */
   readonly clusterMode: boolean;
+  /** The highest format level that every member of the shard reads. */
+  readonly formatLevel: number;
   readonly users: UserTable;
   readonly aclLog: AclLog;
   /** Statistics of the commands that have run on this member. */

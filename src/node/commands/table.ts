@@ -83,6 +83,7 @@ import { pfcount } from './hyperloglog/pfcount.ts';
 import { pfdebug } from './hyperloglog/pfdebug.ts';
 import { pfmerge } from './hyperloglog/pfmerge.ts';
 import { pfselftest } from './hyperloglog/pfselftest.ts';
+import { JSON_COMMANDS } from './json/table.ts';
 import { blmove } from './list/blmove.ts';
 import { blmpop } from './list/blmpop.ts';
 import { blpop } from './list/blpop.ts';
@@ -480,6 +481,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   pfmerge,
   pfdebug,
   pfselftest,
+  ...JSON_COMMANDS,
 ];
 
 /**

@@ -30,6 +30,9 @@ const LETTERS: Readonly<Record<string, number>> = { ...CLASSES, K: BY_KEY, E: BY
 /** The classes that `A` enables: all except `n` (new) and `m` (key miss). */
 const ALL = CLASSES.n - 1;
 
+/** JSON events are generic events in Valkey and module events in Redis, so either class enables them. */
+const MASKS = { ...CLASSES, json: CLASSES.g | CLASSES.d } as const;
+
 /** The class of each event. */
 const CLASS_OF = {
   copy_to: 'g',
@@ -95,9 +98,22 @@ const CLASS_OF = {
   'xgroup-setid': 't',
   xsetid: 't',
   xtrim: 't',
+  'json.arrappend': 'json',
+  'json.arrinsert': 'json',
+  'json.arrpop': 'json',
+  'json.arrtrim': 'json',
+  'json.clear': 'json',
+  'json.del': 'json',
+  'json.merge': 'json',
+  'json.mset': 'json',
+  'json.numincrby': 'json',
+  'json.nummultby': 'json',
+  'json.set': 'json',
+  'json.strappend': 'json',
+  'json.toggle': 'json',
   new: 'n',
   keymiss: 'm',
-} as const satisfies Readonly<Record<string, keyof typeof CLASSES>>;
+} as const satisfies Readonly<Record<string, keyof typeof MASKS>>;
 
 export type KeyEvent = keyof typeof CLASS_OF;
 
@@ -165,6 +181,6 @@ export class KeyEvents {
    * disabled.
    */
   raise(event: KeyEvent, bytes: Uint8Array, start: number, end: number): void {
-    if ((this.classes & CLASSES[CLASS_OF[event]]) !== 0) this.listener(event, bytes, start, end);
+    if ((this.classes & MASKS[CLASS_OF[event]]) !== 0) this.listener(event, bytes, start, end);
   }
 }

@@ -4,11 +4,15 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
+import { Budget } from '#node/json/limits.ts';
 import { Crc64 } from './crc64.ts';
 import { UnsupportedValueError } from './damage.ts';
 import { describeUnsupported, isValkey, typeOf } from './dialect.ts';
 import { RdbInput } from './input.ts';
+import { readDocument, visitPages } from './json/reader.ts';
+import { JSON_MODULE, readModuleType } from './modules.ts';
 import { readValue, type ValueVisitor } from './value-reader.ts';
+import { RDB_TYPE } from './value-types.ts';
 
 /** The RDB version of Redis 4.0. A server rejects a payload whose version is higher than its own. */
 const WRITTEN_VERSION = 8;
@@ -57,6 +61,12 @@ export function readPayload(
   const version = input.view.getUint16(end - FOOTER_BYTES, true);
   const code = input.uint8();
   const type = typeOf(code, version);
+  const module = type === RDB_TYPE.module ? readModuleType(input) : null;
+  if (module?.name === JSON_MODULE) {
+    to.begin(JSON_MODULE, false);
+    visitPages(readDocument(input, module.version, new Budget(), longestStringBytes), to);
+    return;
+  }
   const unsupported =
     code === KEY_METADATA && !isValkey(version)
       ? 'a value with module metadata'

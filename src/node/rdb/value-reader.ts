@@ -14,6 +14,7 @@ import { Zipmap } from './encodings/zipmap.ts';
 import { ExpiringRow } from './expiring-row.ts';
 import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
+import type { JSON_MODULE } from './modules.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
@@ -36,7 +37,7 @@ export interface CollectionVisitor {
 export interface ValueVisitor extends CollectionVisitor {
   addString(value: ByteRange): void;
   /** If `fieldsExpire` is true, each value of the hash is prefixed with its expiry time (expiring-row.ts). */
-  begin(type: CollectionName, fieldsExpire: boolean): void;
+  begin(type: CollectionName | typeof JSON_MODULE, fieldsExpire: boolean): void;
 }
 
 /** The size limit for a value, and the overhead counted per element. A small input can expand to a very large value. */

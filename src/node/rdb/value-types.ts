@@ -73,6 +73,8 @@ export const WRITTEN_RDB_TYPES = {
   set: RDB_TYPE.set,
   zset: RDB_TYPE.zset2,
   stream: RDB_TYPE.stream2,
+  /** The server needs its JSON module. */
+  json: RDB_TYPE.module,
 } as const;
 
 /** The collection types, as TYPE reports them. */

@@ -5,10 +5,11 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { JsonWriter } from './json/writer.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
 import { StreamWriter } from './stream-writer.ts';
-import { STREAM_TYPES } from './value-types.ts';
+import { RDB_TYPE, STREAM_TYPES } from './value-types.ts';
 
 export class ValueWriter {
   /** True if the output would exceed the size limit. The caller must then discard it. */
@@ -16,10 +17,12 @@ export class ValueWriter {
   readonly #out: ByteWriter;
   readonly #maxBytes: number;
   readonly #stream: StreamWriter | null;
+  readonly #json: JsonWriter | null;
 
   constructor(out: ByteWriter, maxBytes: number, type: number) {
     out.uint8(type);
     this.#stream = STREAM_TYPES.has(type) ? new StreamWriter() : null;
+    this.#json = type === RDB_TYPE.module ? new JsonWriter() : null;
     this.#out = out;
     this.#maxBytes = maxBytes;
   }
@@ -29,10 +32,14 @@ export class ValueWriter {
   }
 
   addSize(size: number): void {
-    if (this.#stream === null) writeLength(this.#out, size);
+    if (this.#stream === null && this.#json === null) writeLength(this.#out, size);
   }
 
   addField(field: ByteRange, value: ByteRange): void {
+    if (this.#json !== null) {
+      this.#json.add(field, value.bytes.subarray(value.start, value.end));
+      return;
+    }
     this.#string(field);
     this.#string(value);
   }
@@ -59,6 +66,10 @@ export class ValueWriter {
 
   /** Finishes the payload after its last element. */
   end(): void {
+    if (this.#json !== null) {
+      this.#json.finish(this.#out);
+      this.overflowed = this.#out.length > this.#maxBytes;
+    }
     if (this.overflowed) return;
     this.#stream?.finish(this.#out);
     endPayload(this.#out);

@@ -11,7 +11,17 @@ import { USER_NAMES } from './users.ts';
 
 /** Hash tags: two on each half of the slots. */
 export const TAGS = ['a', 'b', 'c', 'd'];
-const KEY_GROUPS = ['string', 'hash', 'list', 'set', 'sorted-set', 'stream', 'geo', 'hyperloglog'];
+const KEY_GROUPS = [
+  'string',
+  'hash',
+  'list',
+  'set',
+  'sorted-set',
+  'stream',
+  'geo',
+  'hyperloglog',
+  'json',
+];
 const ODD_KEYS = ['', 'STORE', 'STREAMS', '{}', `${latin1(prefixOf(1))}k`, latin1(prefixOf(0))];
 const ELEMENTS = ['a', 'b', 'c', 'd', '1', '2', '', '\0\xff\r\n', 'x'.repeat(70), 'y'.repeat(5000)];
 const SMALL = ['0', '1', '1', '1', '2', '2', '3', '5', '10', '100', '-1', '-2'];
@@ -22,12 +32,21 @@ const DOUBLES = ['0', '1', '2', '2.5', '-1', '100', '1e3'];
 const STREAM_IDS = ['*', '*', '>', '>', '0', '0', '$', '+', '1-1', '2-1', '3-*', '5-0'];
 const RANGE_ENDS = ['-', '+', '-', '+', '0', '-1', '2', '(1', '[a', '(c', '-inf', '+inf', '2-1'];
 
+const JSON_PATHS =
+  '$ $ $ $ . . $.a .a a[0] $.n $.new $.* $..* $..a $[-1] $.a[1:] $..[?(@>1)] $['.split(' ');
+const JSON_VALUES = [
+  ...'1 "x" "x" true null [] [1,[2]] {"a":null} {"a":[1,2],"n":1,"s":"","b":true} {'.split(' '),
+  JSON.stringify({ a: Array<string>(30).fill('x'.repeat(100)), n: 1, s: 'y'.repeat(5000) }),
+];
+
 const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^s:(id|last-?id|max-deleted-id)$/, STREAM_IDS],
   [/^s:(start|end|stop|min|max)$/, RANGE_ENDS],
   [/^s:(threshold|min-idle-time)$/, ['0', '1', '3', '200']],
   [/^s:(group|consumer)$/, ['g', 'g', 'g', 'h', 'STREAMS']],
   [/^s:(shard)?channel$/, ['app:{a}', 'app:{b}', 'news', '__keyevent@0__:del']],
+  [/^s:path$/, JSON_PATHS],
+  [/^s:json$/, JSON_VALUES],
   [/^s:encoding$/, ['u8', 'i5', 'i64', 'u63']],
   [/^s:username$/, USER_NAMES],
   [/^s:password$/, ['any']],

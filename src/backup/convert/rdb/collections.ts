@@ -6,9 +6,11 @@
  * arrived.
  */
 import type { ByteRange } from '#base/byte-range.ts';
+import { Budget } from '#node/json/limits.ts';
 import {
   ENCODING_TIMED,
   LONGEST_BYTES,
+  TYPE_JSON,
   TYPE_STREAM,
   VALUE_TYPES,
   type ValueType,
@@ -16,6 +18,7 @@ import {
 import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#node/rdb/damage.ts';
 import type { RdbInput } from '#node/rdb/input.ts';
+import { readDocument, visitPages } from '#node/rdb/json/reader.ts';
 import { isUnpacked, skipElement } from '#node/rdb/loose.ts';
 import { StreamReader } from '#node/rdb/stream-reader.ts';
 import { CollectionReader } from '#node/rdb/value-reader.ts';
@@ -23,6 +26,9 @@ import { ValueSizes } from '#node/rdb/value-size.ts';
 import { EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from '#node/rdb/value-types.ts';
 import { quicklistEncoding, unpackedEncoding, packedEncoding } from './encoding.ts';
 import type { Omissions } from './omissions.ts';
+
+/** An import delays no client, so it may spend much more work on a document than a command may. */
+const DOCUMENT_WORK = 2 ** 34;
 
 /** A mutable {@link RecordHead}. */
 export type MutableRecordHead = { -readonly [Field in keyof RecordHead]: RecordHead[Field] };
@@ -74,6 +80,14 @@ export class RdbCollections {
       return this.#quicklist(type, head, key);
     }
     return isUnpacked(type) ? this.#unpacked(type, head, key) : this.#packed(type, head, key);
+  }
+
+  /** Reads a JSON document of this encoding version. */
+  document(version: number, head: MutableRecordHead, key: ByteRange): void {
+    const pages = readDocument(this.#input, version, new Budget(DOCUMENT_WORK));
+    this.#begin(head, key, TYPE_JSON, 0, pages.length);
+    visitPages(pages, this.#visitor);
+    this.#visitor.end();
   }
 
   /** Passes the next element of the open collection to the visitor. */

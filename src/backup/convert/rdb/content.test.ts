@@ -18,12 +18,12 @@ function moduleId(name: string): bigint {
 test('module data is skipped and counted by type', () => {
   const file = new RdbFile()
     .bytes(247)
-    .integer(moduleId('ReJSON-RL'))
+    .integer(moduleId('TSDB-TYPE'))
     .bytes(2, 2, 0)
     .set('a', '1')
     .expiry(5_000_000);
   for (const key of ['j1', 'j2']) {
-    file.bytes(7).string(key).integer(moduleId('ReJSON-RL')).bytes(5).string('{}');
+    file.bytes(7).string(key).integer(moduleId('TSDB-TYPE')).bytes(5).string('{}');
     file
       .bytes(1, 7, 2)
       .integer(2n ** 63n)
@@ -34,7 +34,7 @@ test('module data is skipped and counted by type', () => {
   expect([...driver.describeAll().keys()].sort()).toEqual(['a', 'z']);
   expect(driver.find('z')?.expiresAtMs).toBe(0);
   expect(content.modules).toEqual([
-    { type: 'ReJSON-RL', keys: 2, others: 1 },
+    { type: 'TSDB-TYPE', keys: 2, others: 1 },
     { type: 'MBbloom--', keys: 1, others: 0 },
   ]);
 });

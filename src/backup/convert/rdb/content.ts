@@ -10,7 +10,7 @@ export interface RdbDatabase {
 
 /** Counts the data of one Redis module type, which only that module can read. */
 export interface ModuleData {
-  /** The type name that the module registered, such as `ReJSON-RL`. */
+  /** The type name that the module registered, such as `MBbloom--`. */
   readonly type: string;
   keys: number;
   /** The number of auxiliary records, which belong to no key. */
@@ -29,10 +29,12 @@ export interface RdbContent {
   readonly sizeBytes: number;
   /** The number of records passed to the visitor. */
   readonly records: number;
-  /** The databases that have keys. Keys of module types are not counted. */
+  /** True if the file contains JSON documents. */
+  readonly hasDocuments: boolean;
+  /** The databases that have keys. Keys of skipped module types are not counted. */
   readonly databases: readonly RdbDatabase[];
   readonly libraries: LibraryMap;
-  /** The module data, which is skipped. */
+  /** The module data other than JSON documents, which is skipped. */
   readonly modules: readonly ModuleData[];
   /** Descriptions of the other data that is skipped or changed. */
   readonly omissions: readonly string[];

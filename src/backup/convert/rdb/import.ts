@@ -8,15 +8,14 @@ import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { JSON_LEVEL } from '#node/keyspace/record.ts';
 import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
 
-/**
- * The highest format level that RDB content can require: it may include streams, expiring hash fields and functions.
- */
-export const RDB_LEVEL = 3;
+/** The format level for RDB content without JSON: it may include streams, expiring hash fields and functions. */
+const RDB_LEVEL = 3;
 
 export interface RdbImportOptions {
   /**
@@ -37,7 +36,13 @@ export interface ImportPlan extends RdbImportOptions {
   /** The content of each file, including the data that is skipped. */
   readonly files: readonly RdbContent[];
   readonly libraries: LibraryMap;
+  readonly formatLevel: number;
 }
+
+/** The fields of the snapshot's head that depend on the content. */
+type Head = Pick<ImportPlan, 'libraries' | 'formatLevel'>;
+
+const PROVISIONAL_HEAD: Head = { libraries: NO_LIBRARIES, formatLevel: RDB_LEVEL };
 
 /** Reads all files and returns the plan. Rejects with RdbCorruptError or with the error of a source. */
 export async function planImport(
@@ -47,14 +52,16 @@ export async function planImport(
   const contents: RdbContent[] = [];
   const memory = new MemoryEstimate();
   let sizeBytes = 0;
-  for await (const piece of convert(files, terms, NO_LIBRARIES, contents, memory)) {
+  for await (const piece of convert(files, terms, PROVISIONAL_HEAD, contents, memory)) {
     sizeBytes += piece.length;
   }
   const libraries: LibraryMap = new Map(contents.flatMap((content) => [...content.libraries]));
   const { nowMs } = terms;
-  // The libraries were unknown during the pass, and they affect only the size of the snapshot's head.
-  sizeBytes += headBytes(nowMs, libraries) - headBytes(nowMs, NO_LIBRARIES);
-  return { ...terms, sizeBytes, slotMemoryBytes: memory.bySlot(), files: contents, libraries };
+  const formatLevel = contents.some(({ hasDocuments }) => hasDocuments) ? JSON_LEVEL : RDB_LEVEL;
+  const head = { libraries, formatLevel };
+  // These fields were unknown during the pass, and they affect only the size of the snapshot's head.
+  sizeBytes += headBytes(nowMs, head) - headBytes(nowMs, PROVISIONAL_HEAD);
+  return { ...terms, sizeBytes, slotMemoryBytes: memory.bySlot(), files: contents, ...head };
 }
 
 /** Yields the snapshot file in chunks. */
@@ -62,13 +69,13 @@ export function importRdb(
   files: readonly PartSource[],
   plan: ImportPlan,
 ): AsyncIterable<Uint8Array> {
-  return convert(files, plan, plan.libraries, []);
+  return convert(files, plan, plan, []);
 }
 
 async function* convert(
   files: readonly PartSource[],
   { databases, nowMs, shifts }: RdbImportOptions,
-  libraries: LibraryMap,
+  head: Head,
   contents: RdbContent[],
   memory?: MemoryEstimate,
 ): AsyncGenerator<Uint8Array> {
@@ -78,7 +85,7 @@ async function* convert(
     pieces = [];
     return taken;
   };
-  const work = begin(nowMs, libraries, (bytes) => pieces.push(bytes.slice()));
+  const work = begin(nowMs, head, (bytes) => pieces.push(bytes.slice()));
   const visitor = (): RecordVisitor => memory?.observe(work.visitor()) ?? work.visitor();
   for (const open of files) {
     const reader = new RdbReader({ open: visitor, databases, nowMs, shifts });
@@ -94,16 +101,16 @@ async function* convert(
 
 function begin(
   shardTimeMs: number,
-  libraries: LibraryMap,
+  { libraries, formatLevel }: Head,
   emit: (bytes: Uint8Array) => void,
 ): Resharder {
   const shard = { clusterId: '', name: 'rdb', slots: [[0, SLOT_COUNT - 1]] as const, voters: [] };
-  return new Resharder([{ ...shard, emit }], [{ shardTimeMs, formatLevel: RDB_LEVEL, libraries }]);
+  return new Resharder([{ ...shard, emit }], [{ shardTimeMs, formatLevel, libraries }]);
 }
 
-function headBytes(nowMs: number, libraries: LibraryMap): number {
+function headBytes(nowMs: number, head: Head): number {
   let count = 0;
-  begin(nowMs, libraries, (bytes) => {
+  begin(nowMs, head, (bytes) => {
     count += bytes.length;
   });
   return count;

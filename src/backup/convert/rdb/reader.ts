@@ -17,7 +17,13 @@ import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#node/keyspace/databases.ts
 import type { Library, LibraryMap } from '#node/keyspace/libraries.ts';
 import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
-import { DamagedError, EndOfInputError, ensure, TooLargeError } from '#node/rdb/damage.ts';
+import {
+  DamagedError,
+  EndOfInputError,
+  ensure,
+  TooLargeError,
+  UnsupportedValueError,
+} from '#node/rdb/damage.ts';
 import {
   describeUnsupported,
   describeVersion,
@@ -25,6 +31,7 @@ import {
   isValkey,
   typeOf,
 } from '#node/rdb/dialect.ts';
+import { JSON_MODULE, readModuleType, skipKeyMetadata, skipModuleItem } from '#node/rdb/modules.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';
@@ -33,7 +40,6 @@ import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { RDB_HEADER } from './signatures.ts';
 import { RdbWindow } from './input-window.ts';
-import { readModuleType, skipKeyMetadata, skipModuleItem } from './modules.ts';
 import { Omissions, quoteKey } from './omissions.ts';
 import { LOWEST_OPCODE, OPCODE } from './opcodes.ts';
 import { Trailer } from './trailer.ts';
@@ -86,6 +92,7 @@ export class RdbReader {
   #createdAtMs = 0;
   #records = 0;
   #skippedKeys = 0;
+  #hasDocuments = false;
   readonly #libraries = new Map<string, Library>();
   readonly #databases = new Map<number, RdbDatabase>();
   readonly #modules = new Map<string, ModuleData>();
@@ -136,6 +143,7 @@ export class RdbReader {
       createdAtMs: this.#createdAtMs,
       sizeBytes: this.#window.offsetOf(this.#input.end),
       records: this.#records,
+      hasDocuments: this.#hasDocuments,
       databases: [...this.#databases.values()],
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
@@ -162,6 +170,8 @@ export class RdbReader {
         );
       } else if (error instanceof DamagedError) {
         this.#fail(this.#mark, `invalid data: ${error.message}`);
+      } else if (error instanceof UnsupportedValueError) {
+        this.#refuseKey(`holds ${error.message}, which Holdfast does not support`);
       } else if (error instanceof TooLargeError) {
         this.#fail(this.#mark, 'a compressed string is longer than 512 MiB', REMOVE_KEY);
       } else {
@@ -278,7 +288,7 @@ export class RdbReader {
         );
         break;
       case OPCODE.moduleAux:
-        this.#module(readModuleType(input)).others++;
+        this.#module(readModuleType(input).name).others++;
         this.#stage = 'module';
         return;
       case OPCODE.end:
@@ -361,20 +371,25 @@ export class RdbReader {
     const input = this.#input;
     const own = this.#own;
     input.string(own);
-    if (type === RDB_TYPE.module) {
-      this.#module(readModuleType(input)).keys++;
+    const module = type === RDB_TYPE.module ? readModuleType(input) : null;
+    if (module !== null && module.name !== JSON_MODULE) {
+      this.#module(module.name).keys++;
       this.#stage = 'module';
       this.#endRecord();
       return;
     }
-    const unsupported = type === RDB_TYPE.string ? null : describeUnsupported(type, this.#version);
-    if (unsupported !== null)
-      this.#refuseKey(`holds ${unsupported}, which Holdfast does not support`);
+    const unsupported =
+      type === RDB_TYPE.string || module !== null ? null : describeUnsupported(type, this.#version);
+    if (unsupported !== null) throw new UnsupportedValueError(unsupported);
     const isImported = this.#database < Math.min(this.#target.databases, DATABASE_COUNT);
     const visitor = isImported ? this.#openVisitor() : NULL_VISITOR;
     const key = this.#name(isImported ? this.#database : 0);
     if (type === RDB_TYPE.string) {
       this.#string(visitor, key);
+    } else if (module !== null) {
+      this.#collections.visitor = visitor;
+      this.#collections.document(module.version, this.#head, key);
+      this.#hasDocuments = true;
     } else {
       this.#collections.visitor = visitor;
       // Old versions could write empty collections. Redis also skips them.

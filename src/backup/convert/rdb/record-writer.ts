@@ -9,8 +9,10 @@ import { invariant } from '#base/invariant.ts';
 import { DATABASE_COUNT, clientNameStart } from '#node/keyspace/databases.ts';
 import { ENCODING_TIMED, TYPE_NAMES } from '#node/keyspace/record.ts';
 import type { RecordPartVisitor, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RdbForm } from '#node/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { ExpiringFields } from '#node/rdb/expiring-fields.ts';
+import { JsonWriter } from '#node/rdb/json/writer.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
 import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { BufferedStream } from './buffered-stream.ts';
@@ -25,13 +27,21 @@ const PIECE_BYTES = 256 * 1024;
 const KEPT_BYTES = 4 * 1024 * 1024;
 const NO_STORAGE_INDEX = -1;
 
+/** Buffers a value that can be encoded only when all its elements have arrived. */
+type WholeValue = BufferedStream | JsonWriter;
+
+function wholeValueOf(form: RdbForm | null): WholeValue | null {
+  if (form === 'json') return new JsonWriter();
+  return form === 'stream' ? new BufferedStream() : null;
+}
+
 /** A collection that has been received only in part. */
 interface BufferedCollection {
   readonly physicalDb: number;
   /** The record header, followed by the encoded elements received so far. */
   readonly pieces: Uint8Array[];
   left: number;
-  readonly stream: BufferedStream | null;
+  readonly whole: WholeValue | null;
   readonly timed: ExpiringFields | null;
 }
 
@@ -75,7 +85,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
   #resumed: BufferedCollection | null = null;
   #start = 0;
   #left = 0;
-  #stream: BufferedStream | null = null;
+  #whole: WholeValue | null = null;
   #timed: ExpiringFields | null = null;
 
   /** @param databaseIn the mapping found in the first pass, or null during the first pass. */
@@ -145,8 +155,8 @@ export class RdbRecordWriter implements RecordPartVisitor {
     this.#writeHeader(head, key);
     this.#timed =
       rdbForm === 'hash' && (encoding & ENCODING_TIMED) !== 0 ? new ExpiringFields() : null;
-    this.#stream = rdbForm === 'stream' ? new BufferedStream() : null;
-    if (this.#timed === null && this.#stream === null) writeLength(this.#out, size);
+    this.#whole = wholeValueOf(rdbForm);
+    if (this.#timed === null && this.#whole === null) writeLength(this.#out, size);
     this.#left = size;
     this.#resumed = null;
     this.#number = ++this.#lastNumber;
@@ -160,7 +170,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
     this.#number = record;
     this.#start = this.#out.length;
     this.#left = held.left;
-    this.#stream = held.stream;
+    this.#whole = held.whole;
     this.#timed = held.timed;
   }
 
@@ -173,7 +183,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
     } else {
       this.#held.delete(this.#number);
       if (this.#out.length > this.#start) resumed.pieces.push(this.#cut(this.#start));
-      if (this.#timed === null && this.#stream === null) {
+      if (this.#timed === null && this.#whole === null) {
         this.#emitRecord(resumed.physicalDb, resumed.pieces);
         return;
       }
@@ -186,6 +196,10 @@ export class RdbRecordWriter implements RecordPartVisitor {
 
   addField(field: ByteRange, value: ByteRange): boolean {
     this.#left--;
+    if (this.#whole instanceof JsonWriter) {
+      this.#whole.add(field, new Uint8Array(value.bytes.subarray(value.start, value.end)));
+      return true;
+    }
     if (this.#timed !== null) {
       this.#timed.add(field, value);
       return true;
@@ -211,7 +225,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
 
   addPart(part: ByteRange): boolean {
     this.#left--;
-    this.#stream?.add(part);
+    if (this.#whole instanceof BufferedStream) this.#whole.add(part);
     return true;
   }
 
@@ -249,7 +263,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
   #finish(physicalDb: number, start: number): void {
     const out = this.#out;
     const expires = out.bytes[start] === OPCODE.expiryMs;
-    this.#stream?.finish(out);
+    this.#whole?.finish(out);
     const timed = this.#timed;
     if (timed !== null) {
       const typeAt = expires ? start + EXPIRY_BYTES : start;
@@ -274,7 +288,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
       physicalDb,
       pieces: [],
       left: 0,
-      stream: this.#stream,
+      whole: this.#whole,
       timed: this.#timed,
     };
     if (this.#out.length > this.#start) held.pieces.push(this.#cut(this.#start));

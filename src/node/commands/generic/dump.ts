@@ -1,6 +1,7 @@
 /** Implements DUMP, which serializes a value in RDB format so that RESTORE can load it on Holdfast, Redis or Valkey. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { JsonError } from '#node/json/errors.ts';
 import { ExpiringHashWriter } from '#node/rdb/expiring-hash-writer.ts';
 import { WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { ValueWriter } from '#node/rdb/value-writer.ts';
@@ -29,10 +30,15 @@ function run(context: CommandContext): void {
       ? new ExpiringHashWriter(payload, maxBytes, context.node.engine.name, keyspace.nowMs)
       : new ValueWriter(payload, maxBytes, WRITTEN_RDB_TYPES[form]);
   keyspace.visitFound(writer);
-  writer.end();
-  if (writer.overflowed) reply.error(ERRORS.resultTooLarge);
-  else if (payload.length === 0) reply.null();
-  else reply.bulk(payload.bytes, 0, payload.length);
+  try {
+    writer.end();
+    if (writer.overflowed) reply.error(ERRORS.resultTooLarge);
+    else if (payload.length === 0) reply.null();
+    else reply.bulk(payload.bytes, 0, payload.length);
+  } catch (error) {
+    if (!(error instanceof JsonError)) throw error;
+    reply.error(error.message);
+  }
   payload.clear();
 }
 

@@ -6,11 +6,12 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { effectBytesOf, writeRefusal } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { NewValue } from '#node/keyspace/new-value.ts';
+import { JSON_LEVEL, JSON_TYPE_NAME, type TypeName } from '#node/keyspace/record.ts';
 import { TooLargeError } from '#node/rdb/damage.ts';
 import type { ValueVisitor } from '#node/rdb/value-reader.ts';
-import type { CollectionName } from '#node/rdb/value-types.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 
-/** When the budget is exceeded, a method sets {@link refusal} and throws {@link TooLargeError}. */
+/** If the value exceeds the budget or the format level, a method sets {@link refusal} and throws a TooLargeError. */
 export class LimitedValue implements ValueVisitor {
   refusal: string | null = null;
   readonly #context: CommandContext;
@@ -30,7 +31,11 @@ export class LimitedValue implements ValueVisitor {
     return this.#fieldsExpire && this.#value.size === 0;
   }
 
-  begin(type: CollectionName, fieldsExpire: boolean): void {
+  begin(type: Exclude<TypeName, 'string'>, fieldsExpire: boolean): void {
+    if (type === JSON_TYPE_NAME && this.#context.node.formatLevel < JSON_LEVEL) {
+      this.refusal = ERRORS.olderMembers;
+      throw new TooLargeError(this.refusal);
+    }
     this.#fieldsExpire = fieldsExpire;
     this.#value.begin(type, fieldsExpire);
   }

@@ -16,7 +16,7 @@ function run(context: CommandContext): void {
   const at = reply.beginArray();
   let count = 0;
   const next = keyspace.scan(physicalDb, cursor, options.count, (bytes, start, end, type) => {
-    if (wanted !== '' && type !== wanted) return;
+    if (wanted !== '' && type.toLowerCase() !== wanted) return;
     if (patternAt !== 0 && !globMatches(args.bytes, patternStart, patternEnd, bytes, start, end)) {
       return;
     }

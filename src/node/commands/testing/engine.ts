@@ -142,6 +142,7 @@ export class Engine {
       node: strictStub(`${spec.name}: node`, {
         clusterMode: true,
         engine: this.engine,
+        formatLevel: Infinity,
         functions: { running: null },
         settings: this.#settings,
       }) as NodePort,

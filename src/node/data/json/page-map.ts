@@ -11,7 +11,7 @@ import { Hash } from '#node/data/hash/hash.ts';
 
 export const PAGE_NAME_BYTES = 4;
 export const SINGLE_HEADER_BYTES = 8;
-export const MAX_SINGLE_BYTES = 4096;
+const MAX_SINGLE_BYTES = 4096;
 /** The first word of a hash is its size, which is never negative. */
 const SINGLE = -1;
 const NO_BYTES = new Uint8Array(0);

@@ -60,10 +60,16 @@ export function selectFirst(start: JsonNode, segments: readonly Segment[]): Json
 /** Drops the nodes that are inside another of the nodes. */
 export function withoutDescendants(nodes: readonly JsonNode[]): readonly JsonNode[] {
   if (nodes.length < 2) return nodes;
+  const isCovered = coveredBy(nodes);
+  return nodes.filter(({ parent }) => !isCovered(parent));
+}
+
+/** Returns a test for whether a node is one of `nodes` or inside one of them. */
+export function coveredBy(nodes: readonly JsonNode[]): (node: JsonNode | null) => boolean {
   const locations = new Set(nodes.map(locationOf));
-  const isInside = ({ parent }: JsonNode): boolean =>
-    parent !== null && (locations.has(locationOf(parent)) || isInside(parent));
-  return nodes.filter((node) => !isInside(node));
+  const isCovered = (node: JsonNode | null): boolean =>
+    node !== null && (locations.has(locationOf(node)) || isCovered(node.parent));
+  return isCovered;
 }
 
 function locationOf({ page, start }: JsonNode): string {

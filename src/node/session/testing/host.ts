@@ -417,6 +417,10 @@ class TestNode implements NodePort {
     return this.#host.engine;
   }
 
+  get formatLevel(): number {
+    return this.#host.formatLevel;
+  }
+
   get clusterMode(): boolean {
     return this.#host.clusterMode;
   }

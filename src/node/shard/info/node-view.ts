@@ -41,7 +41,9 @@ import {
 } from './info.ts';
 import { isConnectedReplica, isOnline } from './presence.ts';
 
-export type ViewedMember = InfoMember & TestedMember & Pick<MemberState, 'shardTimeMs' | 'users'>;
+export type ViewedMember = InfoMember &
+  TestedMember &
+  Pick<MemberState, 'formatLevel' | 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
   Pick<ServingView, 'electing' | 'keyspace' | 'pause' | 'slowCommands' | 'turnMs'>;
@@ -70,6 +72,10 @@ export class NodeView implements NodePort {
     this.slowCommands = host.slowCommands;
     const { stall } = options;
     this.tests = stall === undefined ? null : new TestCommands(member, host, stall);
+  }
+
+  get formatLevel(): number {
+    return this.#member.formatLevel;
   }
 
   get users(): UserTable {

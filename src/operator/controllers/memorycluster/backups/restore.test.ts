@@ -92,7 +92,7 @@ const RESTORED = {
   state: 'done',
   result: {
     type: 'restored',
-    leftOut: ['3 keys of the module type ReJSON-RL'],
+    leftOut: ['3 keys of the module type MBbloom--'],
     seeds: SHARDS.map((shard) => ({ shard, digest: `digest-${shard}`, records: 3 })),
   },
 } as const satisfies BackupJobState;

@@ -1,0 +1,142 @@
+/**
+ * The state and the shared steps of a running JSON command. A command first plans its changes and then commits them. It
+ * reports a failure by throwing a JsonError, which replaces any part of the reply that it has written.
+ */
+import { effectBytesOf, replyIsLost, writeRefusal } from '#node/commands/memory-limits.ts';
+import { raise } from '#node/commands/notify.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
+import { JsonDocument } from '#node/json/document/document.ts';
+import type { Edit } from '#node/json/document/edit.ts';
+import type { Patch } from '#node/json/document/pages.ts';
+import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
+import { Budget, checkSize, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts';
+import { checkPathLength, parsePath } from '#node/json/path/parser.ts';
+import type { Path } from '#node/json/path/syntax.ts';
+import { type JsonValue, parseJson } from '#node/json/text/compact.ts';
+import { TextOutput } from '#node/json/text/output.ts';
+import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import { JSON_TYPE_NAME } from '#node/keyspace/record.ts';
+import { jsonType } from '#node/keyspace/types/json/declaration.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
+import { ERRORS } from '#node/resp/errors.ts';
+import type { ReplyWriter } from '#node/resp/reply.ts';
+
+/** A planned change to the key in argument `keyAt`. */
+export interface Change {
+  readonly keyAt: number;
+  /** True if the patches create a document, which replaces any old one. */
+  readonly isNew: boolean;
+  readonly patches: readonly Patch[];
+}
+
+const DEFAULT_PATH: Path = { isLegacy: true, segments: [] };
+/** The work of parsing one byte of a path, and of preparing to parse a value. */
+const PARSE_COST = 200;
+const MAX_CACHED_PATHS = 256;
+const MAX_CACHED_PATH_BYTES = 128;
+const cachedPaths = new Map<string, Path>();
+
+export class JsonCall {
+  readonly context: CommandContext;
+  readonly args: Arguments;
+  readonly reply: ReplyWriter;
+  readonly budget = new Budget();
+  /** The size limit of a document. */
+  readonly maxBytes: number;
+
+  constructor(context: CommandContext) {
+    this.context = context;
+    this.args = context.args;
+    this.reply = context.reply;
+    this.maxBytes = Math.min(MAX_DOCUMENT_BYTES, context.session.limits.bulkBytes);
+  }
+
+  /** Returns the path in this argument, or `.` if the command has fewer arguments. */
+  path(at: number): Path {
+    if (at >= this.args.count) return DEFAULT_PATH;
+    checkPathLength(this.args.length(at));
+    const text = this.args.latin1(at);
+    this.budget.charge(text.length * PARSE_COST);
+    const cached = cachedPaths.get(text);
+    if (cached !== undefined) return cached;
+    const path = parsePath(text);
+    if (cachedPaths.size === MAX_CACHED_PATHS) cachedPaths.clear();
+    if (text.length <= MAX_CACHED_PATH_BYTES) cachedPaths.set(text, path);
+    return path;
+  }
+
+  value(at: number): JsonValue {
+    checkSize(this.args.length(at), this.maxBytes);
+    this.budget.charge(PARSE_COST);
+    return parseJson(this.args.view(at), this.budget);
+  }
+
+  /** Returns the integer in this argument, or `fallback` if the command has fewer arguments. */
+  integer(at: number, fallback = 0): number {
+    const value = at < this.args.count ? this.args.clampedInteger(at) : fallback;
+    if (value === undefined) throw new JsonError(ERRORS.notInteger);
+    return value;
+  }
+
+  /** Returns a buffer for a text in the reply. */
+  output(): TextOutput {
+    return new TextOutput(Math.min(this.context.session.limits.replyBytes, 2 * this.maxBytes));
+  }
+
+  /** Returns null if the key does not exist. */
+  find(keyAt = 1): JsonDocument | null {
+    const { args, keyspace } = this.context;
+    const type = keyspace.find(args.bytes, args.start(keyAt), args.end(keyAt));
+    if (type === 'none') return null;
+    if (type !== JSON_TYPE_NAME) throw new JsonError(ERRORS.wrongType);
+    return this.found();
+  }
+
+  /** Returns the document that the keyspace found last. */
+  found(): JsonDocument {
+    const { keyspace } = this.context;
+    return new JsonDocument(keyspace.apiOf(jsonType).pagesOf(keyspace.found), this.budget);
+  }
+
+  findExisting(): JsonDocument {
+    const document = this.find();
+    if (document === null) throw new JsonError(JSON_ERRORS.noKey);
+    return document;
+  }
+
+  /** Commits the changes to the first key, unless the reply is too large to be sent. */
+  commitEdit(edit: Edit, event: KeyEvent): void {
+    if (replyIsLost(this.context)) return;
+    this.commit([{ keyAt: 1, isNew: false, patches: edit.finish() }], event);
+  }
+
+  /** Applies all the changes, or none if they exceed the memory budget. */
+  commit(changes: readonly Change[], event: KeyEvent): void {
+    let growthBytes = 0;
+    let effectBytes = 0;
+    for (const { keyAt, patches } of changes) {
+      for (const { start, end, bytes } of patches) {
+        growthBytes += bytes.length - (end - start);
+        effectBytes += effectBytesOf(this.args.length(keyAt), 1, bytes.length);
+      }
+    }
+    const refusal = writeRefusal(this.context, growthBytes, effectBytes);
+    if (refusal !== null) throw new JsonError(refusal);
+    for (const change of changes) {
+      this.#apply(change);
+      if (change.patches.length > 0) raise(this.context, event, change.keyAt);
+    }
+  }
+
+  #apply({ keyAt, isNew, patches }: Change): void {
+    const { args, keyspace } = this.context;
+    const start = args.start(keyAt);
+    const end = args.end(keyAt);
+    const replaces = isNew && keyspace.peek(args.bytes, start, end) !== 'none';
+    const { expiresAtMs } = keyspace;
+    if (replaces) keyspace.deleteForReplace(args.bytes, start, end);
+    const documents = keyspace.apiOf(jsonType);
+    for (const patch of patches) documents.patch(args.bytes, start, end, patch);
+    if (replaces && expiresAtMs !== 0) keyspace.setExpiry(args.bytes, start, end, expiresAtMs);
+  }
+}
