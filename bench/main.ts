@@ -16,6 +16,7 @@ import { forwarding } from './groups/forwarding.ts';
 import type { Group, Settings } from './groups/group.ts';
 import { idle } from './groups/idle.ts';
 import { ioThreadsGroup } from './groups/io-threads.ts';
+import { json } from './groups/json.ts';
 import { large } from './groups/large.ts';
 import { loginStorms } from './groups/login-storms.ts';
 import { memory } from './groups/memory.ts';
@@ -43,6 +44,7 @@ const GROUPS: readonly Group[] = [
   replica,
   forwarding,
   pubsub,
+  json,
   idle,
   connectionStorms,
   loginStorms,

@@ -13,7 +13,6 @@ export {
   type ImportPlan,
   importRdb,
   planImport,
-  RDB_LEVEL,
   type RdbImportOptions as RdbTerms,
 } from './import.ts';
 export { planRdb, writeRdb } from './export.ts';
