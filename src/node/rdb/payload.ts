@@ -9,8 +9,8 @@ import { Crc64 } from './crc64.ts';
 import { UnsupportedValueError } from './damage.ts';
 import { describeUnsupported, isValkey, typeOf } from './dialect.ts';
 import { RdbInput } from './input.ts';
-import { readDocument, visitPages } from './json/reader.ts';
-import { JSON_MODULE, readModuleType } from './modules.ts';
+import { readDocument, visitPages } from './modules/json-reader.ts';
+import { JSON_MODULE, readModuleType } from './modules/framing.ts';
 import { readValue, type ValueVisitor } from './value-reader.ts';
 import { RDB_TYPE } from './value-types.ts';
 

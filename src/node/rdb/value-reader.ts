@@ -14,7 +14,7 @@ import { Zipmap } from './encodings/zipmap.ts';
 import { ExpiringRow } from './expiring-row.ts';
 import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
-import type { JSON_MODULE } from './modules.ts';
+import type { JSON_MODULE } from './modules/framing.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';

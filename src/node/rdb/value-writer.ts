@@ -5,7 +5,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import { JsonWriter } from './json/writer.ts';
+import { JsonWriter } from './modules/json-writer.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
 import { StreamWriter } from './stream-writer.ts';

@@ -18,7 +18,7 @@ import {
 import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#node/rdb/damage.ts';
 import type { RdbInput } from '#node/rdb/input.ts';
-import { readDocument, visitPages } from '#node/rdb/json/reader.ts';
+import { readDocument, visitPages } from '#node/rdb/modules/json-reader.ts';
 import { isUnpacked, skipElement } from '#node/rdb/loose.ts';
 import { StreamReader } from '#node/rdb/stream-reader.ts';
 import { CollectionReader } from '#node/rdb/value-reader.ts';

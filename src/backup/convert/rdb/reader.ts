@@ -31,7 +31,12 @@ import {
   isValkey,
   typeOf,
 } from '#node/rdb/dialect.ts';
-import { JSON_MODULE, readModuleType, skipKeyMetadata, skipModuleItem } from '#node/rdb/modules.ts';
+import {
+  JSON_MODULE,
+  readModuleType,
+  skipKeyMetadata,
+  skipModuleItem,
+} from '#node/rdb/modules/framing.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';

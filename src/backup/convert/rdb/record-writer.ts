@@ -12,7 +12,7 @@ import type { RecordPartVisitor, RecordHead } from '#node/keyspace/transfer/reco
 import type { RdbForm } from '#node/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { ExpiringFields } from '#node/rdb/expiring-fields.ts';
-import { JsonWriter } from '#node/rdb/json/writer.ts';
+import { JsonWriter } from '#node/rdb/modules/json-writer.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
 import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { BufferedStream } from './buffered-stream.ts';

@@ -1,4 +1,4 @@
-/** Implements the commands that describe the structure of values: JSON.TYPE, JSON.OBJLEN, JSON.OBJKEYS and JSON.RESP. */
+/** Implements the commands that describe values: JSON.TYPE, JSON.OBJLEN, JSON.OBJKEYS and JSON.RESP. */
 import { latin1 } from '#base/bytes.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';
 import { isContainer, type JsonNode, nameOf } from '#node/json/document/document.ts';

@@ -1,4 +1,4 @@
-/** Finds the values that a path matches, in the order of RFC 9535. The search is depth-first and stores only matches. */
+/** Finds the values that a path matches, in the order of RFC 9535. The search is depth-first. */
 import { compareNodes } from '#node/json/document/compare.ts';
 import {
   isContainer,

@@ -1,4 +1,4 @@
-/** Removes duplicate members from the objects that the parser writes. A name keeps its first position and last value. */
+/** Removes duplicate members from the parser's output. A name keeps its first position and last value. */
 import { equalBytes } from '#base/bytes.ts';
 import { allocate } from '#node/json/buffers.ts';
 import { type Budget, VISIT_COST } from '#node/json/limits.ts';

@@ -98,8 +98,8 @@ export const EFFECT = {
   /** SHA-1. Format level 6. */
   scriptDelete: 53,
   /**
-   * key, page name, offset, count, bytes: replaces `count` bytes of a JSON document's page. Creates the page and the key
-   * if necessary, and deletes them when they become empty. Format level 6.
+   * key, page name, offset, count, bytes: replaces `count` bytes of a JSON document's page. Creates the page and the
+   * key if necessary, and deletes them when they become empty. Format level 6.
    */
   jsonPatch: 64,
 } as const;

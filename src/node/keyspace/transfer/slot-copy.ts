@@ -46,7 +46,7 @@ type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table
 export class SlotCopy {
   /** Number of keys that were copied. */
   keys = 0;
-  /** The format level that the receiver needs for the output so far; 0 if every member that can import slots reads it. */
+  /** The format level that the receiver needs for the output so far; 0 if every receiver can read it. */
   formatLevel = 0;
   readonly #store: SlotCopyStore;
   readonly #first: number;

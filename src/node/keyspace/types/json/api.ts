@@ -52,8 +52,8 @@ export class JsonDocuments {
   }
 
   /**
-   * Applies a patch to the key, which must be a document or absent. The key is deleted with its last page, which happens
-   * to the partial copy of a migrating document.
+   * Applies a patch to the key, which must be a document or absent. The key is deleted with its last page, which
+   * happens to the partial copy of a migrating document.
    */
   patch(key: Uint8Array, keyStart: number, keyEnd: number, patch: Patch): void {
     const store = this.#store;

@@ -11,9 +11,9 @@ import { type Budget, checkSize, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts
 import { parseJson } from '#node/json/text/compact.ts';
 import { ensure, UnsupportedValueError } from '#node/rdb/damage.ts';
 import type { RdbInput } from '#node/rdb/input.ts';
-import { ITEM, skipModuleItem } from '#node/rdb/modules.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { CborDecoder } from './cbor.ts';
+import { ITEM, skipModuleItem } from './framing.ts';
 import { TextBuilder } from './text-builder.ts';
 
 /** The type codes of encoding version 0. */

@@ -6,7 +6,7 @@ import { NO_BYTES } from '#node/json/buffers.ts';
 import { JsonDocument } from '#node/json/document/document.ts';
 import { Budget } from '#node/json/limits.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
-import { ITEM, JSON_MODULE, writeModuleType } from '#node/rdb/modules.ts';
+import { ITEM, JSON_MODULE, writeModuleType } from './framing.ts';
 
 const WRITTEN_VERSION = 3;
 

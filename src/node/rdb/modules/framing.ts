@@ -1,8 +1,8 @@
 /** The framing of module data in the RDB format: a type ID, followed by items that only the module interprets. */
 import type { ByteWriter } from '#base/bytes.ts';
-import { ensure } from './damage.ts';
-import type { RdbInput } from './input.ts';
-import { writeInteger64 } from './lengths.ts';
+import { ensure } from '#node/rdb/damage.ts';
+import type { RdbInput } from '#node/rdb/input.ts';
+import { writeInteger64 } from '#node/rdb/lengths.ts';
 
 export interface ModuleType {
   /** The nine characters that the module registered. */
