@@ -46,7 +46,8 @@ export class LinkPool implements LinkThreads {
   /** V8 does not count shared memory when it schedules collections, so this method requests one. */
   release(memory: WebAssembly.Memory): void {
     for (const thread of this.#threads) thread.release(memory);
-    this.#collectTimer ??= setTimeout(() => {
+    if (this.#collectTimer !== null) return;
+    this.#collectTimer = setTimeout(() => {
       this.#collectTimer = null;
       collectGarbage();
     }, COLLECT_DELAY_MS).unref();

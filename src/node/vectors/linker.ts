@@ -2,7 +2,7 @@
 import type { Graph } from './graph.ts';
 import type { LinkThreads } from './platform.ts';
 import { Sweep } from './sweep.ts';
-import type { Workspace } from './workspace.ts';
+import { BATCH_LENGTH, type Workspace } from './workspace.ts';
 
 /** The nodes that a thread links in one job, which takes some tens of milliseconds. */
 const JOB_NODES = 64;
@@ -81,8 +81,10 @@ export class Linker {
 
   #run(workspace: Workspace, count: number, done: (isComplete: boolean) => void): void {
     const { memory } = this.#graph;
+    // A job ignores nodes far above those that exist now. If one of them becomes the entry node, the job finds nothing.
+    const lastVisible = memory.lastNode + BATCH_LENGTH;
     const finish = (isComplete: boolean): void => {
-      done(isComplete);
+      done(isComplete && memory.kernel.entry() <= lastVisible);
       memory.release(workspace);
     };
     if (this.#threads === null || count === 0) {

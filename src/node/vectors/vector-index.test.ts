@@ -88,10 +88,12 @@ test.each([8, 45])(
   'replacing all vectors of %i dimensions twice keeps the recall and reuses nodes',
   (dimensions) => {
     const fixture = new Fixture({ dimensions }).fill(2000);
-    for (let i = 1; i <= 4000; i++) {
-      fixture.set(i % 2000);
-      fixture.settle();
-      if (i % 1000 === 0) expect(fixture.recall()).toBeGreaterThan(0.97);
+    for (const first of [0, 1000, 0, 1000]) {
+      for (let doc = first; doc < first + 1000; doc++) {
+        fixture.set(doc);
+        fixture.settle();
+      }
+      expect(fixture.recall()).toBeGreaterThan(0.97);
     }
     expect(fixture.index.graph?.memory.lastNode).toBeLessThan(2300);
   },
