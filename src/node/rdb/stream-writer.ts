@@ -86,7 +86,7 @@ export class StreamWriter {
     const { pending } = group;
     group.consumers.get(latin1(consumer))?.ids.raw(bytes, at, at + ID_BYTES);
     pending.raw(bytes, at, at + ID_BYTES);
-    pending.bigInt64(BigInt(viewOf(bytes).getFloat64(at + ID_BYTES, true)));
+    pending.bigInt64(BigInt(Math.floor(viewOf(bytes).getFloat64(at + ID_BYTES, true))));
     reader.at = at + ID_BYTES + 8;
     writeLength(pending, reader.read());
     group.pendingCount++;
