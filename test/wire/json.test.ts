@@ -1,7 +1,7 @@
 /** Runs the JSON APIs of node-redis and Valkey GLIDE on three shards, through a failover. */
 import { GlideClusterClient, GlideJson } from '@valkey/valkey-glide';
 import { createCluster } from 'redis';
-import { expect, onTestFinished, test } from 'vitest';
+import { assert, expect, onTestFinished, test } from 'vitest';
 import { clusterForTests } from './cluster.ts';
 
 const shop = clusterForTests(`
@@ -42,7 +42,9 @@ test('node-redis and GLIDE change documents before and after a failover', {
     expect(await GlideJson.toggle(glide, key, { path: '.paid' })).toBe(true);
     expect(await GlideJson.objkeys(glide, key)).toEqual(['total', 'paid', 'items']);
   }
-  shop.kill((await shop.primaryOf('0001')) ?? expect.fail('no primary'), 'SIGKILL');
+  const primary = await shop.primaryOf('0001');
+  assert(primary !== null);
+  shop.kill(primary, 'SIGKILL');
 
   await expect
     .poll(() => GlideJson.mget(glide, KEYS, '.total'), PATIENCE)

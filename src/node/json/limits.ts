@@ -8,6 +8,8 @@ export const MAX_MEMBERS = 1_000_000;
 export const MAX_NUMBER_BYTES = 1024;
 /** Applies to the matches of one path, and to the changes of one command. Both are objects on the heap. */
 export const MAX_MATCHES = 100_000;
+export const MAX_ANCESTORS = 250_000;
+export const MAX_PATCHES = 200_000;
 
 /** The cost of visiting one value, in the units of {@link Budget}. */
 export const VISIT_COST = 24;

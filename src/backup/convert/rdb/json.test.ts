@@ -75,6 +75,7 @@ test.each([
 
 test('mutated CBOR gives a valid document or a corruption error (seed 1)', () => {
   const random = new Prng(1);
+  const failures: unknown[] = [];
   const alphabet = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
   for (let round = 0; round < 100; round++) {
     try {
@@ -82,9 +83,10 @@ test('mutated CBOR gives a valid document or a corruption error (seed 1)', () =>
         textOf(loadRdb(withString(4, mutate(random, CBOR, alphabet)).end()).driver.keyspace),
       );
     } catch (error) {
-      expect(error).toBeInstanceOf(RdbCorruptError);
+      if (!(error instanceof RdbCorruptError)) failures.push(error);
     }
   }
+  expect(failures).toEqual([]);
 });
 
 test.each([

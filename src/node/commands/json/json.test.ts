@@ -129,6 +129,18 @@ test('the limits of the member bound documents, replies and log entries', () => 
   expect(engine.keyspace.effects.length).toBe(0);
 });
 
+test('the matches of a write and the containers around them are limited', () => {
+  const { send } = start(`[${Array<string>(2100).fill(DEEPEST.slice(1, -1)).join(',')}]`);
+  expect(send('JSON.DEL k $..*')).toMatch(/^-LIMIT the number of matches/);
+  expect(send(`JSON.DEL k $[*]${'[0]'.repeat(126)}`)).toMatch(/^-LIMIT the number of containers/);
+});
+
+test('the deepest filters on the deepest document fit on the stack', () => {
+  const descent = `$${'[0:1]'.repeat(126)}`;
+  const path = `${`${descent}[?`.repeat(3)}${descent}==${descent}]]]`;
+  expect(start(DEEPEST).send(`JSON.GET k ${path}`)).toBe('[[]]');
+});
+
 function payloadOf(reply: string): Uint8Array {
   return fromLatin1(reply.slice(reply.indexOf('\n') + 1, -2));
 }

@@ -1,5 +1,5 @@
 /** Compares random changes to a document with a model, on the primary and in every kind of copy. */
-import { describe, expect, test } from 'vitest';
+import { assert, describe, expect, test } from 'vitest';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -115,7 +115,7 @@ class Run {
       this.#send(name, ...rest);
       this.model = swept(updated(this.model, matches, update));
     }
-    expect(textIn(this.keyspace)).toBe(JSON.stringify(this.model));
+    assert.equal(textIn(this.keyspace), JSON.stringify(this.model));
   }
 
   #merge(name: string): void {
@@ -125,7 +125,7 @@ class Run {
   }
 
   #send(name: string, ...rest: string[]): void {
-    expect(this.engine.call(`JSON.${name}`, KEY, ...rest.map(utf8))).not.toMatch(/^-/);
+    assert.notMatch(this.engine.call(`JSON.${name}`, KEY, ...rest.map(utf8)), /^-/);
   }
 }
 

@@ -20,6 +20,7 @@ import {
 import { Directory } from './directory.ts';
 import { type PageSource, REFERENCE, REFERENCE_BYTES, referencedPage, ROOT_PAGE } from './pages.ts';
 
+const SKIP_COST = 4;
 const PAGE_COST = 4 * VISIT_COST;
 
 /** The root page or a leaf. */
@@ -221,7 +222,7 @@ export class JsonDocument {
     for (let at = span.start, index = 0; at < span.end; index++) {
       const start = isObject ? stringEnd(page.bytes, at, span.end) + 1 : at;
       const end = valueEnd(page.bytes, start, span.end);
-      this.budget.charge(end + 1 - at);
+      this.budget.charge(end - at + SKIP_COST);
       if (index >= skipped && !visit(this.#node(parent, page, at, start, end))) return false;
       at = end + 1;
     }

@@ -82,15 +82,17 @@ test.each([1, 2])('random paths select the same values as a simple model (seed %
 
 test.each([1, 2])('a mutated path gives valid JSON or a JsonError (seed %i)', (seed) => {
   const random = new Prng(seed);
+  const failures: unknown[] = [];
   const alphabet = [...Array.from('$@.*[]()?!\'"\\:,-09 =<~&|{é'), '9'.repeat(400)];
   for (let round = 0; round < 2000; round++) {
     const path = mutate(random, pick(random, CASES)[0], alphabet);
     try {
       JSON.parse(select(documentOf(SHOP), path));
     } catch (error) {
-      expect([path, error]).toEqual([path, expect.any(JsonError)]);
+      if (!(error instanceof JsonError)) failures.push([path, error]);
     }
   }
+  expect(failures).toEqual([]);
 });
 
 test.each([

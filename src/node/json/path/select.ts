@@ -7,7 +7,7 @@ import {
   nodeOfText,
   type NodeVisitor,
 } from '#node/json/document/document.ts';
-import { checkLimit, MAX_MATCHES, VISIT_COST } from '#node/json/limits.ts';
+import { checkLimit, MAX_ANCESTORS, MAX_MATCHES, VISIT_COST } from '#node/json/limits.ts';
 import { unquote } from '#node/json/text/strings.ts';
 import { matchesPattern } from './pattern.ts';
 import type { Comparison, Condition, Operand, Segment, Selector, Slice } from './syntax.ts';
@@ -32,10 +32,16 @@ export function everyMatch(
 
 export function selectAll(document: JsonDocument, segments: readonly Segment[]): JsonNode[] {
   const matches: JsonNode[] = [];
+  // A match keeps its ancestors on the heap, and shares some of them with the previous match.
+  const lineage: JsonNode[] = [];
+  let retained = 0;
   everyMatch(document.root, segments, (node) => {
     checkLimit('the number of matches', matches.push(node), MAX_MATCHES);
-    // A match keeps its ancestors on the heap.
-    document.budget.charge(8 * VISIT_COST * node.depth);
+    for (let up = node.parent; up !== null && lineage[up.depth] !== up; up = up.parent) {
+      lineage[up.depth] = up;
+      checkLimit('the number of containers around the matches', ++retained, MAX_ANCESTORS);
+    }
+    document.budget.charge(2 * VISIT_COST * node.depth);
     return true;
   });
   return matches;
@@ -91,7 +97,7 @@ function everySelected(node: JsonNode, selector: Selector, visit: NodeVisitor): 
       return kind !== 'array' || everyInSlice(node, selector, visit);
     case 'wildcard':
       return document.everyChild(node, visit);
-    case 'filter':
+    default:
       return document.everyChild(
         node,
         (child) => !holds(selector.condition, child) || visit(child),
@@ -136,7 +142,7 @@ function holds(condition: Condition, node: JsonNode): boolean {
       return !holds(condition.condition, node);
     case 'exists':
       return someValue(condition.operand, node, () => true);
-    case 'comparison': {
+    default: {
       const { operator, left, right } = condition;
       const other = firstValue(right, node);
       const isMet = other !== null && someValue(left, node, (one) => compare(operator, one, other));
