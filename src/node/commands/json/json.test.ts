@@ -202,3 +202,11 @@ test.each([
     ['JSON.TYPE k $.n', 'JSON.NUMINCRBY k $..n 1', 'JSON.CLEAR k $.*'].map(send).join(' | '),
   ).toBe(expected);
 });
+
+test('a script can write the deepest document and receive it as nested arrays', () => {
+  const client = new TestHost().connect();
+  client.send('CLIENT', 'SETINFO', 'LIB-NAME', 'GlideJS');
+  const script = `redis.call('JSON.SET', KEYS[1], '$', ARGV[1]) return redis.call('JSON.RESP', KEYS[1])`;
+  const document = `${'{"a":'.repeat(128)}1${'}'.repeat(128)}`;
+  expect(client.send('EVAL', script, '1', 'k', document)).toBe(client.send('JSON.RESP', 'k'));
+});

@@ -231,11 +231,13 @@ export class JsonDocument {
 
   #memberIn(parent: JsonNode, span: Span, name: Uint8Array): JsonNode | null {
     const { bytes } = span.page;
+    // Names in one object often share a prefix, so their last bytes are compared first.
+    const last = name[name.length - 2];
     this.budget.charge(span.end - span.start);
     for (let at = span.start; at < span.end; ) {
       const colon = stringEnd(bytes, at, span.end);
       const end = valueEnd(bytes, colon + 1, span.end);
-      if (equalBytes(bytes, at, colon, name, 0, name.length)) {
+      if (bytes[colon - 2] === last && equalBytes(bytes, at, colon, name, 0, name.length)) {
         return this.#node(parent, span.page, at, colon + 1, end);
       }
       at = end + 1;

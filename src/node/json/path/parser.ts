@@ -22,6 +22,8 @@ const SPACES = /[ \t\r\n]*/y;
 const INTEGER = /[-+]?\d+/y;
 const NAME = /[^.[\]*'"]+/y;
 const NAME_IN_FILTER = /[^.[\]*'" \t\r\n()<>=!&|,]+/y;
+/** A name that needs neither escapes nor validation. */
+const PLAIN_NAME = /^[\w:-]+$/;
 const UNQUOTED_LITERAL = /true|false|null|-?\d[\d.eE+-]*/y;
 const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy;
 const JSON_ESCAPE = /^\\["\\/bfnrtu]$/;
@@ -81,6 +83,7 @@ class PathParser {
     if (this.#accept('*')) return { type: 'wildcard' };
     const name = this.#match(this.#filters > 0 ? NAME_IN_FILTER : NAME);
     if (name === null) this.#fail('expected a member name');
+    if (PLAIN_NAME.test(name)) return { type: 'name', name: fromLatin1(`"${name}"`) };
     return { type: 'name', name: this.#compact(quote(fromLatin1(name))) };
   }
 
@@ -178,10 +181,11 @@ class PathParser {
   }
 
   #match(pattern: RegExp): string | null {
-    pattern.lastIndex = this.#at;
-    const found = pattern.exec(this.#text)?.[0] ?? null;
-    this.#at += found?.length ?? 0;
-    return found;
+    const start = this.#at;
+    pattern.lastIndex = start;
+    if (!pattern.test(this.#text)) return null;
+    this.#at = pattern.lastIndex;
+    return this.#text.slice(start, this.#at);
   }
 
   #accept(word: string): boolean {
