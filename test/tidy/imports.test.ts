@@ -30,7 +30,15 @@ const MODULES: Record<string, Module> = {
   'src/node/pubsub': { pure: true, may: ['#base', '#node/resp'] },
   'src/node/search': {
     pure: true,
-    may: ['#base', '#node/resp', '#node/data', '#node/json', '#node/keyspace', '#node/vectors'],
+    may: [
+      '#base',
+      '#node/resp',
+      '#node/data',
+      '#node/json',
+      '#node/keyspace',
+      '#node/vectors',
+      'porter2',
+    ],
   },
   'src/node/commands': {
     pure: true,

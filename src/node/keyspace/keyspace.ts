@@ -20,6 +20,7 @@ import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { DatabaseMap } from './database-map.ts';
 import { DATABASE_COUNT, clientNameStart } from './databases.ts';
 import { EFFECT } from './effects/effects.ts';
+import { IndexSource } from './index-source.ts';
 import { KeyScan } from './key-scan.ts';
 import { KeyspaceCore } from './keyspace-core.ts';
 import { dropDatabase, dropSlot, flushAll } from './memory/flush.ts';
@@ -80,6 +81,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Maps logical to physical databases. Methods of this class take the physical database. */
   readonly databaseMap: DatabaseMap;
+  readonly indexSource: IndexSource;
 
   /** A buffer for bytes that were read from the arena and are passed to a change. */
   readonly scratch = new ByteWriter(1024);
@@ -95,6 +97,7 @@ export class Keyspace extends KeyspaceCore {
     this.random = new Prng(hashSeed[0] ^ hashSeed[1]);
     this.#keyScan = new KeyScan(this.store);
     this.databaseMap = new DatabaseMap(this.store, this.strings);
+    this.indexSource = new IndexSource(this.store, this.databaseMap, hashSeed);
   }
 
   // Lookups

@@ -552,6 +552,11 @@ export class Store implements TypeStore {
   #notifyWatches(exists: boolean): void {
     const key = this.#ownKey;
     this.records.keyOf(this.record, key);
+    const { observer } = this.watches;
+    if (observer !== null) {
+      observer.keyChanged(key, this.hash, exists ? this.records.typeOf(this.record) : null);
+      if (this.watches.isOnlyObserved(this.hash)) return;
+    }
     if (exists) this.watches.written(key.bytes, key.start, key.end);
     else this.watches.removed(key.bytes, key.start, key.end);
   }

@@ -8,9 +8,11 @@
  * A change that nothing listens for is cheap: keys are grouped by hash, and one counter shows that a group has no
  * listeners.
  */
+import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import { tableOf } from './databases.ts';
+import { TABLE_COUNT, tableOf } from './databases.ts';
+import type { ValueType } from './record.ts';
 
 /** The state of one key when it was watched. */
 export interface WatchToken {
@@ -45,6 +47,14 @@ export interface ChangeListener {
   allChanged(isLogged: boolean): void;
 }
 
+/** Like {@link ChangeListener}, for search indexes. A notification allocates nothing, and imports are reported too. */
+export interface KeyObserver {
+  /** `key` is the stored name and is valid only during the call. `type` is null if the key is being removed. */
+  keyChanged(key: ByteRange, hash: number, type: ValueType | null): void;
+  /** The tables from `first` up to but excluding `end` (databases.ts) lose or gain all their keys. */
+  tablesChanged(first: number, end: number): void;
+}
+
 /** A power of two, large enough that ten thousand keys leave most groups empty. */
 const GROUPS = 65_536;
 
@@ -59,6 +69,7 @@ export class Watches {
   #firstChanged = 0;
   /** Replaced, never modified, so that a listener may be added or removed during a notification. */
   #changeListeners: readonly ChangeListener[] = [];
+  #observer: KeyObserver | null = null;
   #isMarked = false;
   /** The counts at the mark, for the keys that have changed since. */
   readonly #before = new Map<WatchedKey, { readonly writes: number; readonly removals: number }>();
@@ -73,12 +84,30 @@ export class Watches {
     this.#setChangeListeners(this.#changeListeners.filter((other) => other !== listener));
   }
 
-  /** A change listener counts in every group, so {@link mayBeWatched} needs no separate test for it. */
+  get observer(): KeyObserver | null {
+    return this.#observer;
+  }
+
+  setObserver(observer: KeyObserver | null): void {
+    if (observer === this.#observer) return;
+    this.#addToAllGroups(Number(observer !== null) - Number(this.#observer !== null));
+    this.#observer = observer;
+  }
+
   #setChangeListeners(listeners: readonly ChangeListener[]): void {
-    const added = listeners.length - this.#changeListeners.length;
+    this.#addToAllGroups(listeners.length - this.#changeListeners.length);
+    this.#changeListeners = listeners;
+  }
+
+  /** Change listeners and the observer count in every group, so {@link mayBeWatched} needs no test for them. */
+  #addToAllGroups(added: number): void {
     for (let group = 0; group < GROUPS; group++) this.#groups[group] += added;
     this.#listeners += added;
-    this.#changeListeners = listeners;
+  }
+
+  /** True if the observer, which must be set, is the only listener for keys with this hash. */
+  isOnlyObserved(hash: number): boolean {
+    return this.#groups[hash & (GROUPS - 1)] === 1;
   }
 
   /** True if a key with this hash may have a listener. */
@@ -185,6 +214,7 @@ export class Watches {
 
   /** Marks the watched and awaited keys of these tables as changed, after the slots were imported or exported. */
   tablesWritten(first: number, last: number): void {
+    this.#observer?.tablesChanged(first, last + 1);
     for (const watched of this.#watched.values()) {
       const key = fromLatin1(watched.key);
       const table = tableOf(key, 0, key.length);
@@ -197,6 +227,7 @@ export class Watches {
   /** Reports that any key may have changed. */
   allWritten(): void {
     this.manyChanged();
+    this.#observer?.tablesChanged(0, TABLE_COUNT);
     for (const watched of this.#watched.values()) {
       watched.writes++;
       this.#note(watched);

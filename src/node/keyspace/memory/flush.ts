@@ -302,6 +302,7 @@ function setCounts(
 /** Notifies the watchers of keys in these tables, which were just restored or are about to be dropped. */
 function notifyWatches(store: Store, first: number, end: number, areRestored: boolean): void {
   const { watches } = store;
+  watches.observer?.tablesChanged(first, end);
   if (!watches.any) return;
   for (const key of watches.keys()) {
     const table = tableOf(key, 0, key.length);

@@ -52,6 +52,8 @@ interface MemoryStore {
 }
 
 export class MemoryUse {
+  /** The memory of search indexes, which is outside the arena. */
+  searchIndexBytes = 0;
   readonly #store: MemoryStore;
   /** The arena bytes of an empty key index. */
   readonly #emptyBytes: number;
@@ -82,7 +84,8 @@ export class MemoryUse {
   /** All allocated bytes, including deleted data that is not freed yet. */
   get heldBytes(): number {
     const { arena, index, libraries } = this.#store;
-    return arena.usedBytes + index.heap.memoryBytes + libraries.bytes - this.#baseBytes;
+    const outsideArena = index.heap.memoryBytes + libraries.bytes + this.searchIndexBytes;
+    return arena.usedBytes + outsideArena - this.#baseBytes;
   }
 
   /** Bytes of deleted data that is not freed yet. */

@@ -1,0 +1,67 @@
+/**
+ * The keyspace as search indexes use it. Its reads have no side effects: they delete no expired key, note no hazard and
+ * change no statistics or access times.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import type { DatabaseMap } from './database-map.ts';
+import { tableOf } from './databases.ts';
+import type { ValueType } from './record.ts';
+import type { Store } from './store.ts';
+import type { KeyObserver } from './watches.ts';
+
+export class IndexSource {
+  readonly hashSeed: readonly [number, number];
+  readonly #store: Store;
+  readonly #databaseMap: DatabaseMap;
+  readonly #key = new ByteRange();
+
+  constructor(store: Store, databaseMap: DatabaseMap, hashSeed: readonly [number, number]) {
+    this.#store = store;
+    this.#databaseMap = databaseMap;
+    this.hashSeed = hashSeed;
+  }
+
+  /** The physical database that stores logical database 0. */
+  get physicalDb(): number {
+    const { awaitedBatch } = this.#store;
+    const physicalDb = this.#databaseMap.physicalDbOf(0);
+    this.#store.awaitedBatch = awaitedBatch;
+    return physicalDb;
+  }
+
+  observe(observer: KeyObserver | null): void {
+    this.#store.watches.setObserver(observer);
+  }
+
+  /** Adds to the index memory that counts toward `maxmemory`. The number may be negative. */
+  addMemory(bytes: number): void {
+    this.#store.memory.searchIndexBytes += bytes;
+  }
+
+  /** Returns the record of a key, or 0 if the key is absent, has expired or has another type. */
+  find({ bytes, start, end }: ByteRange, hash: number, type: ValueType): number {
+    const { table, index, records, nowMs } = this.#store;
+    const record = table.find(index.rootOf(tableOf(bytes, start, end)), bytes, start, end, hash);
+    if (record === 0 || records.typeOf(record) !== type) return 0;
+    return this.expiryOf(record) < nowMs ? 0 : record;
+  }
+
+  /** Returns when a record expires, in milliseconds since the epoch; Infinity for never. */
+  expiryOf(record: number): number {
+    return this.#store.expiryOf(record) || Infinity;
+  }
+
+  /** Returns the number of keys in a table (databases.ts). */
+  sizeOf(table: number): number {
+    return this.#store.index.counts[table];
+  }
+
+  /** Visits about `count` keys of a table. Returns the next cursor; a scan starts and ends with 0. */
+  scan(number: number, cursor: number, count: number, visit: KeyObserver['keyChanged']): number {
+    const { table, index, records } = this.#store;
+    return table.scan(index.rootOf(number), cursor, count, (record) => {
+      records.keyOf(record, this.#key);
+      visit(this.#key, table.entryHash(record), records.typeOf(record));
+    });
+  }
+}

@@ -1,0 +1,18 @@
+/** Reads and writes the 32-bit words of arena blocks. */
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+
+export const WORD_BYTES = 4;
+
+export function wordAt(arena: Arena, block: number, index: number): number {
+  return arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index];
+}
+
+export function setWordAt(arena: Arena, block: number, index: number, value: number): void {
+  arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index] = value;
+}
+
+/** Returns a view of the words from `start` up to but excluding `end`. */
+export function wordsAt(arena: Arena, block: number, start: number, end: number): Int32Array {
+  const base = (block & UNIT_MASK) << 1;
+  return arena.words[block >>> CHUNK_SHIFT].subarray(base + start, base + end);
+}

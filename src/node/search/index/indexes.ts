@@ -1,0 +1,75 @@
+/** Holds the search indexes of one data member and passes key changes to them. They cover logical database 0. */
+import type { ByteRange } from '#base/byte-range.ts';
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { ValueType } from '#node/keyspace/record.ts';
+import type { KeyObserver } from '#node/keyspace/watches.ts';
+import type { SearchLimits } from '#node/search/limits.ts';
+import type { VectorStore } from '#node/vectors/store.ts';
+import type { IndexDefinition } from './contents.ts';
+import { type IndexEnvironment, SearchIndex } from './search-index.ts';
+
+export class Indexes implements KeyObserver {
+  readonly #environment: IndexEnvironment;
+  #indexes: readonly SearchIndex[] = [];
+  #lastWorked = 0;
+
+  constructor(keyspace: Keyspace, vectors: VectorStore, limits: SearchLimits) {
+    this.#environment = { keyspace, vectors, limits, retiredArenas: [] };
+  }
+
+  /** The memory of all indexes, with their vectors. `Keyspace.memoryBytes` includes it. */
+  get memoryBytes(): number {
+    return this.#indexes.reduce((sum, index) => sum + index.memoryBytes, 0);
+  }
+
+  /** True if writes outpace the indexing of any index. */
+  get isBacklogged(): boolean {
+    return this.#indexes.some((index) => index.isBacklogged);
+  }
+
+  /** True if a write to this stored name should wait for a backlogged index. */
+  throttles(key: Uint8Array, start: number, end: number): boolean {
+    return this.#indexes.some((index) => index.covers(key, start, end) && index.isBacklogged);
+  }
+
+  get(id: number): SearchIndex | undefined {
+    return this.#indexes.find((index) => index.id === id);
+  }
+
+  /** Creates the indexes whose ID is new and drops those whose ID is absent. */
+  define(definitions: readonly IndexDefinition[]): void {
+    for (const index of this.#indexes) {
+      if (!definitions.some(({ id }) => id === index.id)) index.drop();
+    }
+    this.#indexes = definitions.map(
+      (definition) => this.get(definition.id) ?? new SearchIndex(definition, this.#environment),
+    );
+    this.#environment.keyspace.indexSource.observe(definitions.length === 0 ? null : this);
+  }
+
+  /** Runs one background step, outside any command. Returns true if more work may remain. */
+  work(): boolean {
+    const { vectors, retiredArenas } = this.#environment;
+    if (retiredArenas.at(-1)?.releaseToSystem() === false) retiredArenas.pop();
+    const hasIndexed = this.#workOnNextIndex();
+    return vectors.work() || hasIndexed || retiredArenas.length > 0;
+  }
+
+  keyChanged(key: ByteRange, hash: number, type: ValueType | null): void {
+    const indexes = this.#indexes;
+    for (let i = 0; i < indexes.length; i++) indexes[i].keyChanged(key, hash, type);
+  }
+
+  tablesChanged(first: number, end: number): void {
+    for (const index of this.#indexes) index.tablesChanged(first, end);
+  }
+
+  #workOnNextIndex(): boolean {
+    const indexes = this.#indexes;
+    for (let left = indexes.length; left > 0; left--) {
+      this.#lastWorked = (this.#lastWorked + 1) % indexes.length;
+      if (indexes[this.#lastWorked].work()) return true;
+    }
+    return false;
+  }
+}

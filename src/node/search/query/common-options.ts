@@ -1,0 +1,42 @@
+/** Parses the options that FT.SEARCH and FT.AGGREGATE share. */
+import type { ArgumentReader } from '#node/search/argument-reader.ts';
+import { quoted, SearchError } from '#node/search/errors.ts';
+import type { TextField } from '#node/search/schema/schema.ts';
+import type { QueryOptions } from './parse-query.ts';
+
+const MAX_PARAMETER_ARGUMENTS = 8192;
+/** Results are always consistent and counted. */
+const IGNORED = ['CONSISTENT', 'INCONSISTENT', 'WITHCOUNT', 'WITHOUTCOUNT'];
+
+export class CommonOptions implements QueryOptions {
+  readonly parameters = new Map<string, string>();
+  isVerbatim = false;
+  textFields: readonly TextField[] | null = null;
+  timeoutMs = 0;
+  allowsMissingShards = false;
+
+  /** Reads one option. Throws if it is not a shared one. */
+  read(reader: ArgumentReader): void {
+    if (reader.accept('PARAMS'))
+      this.#addParameters(reader.list('PARAMS', MAX_PARAMETER_ARGUMENTS));
+    else if (reader.accept('DIALECT')) reader.integer('DIALECT', 1, 4);
+    else if (reader.accept('TIMEOUT'))
+      this.timeoutMs = reader.integer('TIMEOUT', 0, Number.MAX_SAFE_INTEGER);
+    else if (reader.accept('VERBATIM')) this.isVerbatim = true;
+    else if (reader.accept('SCORER')) reader.oneOf('SCORER', ['BM25STD', 'BM25']);
+    else if (reader.accept('LANGUAGE')) reader.oneOf('LANGUAGE', ['ENGLISH']);
+    else if (reader.accept('SOMESHARDS')) this.allowsMissingShards = true;
+    else if (reader.accept('ALLSHARDS')) this.allowsMissingShards = false;
+    else if (!IGNORED.some((option) => reader.accept(option))) throw reader.unexpected();
+  }
+
+  #addParameters(pairs: readonly string[]): void {
+    if (pairs.length % 2 !== 0)
+      throw new SearchError('ERR PARAMS needs pairs of a name and a value');
+    for (let i = 0; i < pairs.length; i += 2) {
+      if (this.parameters.has(pairs[i]))
+        throw new SearchError(`ERR Duplicate parameter ${quoted(pairs[i])}`);
+      this.parameters.set(pairs[i], pairs[i + 1]);
+    }
+  }
+}

@@ -1,0 +1,72 @@
+/** Writes results as a flat array, or as the map that Redis uses in RESP3. */
+import type { ReplyWriter } from '#node/resp/reply.ts';
+import { type Cell, writeCell } from './values.ts';
+
+export type Dialect = 'redis' | 'valkey';
+export type WriteReply = (reply: ReplyWriter, dialect: Dialect, tookMs: number) => void;
+
+/** An undefined member is left out of the reply. */
+export interface ReplyRow {
+  readonly key?: string;
+  readonly score?: number | undefined;
+  readonly sortKey?: string | null | undefined;
+  /** Names alternate with values. */
+  readonly fields: readonly Cell[] | undefined;
+}
+
+export function usesMaps(reply: ReplyWriter, dialect: Dialect): boolean {
+  return reply.protocol === 3 && dialect === 'redis';
+}
+
+/** All rows must have the same members. */
+export function resultsReply(total: number, rows: readonly ReplyRow[]): WriteReply {
+  return (reply, dialect) => (usesMaps(reply, dialect) ? writeMap : writeArray)(reply, total, rows);
+}
+
+function membersOf({ key, score, sortKey, fields }: ReplyRow): Cell[] {
+  return [key, score, sortKey, fields].filter((member) => member !== undefined);
+}
+
+function writeArray(reply: ReplyWriter, total: number, rows: readonly ReplyRow[]): void {
+  reply.array(rows.length === 0 ? 1 : 1 + rows.length * membersOf(rows[0]).length);
+  reply.integer(total);
+  for (const row of rows) for (const member of membersOf(row)) writeCell(reply, member);
+}
+
+function writeMap(reply: ReplyWriter, total: number, rows: readonly ReplyRow[]): void {
+  reply.map(5);
+  reply.simple('attributes');
+  reply.array(0);
+  reply.simple('format');
+  reply.simple('STRING');
+  reply.simple('results');
+  reply.array(rows.length);
+  for (const row of rows) writeRowMap(reply, row);
+  reply.simple('total_results');
+  reply.integer(total);
+  reply.simple('warning');
+  reply.array(0);
+}
+
+function writeRowMap(reply: ReplyWriter, row: ReplyRow): void {
+  reply.map(membersOf(row).length + 1);
+  if (row.key !== undefined) {
+    reply.simple('id');
+    reply.bulkLatin1(row.key);
+  }
+  if (row.score !== undefined) {
+    reply.simple('score');
+    reply.double(row.score);
+  }
+  if (row.sortKey !== undefined) {
+    reply.simple('sortkey');
+    writeCell(reply, row.sortKey);
+  }
+  if (row.fields !== undefined) {
+    reply.simple('extra_attributes');
+    reply.map(row.fields.length / 2);
+    for (const cell of row.fields) writeCell(reply, cell);
+  }
+  reply.simple('values');
+  reply.array(0);
+}
