@@ -48,6 +48,8 @@ export const TERMS: readonly Term[] = [
  * release has published it or stored it, so that renaming it would break users or upgrades.
  */
 export const RELEASED_NAMES: readonly string[] = [
+  // The npm package of the English stemmer.
+  'porter2',
   // Options, and the keys of the option table from which their names are derived.
   'pulse-port',
   'pulsePort',

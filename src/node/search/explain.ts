@@ -61,7 +61,7 @@ function labelOf(node: QueryNode): string {
       return `${nameOf(node.field)}:${modeOf(node)}{${shown(node.text)}}`;
     case 'range':
       return `NUMERIC {${formatNumber(node.min.value)} ${operatorOf(node.min)} ${nameOf(node.field)} ${operatorOf(node.max)} ${formatNumber(node.max.value)}}`;
-    case 'vectorRange':
+    default:
       return `VECTOR_RANGE {${nameOf(node.field)} <= ${formatNumber(node.radius)}}`;
   }
 }

@@ -1,4 +1,5 @@
 /** Implements the operators and functions of APPLY and FILTER expressions. */
+import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import { compareValues, toNumber, toText, type Value } from '#node/search/results/values.ts';
 import { lowerCase, trim, upperCase } from '#node/search/text/analysis.ts';
@@ -58,9 +59,14 @@ export const OPERATORS: Readonly<Record<string, Operation>> = {
   '^': onNumbers((a, b) => a ** b),
 };
 
+/** Copies a slice. V8 would otherwise retain the whole source string, which the result's size does not count. */
+function detach(slice: string): string {
+  return latin1(fromLatin1(slice));
+}
+
 function substring(text: string, offset: string, count: string): string {
   const rest = text.slice(numberOf(offset));
-  return numberOf(count) === -1 ? rest : rest.slice(0, numberOf(count));
+  return detach(numberOf(count) === -1 ? rest : rest.slice(0, numberOf(count)));
 }
 
 function countOccurrences(text: string, part: string): number {
@@ -77,7 +83,7 @@ function split(text: string, separators = ',', stripped = ' '): string[] {
   for (let start = 0, end = 0; end <= text.length; end++) {
     if (end < text.length && !separatorSet.has(text[end])) continue;
     const part = trim(text.slice(start, end), distinctStripped);
-    if (part !== '' && parts.push(part) > MAX_SPLIT_PARTS) {
+    if (part !== '' && parts.push(detach(part)) > MAX_SPLIT_PARTS) {
       throw new SearchError(`ERR split() returns more than ${MAX_SPLIT_PARTS} parts`);
     }
     start = end + 1;

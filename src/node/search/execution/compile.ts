@@ -59,7 +59,7 @@ export function compile(context: QueryContext, node: QueryNode): Matcher {
       return patternMatcher(context, node);
     case 'range':
       return numericMatcher(context, node);
-    case 'vectorRange':
+    default:
       return vectorRangeMatcher(context, node);
   }
 }

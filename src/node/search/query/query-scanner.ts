@@ -8,7 +8,7 @@ const MAX_QUERY_BYTES = 256 * 1024;
 const MAX_TERMS = 8192;
 const NAME = new RegExp(WORD_PATTERN, 'y');
 const PARAMETER = /\$(\w+)/y;
-const VALUE = /[^\t\n\r ,;()[\]{}|]+/y;
+const VALUE = /[^\t\n\r ,;=()[\]{}|]+/y;
 
 /** Returns the searchable field with this name. */
 export function findField(schema: IndexSchema, name: string): Field {

@@ -7,7 +7,7 @@ import type { IndexSchema, TagField } from '#node/search/schema/schema.ts';
 export const WORD_PATTERN = String.raw`(?:[\w\x80-\xff]|\\[^])+`;
 const WORDS = new RegExp(WORD_PATTERN, 'g');
 const NOT_ASCII = /[\x80-\xff]/;
-const STEMMABLE = /^[a-z]{4,64}$/;
+const STEMMABLE = /^[a-z]{3,64}$/;
 
 const DEFAULT_STOP_WORDS: ReadonlySet<string> = new Set(
   `a an and are as at be but by for if in into is it no not of on or such that the their then there
