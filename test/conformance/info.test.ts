@@ -133,8 +133,10 @@ describe.skipIf(!hasServer('redis-7.2'))('compared with Redis 7.2', () => {
     }
   });
 
-  test('MODULE LIST is empty', async () => {
-    expect(await ours.call('MODULE', 'LIST')).toEqual(await theirs.call('MODULE', 'LIST'));
+  test('MODULE LIST names the built-in modules', async () => {
+    expect(JSON.stringify(await ours.call('MODULE', 'LIST'))).toMatch(
+      /name.+ReJSON.+ver.+20810.+name.+search.+ver.+20810/,
+    );
   });
 });
 

@@ -13,7 +13,7 @@ export interface Caught {
 /** Runs seeds from `first` with `mutant` planted, until one fails. */
 export async function catchMutant(mutant: string, first: number, jobs: number): Promise<Caught> {
   patchedSources(mutant); // Throws if a patch no longer matches, which must not count as a catch.
-  const { moves = false } = MUTANTS.find(({ name }) => name === mutant) ?? {};
+  const { workload = 'shard' } = MUTANTS.find(({ name }) => name === mutant) ?? {};
   let caught: { readonly seed: number; readonly by: string } | null = null;
   try {
     await runSeeds({
@@ -21,7 +21,7 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
       seeds: MAX_SEEDS,
       jobs,
       mutant,
-      moves,
+      workload,
       onResult: ({ seed, failure }) => {
         if (failure === null) return true;
         caught = { seed, by: brief(failure) };

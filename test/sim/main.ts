@@ -1,7 +1,7 @@
 /**
  * `npm run sim -- --seeds N [--seed FIRST] [--jobs K] [--moves] [--trace] [--messages]`: runs simulator seeds, prints a
  * summary, and exits with status 1 if a seed failed. `--trace` prints every event of a seed. `--moves` simulates slot
- * migrations between several shards.
+ * migrations between several shards, and `--search` does so with search clients.
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -18,11 +18,13 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
     jobs: { type: 'string', default: String(availableParallelism()) },
     moves: { type: 'boolean', default: false },
+    search: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     messages: { type: 'boolean', default: false },
   },
 });
 
+const workload = (['search', 'moves'] as const).find((name) => values[name]) ?? 'shard';
 const [seeds, first, jobs] = [values.seeds, values.seed, values.jobs].map(Number);
 for (const number of [seeds, first, jobs]) {
   if (!Number.isInteger(number) || number < 0) throw new Error('seeds, seed and jobs are numbers');
@@ -35,16 +37,17 @@ function trace(): void {
   const level = values.messages ? 'messages' : 'events';
   for (let seed = first; seed < first + seeds; seed++) {
     const print = (line: string): void => console.log(line);
-    const result = values.moves ? runMigrationSeed(seed, print) : runSeed(seed, level, print);
+    const result =
+      workload === 'shard' ? runSeed(seed, level, print) : runMigrationSeed(seed, print, workload);
     console.log(`seed ${seed}: trace ${result.traceHash}, ${result.events} events`);
     if (result.failure === null) continue;
     process.exitCode = 1;
-    if (values.moves) console.log(result.failure);
+    if (workload !== 'shard') console.log(result.failure);
   }
 }
 
 async function many(): Promise<void> {
-  const report = new Report(values.moves ? '--moves ' : '');
+  const report = new Report(workload === 'shard' ? '' : `--${workload} `);
   const startMs = performance.now();
   let shownMs = startMs;
   await runSeeds({
@@ -52,7 +55,7 @@ async function many(): Promise<void> {
     seeds,
     jobs: Math.max(1, jobs),
     mutant: '',
-    moves: values.moves,
+    workload,
     onResult: (result) => {
       report.add(result);
       const nowMs = performance.now();

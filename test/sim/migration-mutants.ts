@@ -10,7 +10,7 @@ const MIGRATIONS = 'src/node/migration/migrations.ts';
 const SLOT_IMPORTS = 'src/node/migration/slot-imports.ts';
 
 function mutant(name: string, file: string, find: string, replace: string): Mutant {
-  return { name: `migration: ${name}`, moves: true, patches: [{ file, find, replace }] };
+  return { name: `migration: ${name}`, workload: 'moves', patches: [{ file, find, replace }] };
 }
 
 export const MIGRATION_MUTANTS: readonly Mutant[] = [
@@ -97,7 +97,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   ),
   {
     name: 'migration: two exports of one slot run at the same time',
-    moves: true,
+    workload: 'moves',
     // A goal for another shard starts a second migration beside the running one, and the log accepts both.
     patches: [
       { file: LEDGER, find: ' || this.#isExporting(first, last)', replace: '' },

@@ -3,6 +3,8 @@
  * whose text is no longer found throws an error. Rewrite that mutant for the current code.
  */
 import { MIGRATION_MUTANTS } from './migration-mutants.ts';
+import { SEARCH_MUTANTS } from './search-mutants.ts';
+import type { Workload } from './worker.ts';
 
 export interface Patch {
   /** The path from the repository root. */
@@ -14,8 +16,8 @@ export interface Patch {
 
 export interface Mutant {
   readonly name: string;
-  /** True if only slot migration runs can catch the mutant. */
-  readonly moves?: boolean;
+  /** The runs that can catch the mutant. The default is `shard`. */
+  readonly workload?: Workload;
   readonly patches: readonly Patch[];
 }
 
@@ -445,4 +447,5 @@ export const MUTANTS: readonly Mutant[] = [
     ],
   },
   ...MIGRATION_MUTANTS,
+  ...SEARCH_MUTANTS,
 ];

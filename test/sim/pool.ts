@@ -14,15 +14,14 @@ export interface PoolOptions {
   readonly jobs: number;
   /** The name of the mutant, or '' for none. */
   readonly mutant: string;
-  /** See {@link WorkerData.moves}. */
-  readonly moves: boolean;
+  readonly workload: WorkerData['workload'];
   /** Called with each result. Return false to stop the run. */
   readonly onResult: (result: RunResult) => boolean;
 }
 
 /** Runs all seeds. Resolves when they are done or `onResult` returns false. Rejects if a thread fails. */
 export async function runSeeds(options: PoolOptions): Promise<void> {
-  const { first, seeds, jobs, mutant, moves, onResult } = options;
+  const { first, seeds, jobs, mutant, workload, onResult } = options;
   let next = first;
   const end = first + seeds;
   let over = false;
@@ -36,7 +35,7 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
     if (!over && !onResult(result)) over = true;
   };
   const threads = Array.from({ length: Math.min(jobs, seeds) }, () =>
-    runThread({ mutant, moves }, take, onWorkerResult, () => over),
+    runThread({ mutant, workload }, take, onWorkerResult, () => over),
   );
   await Promise.all(threads);
 }

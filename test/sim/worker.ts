@@ -12,22 +12,24 @@ export interface SeedRange {
   readonly count: number;
 }
 
+/** One shard (run.ts), or slot migrations between several (migration/run.ts) with key commands or with searches. */
+export type Workload = 'shard' | 'moves' | 'search';
+
 export interface WorkerData {
   /** The name of a mutant, '' for none. */
   readonly mutant: string;
-  /** If true, runs slot migrations between several shards (migration/run.ts). */
-  readonly moves: boolean;
+  readonly workload: Workload;
 }
 
-const { mutant, moves } = workerData as WorkerData;
+const { mutant, workload } = workerData as WorkerData;
 if (mutant !== '') plant(mutant);
-const run = moves
-  ? (await import('./migration/run.ts')).runMigrationSeed
-  : (await import('./run.ts')).runSeed;
+const { runMigrationSeed } = await import('./migration/run.ts');
+const { runSeed } = await import('./run.ts');
 
 parentPort?.on('message', ({ first, count }: SeedRange) => {
   for (let seed = first; seed < first + count; seed++) {
-    const result: RunResult = run(seed);
+    const result: RunResult =
+      workload === 'shard' ? runSeed(seed) : runMigrationSeed(seed, null, workload);
     parentPort?.postMessage(result);
   }
 });

@@ -52,6 +52,7 @@ const MODULES: Record<string, Module> = {
       '#node/pubsub',
       '#node/rdb',
       '#node/lua',
+      '#node/search',
     ],
   },
   'src/node/session': {
@@ -64,6 +65,7 @@ const MODULES: Record<string, Module> = {
       '#node/pubsub',
       '#node/commands',
       '#node/lua',
+      '#node/search',
     ],
   },
   'src/node/snapshot': { pure: true, may: ['#base', '#node/data', '#node/keyspace'] },
@@ -75,6 +77,7 @@ const MODULES: Record<string, Module> = {
     may: [
       '#base',
       '#node/migration',
+      '#node/search',
       '#node/vectors',
       '#node/raft',
       '#node/keyspace',

@@ -5,7 +5,6 @@ import type { LocalCluster } from '#local/cluster.ts';
 import { APP } from './cluster.ts';
 import { Program } from './program.ts';
 
-const PYTHON = join(import.meta.dirname, '../../node_modules/.python/bin/python');
 const PROGRAMS = join(import.meta.dirname, 'python');
 
 export class PythonProgram extends Program {
@@ -14,10 +13,17 @@ export class PythonProgram extends Program {
     { endpoints: [{ host, port }], caFile }: LocalCluster,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
+    virtualEnvironment: '.python' | '.python-search' = '.python',
   ) {
-    if (!existsSync(PYTHON))
+    const python = join(
+      import.meta.dirname,
+      '../../node_modules',
+      virtualEnvironment,
+      'bin/python',
+    );
+    if (!existsSync(python))
       throw new Error('the Python test environment is missing: run sh bin/setup --test');
-    super(PYTHON, args, PROGRAMS, {
+    super(python, args, PROGRAMS, {
       PYTHONDONTWRITEBYTECODE: '1',
       ADDRESS: `${host}:${port}`,
       CA_FILE: caFile,

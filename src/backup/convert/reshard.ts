@@ -6,6 +6,7 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
+import { newestCatalog } from '#node/keyspace/index-catalog.ts';
 import { mergeScripts } from '#node/keyspace/stored-scripts.ts';
 import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { FileWriter } from '#node/snapshot/file-writer.ts';
@@ -34,7 +35,7 @@ export interface NewShard {
 /** The metadata of a source that is carried over to the new snapshots. */
 export type SourceHead = Pick<
   SnapshotHead,
-  'shardTimeMs' | 'formatLevel' | 'libraries' | 'scripts'
+  'shardTimeMs' | 'formatLevel' | 'libraries' | 'scripts' | 'indexCatalog'
 >;
 
 const NOTHING = new Uint8Array(0);
@@ -49,7 +50,7 @@ export class Resharder {
 
   /**
    * @param sources the heads of all parts. Each new snapshot gets all their function libraries, their stored
-   *   scripts as far as they fit, and the latest shard time.
+   *   scripts as far as they fit, the newest index catalog, and the latest shard time.
    */
   constructor(shards: readonly NewShard[], sources: readonly SourceHead[]) {
     const libraries: LibraryMap = new Map(sources.flatMap((head) => [...head.libraries]));
@@ -69,6 +70,7 @@ export class Resharder {
         formatLevel: Math.max(...sources.map(({ formatLevel }) => formatLevel)),
         libraries,
         scripts,
+        indexCatalog: newestCatalog(sources.map(({ indexCatalog }) => indexCatalog)),
       };
       for (const [first, last] of shard.slots) this.#owners.fill(number, first, last + 1);
       return new FileWriter(head, (bytes) => shard.emit(bytes));

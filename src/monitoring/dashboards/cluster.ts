@@ -372,6 +372,33 @@ const disks: Row = {
   ],
 };
 
+const search: Row = {
+  title: 'Search',
+  panels: [
+    graph(
+      'Indexed keys',
+      'none',
+      { 'shard {{shard}}': `max by (shard) (holdfast_search_documents{${CHOSEN}})` },
+      'A key counts once for each index that contains it.',
+    ),
+    graph(
+      'Index memory',
+      'bytes',
+      { 'shard {{shard}}': `max by (shard) (holdfast_search_memory_bytes{${CHOSEN}})` },
+      'Indexes count toward `maxmemory`.',
+    ),
+    graph(
+      'Indexing backlog',
+      'none',
+      {
+        'keys, shard {{shard}}': `max by (shard) (holdfast_search_pending_keys{${CHOSEN}})`,
+        'vectors, shard {{shard}}': `max by (shard) (holdfast_search_unlinked_vectors{${CHOSEN}})`,
+      },
+      'A backlog slows down queries, and a large one also writes to indexed keys. If it persists, add CPU or shards.',
+    ),
+  ],
+};
+
 export const CLUSTER_DASHBOARD: Dashboard = {
   uid: 'holdfast-cluster',
   title: 'Holdfast / One cluster',
@@ -410,5 +437,5 @@ export const CLUSTER_DASHBOARD: Dashboard = {
     },
     { title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' },
   ],
-  rows: [now, roles, clients, writes, memory, disks],
+  rows: [now, roles, clients, writes, memory, disks, search],
 };

@@ -1,5 +1,20 @@
 /** Lists the commands that Redis and Valkey provide as modules, in the notation of redis-commands.ts. */
 export const MODULE_TABLE = `
+ft._aliaslist 1 read,slow,search
+ft._list 1 read,slow,search
+ft.aggregate -3 read,slow,search
+ft.aliasadd 3 write,slow,search
+ft.aliasdel 2 write,slow,search
+ft.aliasupdate 3 write,slow,search
+ft.alter -6 write,slow,search
+ft.create -3 write,slow,search
+ft.dropindex -2 write,slow,search
+ft.explain -3 read,slow,search
+ft.explaincli -3 read,slow,search
+ft.info 2 read,slow,search
+ft.profile -5 read,slow,search
+ft.search -3 read,slow,search
+ft.tagvals 3 read,slow,search
 json.arrappend -4 write,slow,json rw:1
 json.arrindex -4 read,slow,json r:1
 json.arrinsert -5 write,slow,json rw:1

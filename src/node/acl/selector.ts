@@ -136,6 +136,17 @@ export class Selector {
     return false;
   }
 
+  /** Returns true if one pattern allows `access` to every key that starts with `prefix`. */
+  allowsPrefix(prefix: Uint8Array, access: number): boolean {
+    if (this.allKeys) return true;
+    return this.#keys.some(
+      ({ access: allowed, pattern, text }) =>
+        (allowed & access) === access &&
+        ENDS_WITH_WILDCARD.test(text) &&
+        (text === '*' || tryGlob(pattern, 0, pattern.length, prefix, 0, prefix.length) === true),
+    );
+  }
+
   /** May every key be read? */
   get readsAnyKey(): boolean {
     return (
@@ -274,6 +285,9 @@ export class Selector {
     this.#rules = kept;
   }
 }
+
+/** A pattern whose last `*` is neither escaped nor in a class. If it matches a prefix, it matches each extension. */
+const ENDS_WITH_WILDCARD = /^(?:[^\\[]|\\.|\[\^?(?:\w-\w|\w)+\])*\*$/;
 
 const PREFIX = ['', '%R~', '%W~', '~'];
 

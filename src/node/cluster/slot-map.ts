@@ -73,6 +73,20 @@ export class SlotMap {
     return ranges;
   }
 
+  /** Like {@link rangesOf}, for all shards that have a primary, by the primary's memberId. */
+  rangesByPrimary(): Map<string, [number, number][]> {
+    const all = new Map<string, [number, number][]>();
+    for (let first = 0, end = 0; first < SLOT_COUNT; first = end) {
+      const owner = this.ownerOf(first);
+      while (end < SLOT_COUNT && this.ownerOf(end) === owner) end++;
+      if (owner === null || owner.primary === '') continue;
+      const ranges = all.get(owner.primary) ?? [];
+      ranges.push([first, end - 1]);
+      all.set(owner.primary, ranges);
+    }
+    return all;
+  }
+
   /** Whether all slots are owned and served; computed once for each change of the map. */
   coverage(): Coverage {
     if (this.#coverage !== null) return this.#coverage;

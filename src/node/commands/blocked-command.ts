@@ -40,8 +40,15 @@ export interface KeyChanges {
   readonly wakeOnDelete: boolean;
 }
 
+/** Waits for work that the member does between commands, such as a search. The work has its own timeout. */
+export interface BackgroundJob {
+  /** Called between execution units when the command can reply. */
+  onDone: (() => void) | null;
+  cancel(): void;
+}
+
 export interface BlockedCommand {
-  readonly awaits: DurabilityTarget | KeyChanges;
+  readonly awaits: DurabilityTarget | KeyChanges | BackgroundJob;
   /**
    * Writes the reply or an error and returns true if the command can complete now. Otherwise writes nothing and returns
    * false.

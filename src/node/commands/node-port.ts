@@ -2,6 +2,7 @@
 import type { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
 import type { Subscriber, Subscriptions } from '#node/pubsub/subscriptions.ts';
+import type { SearchService } from '#node/search/distributed/service.ts';
 import type { CommandIndex } from './command-index.ts';
 import type { FunctionsPort } from './scripting/functions-port.ts';
 import type { ScriptsPort } from './scripting/scripts-port.ts';
@@ -99,6 +100,7 @@ export interface NodePort {
   readonly publisher: PublisherPort;
   readonly scripts: ScriptsPort;
   readonly functions: FunctionsPort;
+  readonly search: SearchService;
   readonly role: 'master' | 'replica';
   /** Returns true if `command` reports the primary's role to this client, even on a replica. */
   reportsPrimary?(command: string, session: SessionPort): boolean;

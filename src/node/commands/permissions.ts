@@ -2,6 +2,7 @@
  * Checks whether a user's ACL permits a command with the given arguments. The session checks before a command runs and
  * again at EXEC. ACL DRYRUN checks without running the command.
  */
+import { fromLatin1 } from '#base/bytes.ts';
 import type { Selector } from '#node/acl/selector.ts';
 import type { User } from '#node/acl/users.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -67,6 +68,21 @@ export function mayReadAnyKey(user: User, entry: CheckedCommand, args: Arguments
       selector.readsAnyKey &&
       allowsCommand(selector, entry, args) &&
       firstDeniedKey(selector, entry, args) === -1,
+  );
+}
+
+/** Returns true if a selector of `user` permits this command and `access` to all keys with these Latin-1 prefixes. */
+export function mayUsePrefixes(
+  user: User,
+  { id }: CheckedCommand,
+  firstArgument: string,
+  prefixes: readonly string[],
+  access: number,
+): boolean {
+  return user.selectors.some(
+    (selector) =>
+      (selector.allowsId(id) || selector.allowsFirst(id, firstArgument)) &&
+      prefixes.every((prefix) => selector.allowsPrefix(fromLatin1(prefix), access)),
   );
 }
 

@@ -4,6 +4,7 @@
 
 import type { User } from '#node/acl/users.ts';
 import type { Subscribed, SubscriptionKind } from '#node/pubsub/subscriptions.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
 import type { BlockedCommand } from './blocked-command.ts';
 import type { TrackingMode, TrackingState } from './connection/tracking-mode.ts';
 import type { CommandLimits } from './memory-limits.ts';
@@ -73,6 +74,13 @@ export interface SessionPort {
   setNoTouch(on: boolean): void;
   /** Authenticates as `userName`. Returns false if the user or password is wrong or the user is disabled. */
   authenticate(userName: string, password: Uint8Array): boolean;
+  /** Records in ACL LOG and the audit trail that access to the object in this argument was denied. */
+  logDenied(
+    reason: 'key',
+    command: { readonly fullName: string },
+    args: Arguments,
+    argument: number,
+  ): void;
   /** RESET: restores the state of a new connection. */
   reset(): void;
   /** QUIT: closes the connection after the earlier replies are sent. */

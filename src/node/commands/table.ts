@@ -129,6 +129,7 @@ import { lastsave } from './server/lastsave.ts';
 import { latency } from './server/latency.ts';
 import { lolwut } from './server/lolwut.ts';
 import { memory } from './server/memory.ts';
+import { SEARCH_COMMANDS } from './search/table.ts';
 import { modules } from './server/module.ts';
 import { monitor } from './server/monitor.ts';
 import { role } from './server/role.ts';
@@ -270,6 +271,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   lolwut,
   memory,
   modules,
+  ...SEARCH_COMMANDS,
   monitor,
   role,
   bgrewriteaof,

@@ -149,6 +149,11 @@ export class KeyspaceCore {
     return this.store.scripts;
   }
 
+  /** The definitions of the search indexes (index-catalog.ts). */
+  get indexCatalog(): Libraries {
+    return this.store.indexCatalog;
+  }
+
   /** Keyspace events (`notify-keyspace-events`). */
   get events(): KeyEvents {
     return this.store.events;
@@ -269,8 +274,7 @@ export class KeyspaceCore {
   committed(batch: number): void {
     this.store.hazards.committed(batch);
     this.store.undo.committed(batch);
-    this.store.libraries.committed(batch);
-    this.store.scripts.committed(batch);
+    for (const content of this.store.slotless) content.committed(batch);
   }
 
   /** Where {@link apply} and {@link load} report data that does not fit. */
@@ -299,8 +303,7 @@ export class KeyspaceCore {
     store.recording = false;
     store.undo.takeRows(afterBatch, this.#undoRow);
     store.recording = recording;
-    store.libraries.undo(afterBatch);
-    store.scripts.undo(afterBatch);
+    for (const content of store.slotless) content.undo(afterBatch);
     store.hazards.undone(afterBatch);
     store.forget();
     return true;

@@ -1,7 +1,7 @@
 /**
  * Stores function libraries, each with a name and a source text. Like keys, they are logged, undone, digested and
- * included in snapshots. They belong to no slot and survive FLUSHALL. A second instance holds the scripts of
- * SCRIPT LOAD (stored-scripts.ts).
+ * included in snapshots. They belong to no slot and survive FLUSHALL. Further instances hold the scripts of
+ * SCRIPT LOAD (stored-scripts.ts) and the catalog of search indexes (index-catalog.ts).
  *
  * Invariant: a library map is immutable, and each change replaces it. A caller that holds a map therefore has a stable
  * view, and can detect any change by comparing references.
@@ -10,7 +10,13 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { ContentDigest, type DigestWords, LIBRARY, SCRIPT } from './digest/content-digest.ts';
+import {
+  CATALOG,
+  ContentDigest,
+  type DigestWords,
+  LIBRARY,
+  SCRIPT,
+} from './digest/content-digest.ts';
 import { EFFECT, type EffectWriter } from './effects/effects.ts';
 
 export interface Library {
@@ -32,7 +38,7 @@ const OVERHEAD_BYTES = 256;
 
 export const NO_LIBRARIES: LibraryMap = new Map();
 
-/** The effects and the digest type that distinguish function libraries from stored scripts. */
+/** The effects and the digest type that distinguish the instances. */
 export const FUNCTIONS = {
   put: EFFECT.libraryPut,
   delete: EFFECT.libraryDelete,
@@ -43,7 +49,12 @@ export const SCRIPTS = {
   delete: EFFECT.scriptDelete,
   type: SCRIPT,
 } as const;
-type Kind = typeof FUNCTIONS | typeof SCRIPTS;
+export const INDEX_CATALOG = {
+  put: EFFECT.catalogPut,
+  delete: EFFECT.catalogDelete,
+  type: CATALOG,
+} as const;
+type Kind = typeof FUNCTIONS | typeof SCRIPTS | typeof INDEX_CATALOG;
 
 /** Returns the memory that is accounted for a library. */
 export function bytesOf({ name, source }: Library): number {
@@ -183,6 +194,11 @@ export class Libraries {
     this.#set(all);
   }
 
+  /** Returns to a state from earlier in the running execution unit. */
+  rollBack(all: LibraryMap): void {
+    this.#set(all);
+  }
+
   committed(batch: number): void {
     const before = this.#before;
     while (before.length > 0 && before[0].batch <= batch) before.shift();
@@ -215,7 +231,7 @@ export class Libraries {
   }
 }
 
-/** Whether `op` changes a function library or a stored script, and therefore no key. */
+/** Whether `op` changes a function library, a stored script or the index catalog, and therefore no key. */
 export function isLibraryOp(op: number): boolean {
-  return op >= EFFECT.libraryPut && op <= EFFECT.scriptDelete;
+  return op >= EFFECT.libraryPut && op <= EFFECT.catalogDelete;
 }

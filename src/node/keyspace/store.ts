@@ -24,7 +24,7 @@ import { Hazards } from './effects/hazards.ts';
 import { UndoLog } from './effects/undo-log.ts';
 import { defaultLimits } from './encodings.ts';
 import { type KeyEvent, KeyEvents } from './key-events.ts';
-import { FUNCTIONS, Libraries, NO_LIBRARIES, SCRIPTS } from './libraries.ts';
+import { FUNCTIONS, INDEX_CATALOG, Libraries, NO_LIBRARIES, SCRIPTS } from './libraries.ts';
 import { AccessTimes } from './memory/access-times.ts';
 import { removeDroppedFromHeap } from './memory/dropped-expiry.ts';
 import { LazyFree } from './memory/lazy-free.ts';
@@ -83,6 +83,9 @@ export class Store implements TypeStore {
   readonly memory: MemoryUse;
   readonly libraries = new Libraries(this, FUNCTIONS);
   readonly scripts = new Libraries(this, SCRIPTS);
+  readonly indexCatalog = new Libraries(this, INDEX_CATALOG);
+  /** All replicated content that belongs to no slot. */
+  readonly slotless = [this.libraries, this.scripts, this.indexCatalog];
   readonly snapshotScan: SnapshotScan;
   /** Encoded effects since the shard last took them. */
   readonly effects = new ByteWriter(4096);
@@ -515,8 +518,7 @@ export class Store implements TypeStore {
   clear(): void {
     this.snapshotScan.forget();
     this.undo.forget();
-    this.libraries.load(NO_LIBRARIES);
-    this.scripts.load(NO_LIBRARIES);
+    for (const content of this.slotless) content.load(NO_LIBRARIES);
     this.watches.allWritten();
     this.resetArena();
     this.digest.forget();

@@ -55,6 +55,8 @@ export interface Prepare extends Named {
   readonly keys: number;
   readonly digest: string;
   readonly shardTimeMs: number;
+  /** The source's catalog of search indexes. Members below format level 6 omit and ignore this field. */
+  readonly indexCatalog: Uint8Array;
 }
 
 export interface DecisionFrame extends Named {
@@ -65,6 +67,8 @@ export interface DecisionFrame extends Named {
 export interface Taken extends Named {
   readonly type: 'taken';
   readonly pieces: number;
+  /** The target's format level. Members below level 6 omit and ignore this field, which then counts as 0. */
+  readonly formatLevel: number;
 }
 
 export interface Digests extends Named {
@@ -133,11 +137,15 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writer.uint53(frame.keys);
       writer.string(frame.digest);
       writer.float64(frame.shardTimeMs);
+      writer.block(frame.indexCatalog);
       break;
     case 'decision':
       writer.uint8(frame.released ? 1 : 0);
       break;
     case 'taken':
+      writer.uint53(frame.pieces);
+      writer.uint8(frame.formatLevel);
+      break;
     case 'digest':
     case 'digesting':
     case 'digested':
@@ -184,10 +192,17 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
         keys: reader.uint53(),
         digest: reader.string(),
         shardTimeMs: reader.float64(),
+        indexCatalog: reader.left > 0 ? reader.block() : new Uint8Array(0),
       };
     case 'decision':
       return { type, ...name, released: reader.uint8() === 1 };
     case 'taken':
+      return {
+        type,
+        ...name,
+        pieces: reader.uint53(),
+        formatLevel: reader.left > 0 ? reader.uint8() : 0,
+      };
     case 'digest':
     case 'digesting':
     case 'digested':

@@ -8,6 +8,8 @@ export interface Copy {
   readonly keys: number;
   /** True if the copy cannot progress while clients write to its slots. */
   readonly needsWritePause: boolean;
+  /** The format level that the target needs for the effects so far; 0 if every target can read them. */
+  readonly formatLevel: number;
   forward(bytes: Uint8Array, start: number, end: number): void;
   step(maxBytes: number): boolean;
 }
@@ -50,6 +52,9 @@ export interface MigrationHost {
   readonly checkpointIsDue: boolean;
   /** True if all members of the shard can read migration entries. */
   readonly mayBegin: boolean;
+  readonly formatLevel: number;
+  /** True if no further export should start yet. */
+  readonly holdsSlots: boolean;
   /** True if there is free memory for more keys. */
   readonly hasCapacity: boolean;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
@@ -62,6 +67,10 @@ export interface MigrationHost {
   takeLibraries(libraries: Uint8Array): void;
   /** Adds the scripts to the stored ones, as far as they fit, if this shard has no slots. */
   takeScripts(scripts: Uint8Array): void;
+  /** Returns the encoded catalog of search indexes, or null while its last change is uncommitted. */
+  committedCatalog(): Uint8Array | null;
+  /** Installs the catalog if it is newer than this shard's. */
+  takeCatalog(catalog: Uint8Array): void;
   /** Sends a frame to the primary of `shard`. Returns false if no primary is known. */
   send(shard: string, frame: MigrationFrame): boolean;
   /** Replies to the member that sent a frame. */

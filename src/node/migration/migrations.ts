@@ -290,7 +290,7 @@ export class Migrations {
 
   #startNext(nowMs: number): void {
     const { mayBegin, checkpointIsDue } = this.#host;
-    if (this.#goal.length === 0 || !mayBegin || checkpointIsDue) return;
+    if (this.#goal.length === 0 || !mayBegin || checkpointIsDue || this.#host.holdsSlots) return;
     if (this.#failure !== null && nowMs - this.#failure.atMs < PAUSE_MS) return;
     const order = this.#nextSlice();
     if (order === null) {

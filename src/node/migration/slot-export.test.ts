@@ -11,7 +11,7 @@ test('while either shard is digesting, reads continue and the two-second timeout
   slotExport.run(0);
   apply(proposed[0]);
   slotExport.run(0);
-  slotExport.receive({ type: 'taken', ...NAME, pieces: 0 }, 0);
+  slotExport.receive({ type: 'taken', ...NAME, formatLevel: 6, pieces: 0 }, 0);
   slotExport.run(0);
   for (let nowMs = 0; nowMs <= 6000; nowMs += 200) {
     isDigested = nowMs >= 3000;
@@ -33,6 +33,7 @@ test.for([32_000, 1 << 20])(
     let loads = 0;
     host.keys.copySlots = (_first, _last, out) => ({
       keys: 0,
+      formatLevel: 0,
       needsWritePause: true,
       forward: () => {},
       step: () => {
@@ -48,7 +49,7 @@ test.for([32_000, 1 << 20])(
     slotExport.run(0);
     apply(proposed[0]);
     slotExport.run(0);
-    slotExport.receive({ type: 'taken', ...NAME, pieces: 0 }, 0);
+    slotExport.receive({ type: 'taken', ...NAME, formatLevel: 6, pieces: 0 }, 0);
     for (let run = 0; run < 3; run++) slotExport.run(0);
     const pieces = sent.filter((frame) => frame.type === 'piece');
     expect(pieces).toHaveLength(3 * Math.ceil(loadBytes / maxEntryBytes));

@@ -96,6 +96,7 @@ export class SlotExport {
   /** The digest round of the current phase. */
   #round: DigestRound | null = null;
   #isPrepared = false;
+  #targetFormatLevel = 0;
 
   constructor(host: MigrationHost, slice: ExportSlice, nowMs: number) {
     this.#host = host;
@@ -178,6 +179,7 @@ export class SlotExport {
     if (frame.type === 'refused') {
       this.#abort(frame.reason);
     } else if (frame.type === 'taken') {
+      this.#targetFormatLevel = frame.formatLevel;
       if (this.phase === 'offering') this.#begin();
       else this.#taken(frame.pieces);
     } else if (frame.type === 'prepared' && this.phase === 'settling' && this.#isPrepared) {
@@ -249,6 +251,12 @@ export class SlotExport {
 
   #sendPieces(nowMs: number): void {
     const { committedBatch } = this.#host;
+    if ((this.#copy?.formatLevel ?? 0) > this.#targetFormatLevel) {
+      this.#abort(
+        `shard ${this.slice.to} has members of an older version, which cannot store these keys`,
+      );
+      return;
+    }
     // Retransmit if no piece has been acknowledged for a while.
     if (this.#sent > 0 && nowMs - this.#takenMs > RETRANSMIT_MS) this.#sent = 0;
     while (this.#sent < this.#pieces.length) {
@@ -279,6 +287,7 @@ export class SlotExport {
   }
 
   #holdWhenNear(nowMs: number): void {
+    if (this.phase !== 'copying') return;
     if (!this.#isCopied || !(this.holds || this.#isDigested(nowMs))) return;
     if (this.#waitingBytes > NEARLY_THERE_BYTES) return;
     this.#round = null;
@@ -307,6 +316,8 @@ export class SlotExport {
     if (!(this.#isPrepared || this.#isDigested(nowMs)) || this.#pieces.length > 0) return;
     const { first, last } = this.slice;
     if (nowMs - this.#sentMs < RETRANSMIT_MS && this.#isPrepared) return;
+    const indexCatalog = this.#host.committedCatalog();
+    if (indexCatalog === null) return;
     if (!this.#isPrepared) this.#sentMs = Number.NEGATIVE_INFINITY;
     this.#isPrepared = true;
     const { keys, shardTimeMs } = this.#host;
@@ -317,6 +328,7 @@ export class SlotExport {
       keys: keys.countOf(first, last),
       digest: keys.digestOf(first, last),
       shardTimeMs,
+      indexCatalog,
     });
   }
 

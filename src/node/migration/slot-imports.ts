@@ -113,7 +113,7 @@ export class SlotImports {
       const { from, number, pieces, preparedMs } = coming;
       if (progress.reportedPieces !== pieces) {
         progress.reportedPieces = pieces;
-        this.#host.send(from, { type: 'taken', from, number, pieces });
+        this.#reportTaken(coming);
       }
       const { digesting, digestAt } = progress;
       if (digesting !== null && pieces >= digestAt && stepDigest(this.#host, digesting)) {
@@ -133,6 +133,11 @@ export class SlotImports {
     }
   }
 
+  #reportTaken({ from, number, pieces }: ImportRecord): void {
+    const { formatLevel } = this.#host;
+    this.#host.send(from, { type: 'taken', from, number, pieces, formatLevel });
+  }
+
   #progressOf(name: string, { from, number, pieces }: ImportRecord, nowMs: number): Progress {
     const known = this.#progress.get(name);
     if (known !== undefined) return known;
@@ -147,7 +152,7 @@ export class SlotImports {
     const coming = ledger.coming.get(name);
     const progress = this.#progress.get(name);
     if (coming !== undefined) {
-      this.#host.send(from, { type: 'taken', from, number, pieces: coming.pieces });
+      this.#reportTaken(coming);
       return;
     }
     if (progress !== undefined && progress.index > appliedIndex) return;
@@ -229,6 +234,7 @@ export class SlotImports {
       return;
     }
     const { shardTimeMs } = frame;
+    this.#host.takeCatalog(frame.indexCatalog);
     progress.index = this.#propose({ op: 'prepared', from, number, shardTimeMs });
   }
 

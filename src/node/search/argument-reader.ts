@@ -1,4 +1,4 @@
-/** Reads the arguments of a search command from left to right. Each method throws a {@link SearchError} on bad input. */
+/** Reads the arguments of a search command in order. Each method throws a {@link SearchError} on bad input. */
 import { quoted, SearchError } from './errors.ts';
 
 export class ArgumentReader {

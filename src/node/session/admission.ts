@@ -20,6 +20,7 @@ import {
 import type { ClientState } from './connection/client-state.ts';
 import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
 import type { Refusal, Router, ShardState } from './host.ts';
+import { isThrottled } from './index-throttle.ts';
 import { isForThisMember } from './member-commands.ts';
 import { isHeldByPause } from './pausing.ts';
 import {
@@ -55,6 +56,7 @@ export interface AdmissionHost<S>
       | 'node'
       | 'outOfMemory'
       | 'pauseMode'
+      | 'search'
     > {
   readonly runner: {
     readonly scripts: {
@@ -137,6 +139,8 @@ export function admitKnown<S extends Client>(
     refuse(session, host, entry, host.runner.scripts.busyError);
   } else if (host.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
     session.hold(entry, args);
+  } else if (host.search.isBacklogged && isThrottled(session, host.search, entry, args)) {
+    session.park(entry, args);
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
   } else if (entry.withoutAuth && host.logins.defers(session, args, host.users)) {

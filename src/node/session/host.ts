@@ -23,6 +23,7 @@ import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { SearchService } from '#node/search/distributed/service.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
 import type { Logins } from './connection/logins.ts';
 import type { PushLimits } from './push/push-queue.ts';
@@ -92,6 +93,7 @@ export interface ShardState {
   readonly statistics: CommandStatistics;
   readonly aclLog: AclLog;
   readonly logins: Logins;
+  readonly search: SearchService;
   /** Replaced as a whole when a SETTINGS entry is applied; then `Session.usersChanged` of every session is called. */
   readonly users: UserTable;
   /**

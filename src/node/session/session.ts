@@ -13,6 +13,7 @@
  *   socket is paused, so that memory stays bounded (rule W9 in docs/internals/write-path.md).
  * - No client input makes `feed` throw.
  */
+import type { BackgroundJob } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
@@ -115,7 +116,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   /** Handles a half-close: the connection closes after all commands have been answered. */
   endInput(): void {
-    if (this.input.stopped && !this.blocked && !this.held) this.#lastHeld = true;
+    const willReply = this.blockedJob !== null || !(this.blocked || this.held);
+    if (this.input.stopped && willReply) this.#lastHeld = true;
     else this.closeAfterReply();
   }
 
@@ -307,6 +309,12 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   timeMicros(): number {
     return this.host.runner.timeMicros();
+  }
+
+  /** The job that the blocked command waits for, if any. */
+  get blockedJob(): BackgroundJob | null {
+    const awaits = this.blockedCommand?.awaits;
+    return awaits !== undefined && 'cancel' in awaits ? awaits : null;
   }
 
   /** A command is parked. */

@@ -35,6 +35,7 @@ import {
   PEER_FRAME_MIGRATION,
   PEER_FRAME_OUTDATED,
   PEER_FRAME_READERS,
+  PEER_FRAME_SEARCH,
   PEER_FRAME_SNAPSHOT,
 } from './ports.ts';
 import { Batches } from './replication/batches.ts';
@@ -227,6 +228,7 @@ export class Member implements MemberState {
     const now = this.#ports.clock.monotonicMs();
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
     if (frameType === PEER_FRAME_COMPARE) this.checkpoint();
+    if (frameType === PEER_FRAME_SEARCH) this.host.search.receive(fromMemberId, bytes);
     if (frameType === PEER_FRAME_READERS) {
       this.raft.readersAt(fromMemberId, now + READERS_MS);
       this.#ports.wakeAtOnce();
@@ -288,7 +290,7 @@ export class Member implements MemberState {
     if (notified) this.#ports.peers.flush();
     this.host.turnEnded();
     if (this.role.advanceSwitchover()) this.#drainRaft();
-    if (this.#batchIsDue || this.host.parkedMayGo) this.#ports.wake();
+    if (this.#batchIsDue || this.host.parkedMayGo || this.host.search.isBusy) this.#ports.wake();
   }
 
   #advance(): void {

@@ -63,6 +63,8 @@ export interface MemberLimits {
   readonly snapshotLogPercent: number;
   /** The pause after a snapshot, as a percentage of its duration; 0 for none. */
   readonly snapshotRestPercent: number;
+  /** The work in one step of a search. The simulator lowers it, so that faults occur between steps. */
+  readonly searchStepUnits?: number;
 }
 
 export interface MemberOptions {

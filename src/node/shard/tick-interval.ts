@@ -18,7 +18,7 @@ interface TickingMember
     | 'state'
     | 'hasCleanupWork'
   > {
-  readonly host: Pick<ServingView, 'blocked' | 'pause' | 'runner' | 'pendingReplies'>;
+  readonly host: Pick<ServingView, 'blocked' | 'pause' | 'runner' | 'pendingReplies' | 'search'>;
 }
 
 /** An idle member still ticks this many times per election timeout, to monitor its disk and clocks. */
@@ -63,6 +63,7 @@ function restOf(member: TickingMember, nowMs: number): number {
     raft.leaderId === '' ||
     applier.appliedIndex !== raft.lastIndex ||
     host.pendingReplies > 0 ||
+    host.search.isBusy ||
     scripts.paused ||
     host.pause.isOn(nowMs) ||
     snapshots.making ||

@@ -3,7 +3,13 @@
  * (the head), which has the metadata. After the caller has written all records to `records`, `finish` writes the last
  * block (the trailer), which has the counts and the digest.
  */
-import { digestOfLibraries, FUNCTIONS, NO_LIBRARIES, SCRIPTS } from '#node/keyspace/libraries.ts';
+import {
+  digestOfLibraries,
+  FUNCTIONS,
+  INDEX_CATALOG,
+  NO_LIBRARIES,
+  SCRIPTS,
+} from '#node/keyspace/libraries.ts';
 import { BlockWriter } from './block-writer.ts';
 import {
   BLOCK_DATA,
@@ -33,6 +39,9 @@ export class FileWriter {
     this.records = new RecordWriter(this.out);
     this.records.content.addSum(digestOfLibraries(head.libraries, FUNCTIONS));
     this.records.content.addSum(digestOfLibraries(head.scripts ?? NO_LIBRARIES, SCRIPTS));
+    this.records.content.addSum(
+      digestOfLibraries(head.indexCatalog ?? NO_LIBRARIES, INDEX_CATALOG),
+    );
   }
 
   /** The digest of the content written so far. */

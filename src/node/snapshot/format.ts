@@ -11,6 +11,7 @@ import {
   NO_LIBRARIES,
 } from '#node/keyspace/libraries.ts';
 import { CHUNK_BYTES } from '#node/keyspace/record.ts';
+import { CATALOG_LEVEL } from '#node/keyspace/index-catalog.ts';
 import { SCRIPTS_LEVEL } from '#node/keyspace/stored-scripts.ts';
 
 /** The newest readable version. A file is written in the oldest version that can represent its content. */
@@ -46,6 +47,8 @@ const SECTION_LIBRARIES = 3;
 const SECTION_MIGRATIONS = 4;
 /** The section with {@link SnapshotHead.scripts}. */
 const SECTION_SCRIPTS = 5;
+/** The section with {@link SnapshotHead.indexCatalog}. */
+const SECTION_INDEX_CATALOG = 6;
 
 // The first byte of an op holds the op code, an expiry flag, the encoding and the value type.
 /** A record with its entire value. */
@@ -93,6 +96,8 @@ export interface SnapshotHead {
   readonly libraries: LibraryMap;
   /** The scripts that SCRIPT LOAD has stored. Requires format level 6. May be absent if there are none. */
   readonly scripts?: LibraryMap;
+  /** The catalog of search indexes, under the same conditions. */
+  readonly indexCatalog?: LibraryMap;
 }
 
 /** Returns the format version of a file with this head. */
@@ -165,6 +170,11 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     writer.uint16(SECTION_SCRIPTS);
     writer.block(encodeLibraries(head.scripts));
   }
+  if (head.indexCatalog !== undefined && head.indexCatalog.size > 0) {
+    invariant(head.formatLevel >= CATALOG_LEVEL, 'search indexes require format level 6');
+    writer.uint16(SECTION_INDEX_CATALOG);
+    writer.block(encodeLibraries(head.indexCatalog));
+  }
   invariant(
     writer.length <= MAX_HEAD_BYTES,
     'settings and function libraries must fit into the snapshot head',
@@ -200,6 +210,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       else if (type === SECTION_LIBRARIES) head.libraries = decodeLibraries(section);
       else if (type === SECTION_MIGRATIONS) head.migrations = section.slice();
       else if (type === SECTION_SCRIPTS) head.scripts = decodeLibraries(section);
+      else if (type === SECTION_INDEX_CATALOG) head.indexCatalog = decodeLibraries(section);
       else if ((type & MAY_BE_SKIPPED) === 0)
         return `header section ${type} requires a newer version of Holdfast`;
     }

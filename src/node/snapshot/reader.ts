@@ -10,7 +10,13 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
-import { digestOfLibraries, FUNCTIONS, NO_LIBRARIES, SCRIPTS } from '#node/keyspace/libraries.ts';
+import {
+  digestOfLibraries,
+  FUNCTIONS,
+  INDEX_CATALOG,
+  NO_LIBRARIES,
+  SCRIPTS,
+} from '#node/keyspace/libraries.ts';
 import type { RecordPartVisitor } from '#node/keyspace/transfer/record-visitor.ts';
 import { BlockReader } from './block-reader.ts';
 import {
@@ -91,11 +97,13 @@ export class SnapshotReader {
     const blocks = this.#blocks;
     if (blocks.kind === BLOCK_HEAD) {
       this.head = headOf(blocks);
-      const { libraries, scripts = NO_LIBRARIES } = this.head;
+      const { libraries, scripts = NO_LIBRARIES, indexCatalog = NO_LIBRARIES } = this.head;
       this.#ops.content.addSum(digestOfLibraries(libraries, FUNCTIONS));
       this.#ops.content.addSum(digestOfLibraries(scripts, SCRIPTS));
+      this.#ops.content.addSum(digestOfLibraries(indexCatalog, INDEX_CATALOG));
       this.#keyspace?.libraries.load(libraries);
       this.#keyspace?.scripts.load(scripts);
+      this.#keyspace?.indexCatalog.load(indexCatalog);
     } else if (blocks.kind === BLOCK_TRAILER) {
       this.#trailer();
     } else if (blocks.kind === BLOCK_GRAPH) {

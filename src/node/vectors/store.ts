@@ -66,6 +66,7 @@ export class VectorStore {
 
   /** Frees the restored graphs that no index has taken over. */
   discardRestored(): void {
+    if (this.#restored.size === 0) return;
     for (const { memory } of this.#restored.values())
       this.#platform.threads?.release(memory.shared);
     this.#restored.clear();

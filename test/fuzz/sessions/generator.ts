@@ -6,6 +6,7 @@
 import type { CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
 import type { Dice } from '../dice.ts';
+import { searchArguments } from './search.ts';
 import { EXTREMES, type Values } from './values.ts';
 
 /** Matches the names of arguments that hold the number of values in the next argument. */
@@ -56,7 +57,7 @@ export class Generator {
   command(entry: CommandEntry = this.#dice.pick(this.#weighted)): string[] {
     const dice = this.#dice;
     const { group, arguments: docs = [] } = entry.spec;
-    const parts = this.#parts(docs, group);
+    const parts = group === 'search' ? searchArguments(dice, entry.name) : this.#parts(docs, group);
     if (docs.length > 0 && dice.chance(0.25)) {
       for (let left = dice.between(1, 3); left > 0; left--) this.#mutate(parts, docs, group);
     }

@@ -15,6 +15,7 @@ import {
   expiryClient,
   queueClients,
 } from '../clients/migration-clients.ts';
+import { searchClients } from '../clients/search-clients.ts';
 import { NO_OBSERVER } from '../observer.ts';
 import { SimCluster } from '../parts/cluster.ts';
 import type { Kind, SimMember } from '../parts/member.ts';
@@ -81,7 +82,7 @@ function drawProfile(seed: number): Profile {
     options: {
       seed,
       kinds: one(random, KINDS),
-      limits: { snapshotLogBytes },
+      limits: { snapshotLogBytes, searchStepUnits: 1 },
       durability: random.chance(0.1) ? 'async' : 'sync',
       wallErrorMs,
     },
@@ -149,7 +150,7 @@ class MigrationRun {
   }
 
   /** Runs to the end or to the first violation. Returns the violations. */
-  run(): string[] {
+  run(workload: 'moves' | 'search' = 'moves'): string[] {
     const { cluster, owners, crew } = this;
     const { random } = cluster.world;
     cluster.ready();
@@ -158,7 +159,8 @@ class MigrationRun {
     cluster.network.lossChance = random.chance(0.3) && !isCalm ? 0.05 : 0;
     cluster.network.duplicateChance = random.chance(0.3) ? 0.1 : 0;
     cluster.lateChance = random.chance(0.3) ? 0.2 : 0;
-    this.#startClients();
+    if (workload === 'search') this.#startSearchClients();
+    else this.#startClients();
     this.#checkOwners();
     if (this.#profile.isAimed) this.#aim();
     if (this.#profile.isCrossed) this.#cross();
@@ -223,6 +225,13 @@ class MigrationRun {
     }
     this.#delicate = [...timed, ...join(2, 'rivals', (key) => watchClients(crew, key))];
     join(2, 'jobs', (key) => queueClients(crew, key));
+  }
+
+  #startSearchClients(): void {
+    this.#slots.push(...searchClients(this.crew).map((key) => slotOfKey(utf8(key), 0, key.length)));
+    this.#counted = this.#slots;
+    this.#listed = this.#slots;
+    this.#delicate = this.#slots;
   }
 
   #checkOwners(): void {
@@ -349,11 +358,12 @@ export function migrateThroughFaults(seed: number): string[] {
 export function runMigrationSeed(
   seed: number,
   print: ((line: string) => void) | null = null,
+  workload: 'moves' | 'search' = 'moves',
 ): RunResult {
   const run = new MigrationRun(seed, print);
   let failure: string | null = null;
   try {
-    failure = run.run().join('\n') || null;
+    failure = run.run(workload).join('\n') || null;
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : String(error);
   }

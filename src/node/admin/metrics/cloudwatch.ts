@@ -2,6 +2,7 @@
  * Maps the CloudWatch metrics of a MemoryDB node to PromQL over Holdfast's metrics, for users who migrate their
  * dashboards and alarms. `test/metrics` runs each expression against a real Prometheus.
  */
+import { MODULE_COMMAND_METRICS } from './module-commands.ts';
 import { HISTORY_METRICS } from './history-metrics.ts';
 
 /** The CloudWatch unit of each metric whose history data members keep. */
@@ -125,21 +126,18 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   counted('SetTypeCmds', 'holdfast_commands_by_access_total{access="write"}'),
   group('HashBasedCmds', 'hash'),
   group('HyperLogLogBasedCmds', 'hyperloglog'),
-  none(['JsonBasedCmds', 'JsonBasedGetCmds', 'JsonBasedSetCmds'], 'Holdfast has no JSON type.'),
+  group('JsonBasedCmds', 'json'),
   group('KeyBasedCmds', 'generic'),
   group('ListBasedCmds', 'list'),
   group('PubSubBasedCmds', 'pubsub'),
-  none(
-    [
-      'SearchBasedCmds',
-      'SearchBasedGetCmds',
-      'SearchBasedSetCmds',
-      'SearchNumberOfIndexes',
-      'SearchNumberOfIndexedKeys',
-      'SearchTotalIndexSize',
-    ],
-    'Holdfast has no search commands.',
-  ),
+  group('SearchBasedCmds', 'search'),
+  ...MODULE_COMMAND_METRICS.map(([name, pattern]) => ({
+    names: [name],
+    expression: `sum without (command) (increase(holdfast_commands_total{command=~"${pattern}"}[1m]))`,
+  })),
+  { names: ['SearchNumberOfIndexes'], expression: 'holdfast_search_indexes' },
+  { names: ['SearchNumberOfIndexedKeys'], expression: 'holdfast_search_documents' },
+  { names: ['SearchTotalIndexSize'], expression: 'holdfast_search_memory_bytes' },
   group('SetBasedCmds', 'set'),
   group('SortedSetBasedCmds', 'sorted-set'),
   group('StreamBasedCmds', 'stream'),

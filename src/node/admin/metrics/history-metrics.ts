@@ -4,6 +4,7 @@
  */
 import type { HistogramCounts } from '#base/histogram.ts';
 import type { MetricsSample } from './metrics.ts';
+import { MODULE_COMMAND_METRICS } from './module-commands.ts';
 
 export interface HistorySample extends MetricsSample {
   /** The member holds the primary's lease or has recent contact with the primary. */
@@ -124,9 +125,20 @@ export const HISTORY_METRICS: Readonly<Record<string, HistoryMetric>> = {
   SetTypeCmds: counter((s) => s.commandsByAccessTotal['write']),
   HashBasedCmds: commands('hash'),
   HyperLogLogBasedCmds: commands('hyperloglog'),
+  JsonBasedCmds: commands('json'),
   KeyBasedCmds: commands('generic'),
   ListBasedCmds: commands('list'),
   PubSubBasedCmds: commands('pubsub'),
+  SearchBasedCmds: commands('search'),
+  ...Object.fromEntries(
+    MODULE_COMMAND_METRICS.map(([name, pattern]) => [
+      name,
+      counter((s) => sum(s.commandsTotal, new RegExp(`^${pattern}$`))),
+    ]),
+  ),
+  SearchNumberOfIndexes: gauge('Count', (s) => s.searchIndexes),
+  SearchNumberOfIndexedKeys: gauge('Count', (s) => s.searchDocuments),
+  SearchTotalIndexSize: gauge('Bytes', (s) => s.searchMemoryBytes),
   SetBasedCmds: commands('set'),
   SortedSetBasedCmds: commands('sorted-set'),
   StreamBasedCmds: commands('stream'),

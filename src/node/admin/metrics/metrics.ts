@@ -78,6 +78,27 @@ export const METRICS = {
     type: 'gauge',
     help: 'Memory used by client connections, their buffers, subscriptions and tracked keys.',
   },
+  searchIndexes: { type: 'gauge', help: 'Number of search indexes.' },
+  searchDocuments: {
+    type: 'gauge',
+    help: 'Indexed keys on this member, counted once for each index.',
+  },
+  searchMemoryBytes: {
+    type: 'gauge',
+    help: 'Memory used by search indexes. It counts toward maxmemory.',
+  },
+  searchPendingKeys: {
+    type: 'gauge',
+    help: 'Keys that wait to be indexed, including those of a backfill. Queries wait for them.',
+  },
+  searchUnlinkedVectors: {
+    type: 'gauge',
+    help: 'Vectors that are not in an HNSW graph yet. Each query scans them.',
+  },
+  searchIndexingFailures: {
+    type: 'gauge',
+    help: 'Times that a key could not be indexed, since each index was built. FT.INFO shows the last error.',
+  },
   clientMemoryLimitBytes: {
     type: 'gauge',
     help: 'Current limit of client_memory_bytes; it is higher while the keyspace is not full. 0: none.',

@@ -57,6 +57,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
   const used = member?.keyspace.memoryBytes ?? 0;
   const maxmemoryBytes = member?.host.maxmemoryBytes ?? sources.maxmemoryBytes;
   const newest = member?.snapshots.newest ?? null;
+  const search = member?.host.search.totals();
   return {
     info: sources.info,
     role: Object.fromEntries(ROLES.map((role) => [role, role === sources.role ? 1 : 0])),
@@ -67,6 +68,12 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     logUsualSyncSeconds: sources.usualSyncSeconds,
     ...replicationMetrics(member, sources),
     ...slotMetrics(member),
+    searchIndexes: search?.indexes ?? 0,
+    searchDocuments: search?.documents ?? 0,
+    searchMemoryBytes: search?.memoryBytes ?? 0,
+    searchPendingKeys: search?.pendingKeys ?? 0,
+    searchUnlinkedVectors: search?.unlinkedVectors ?? 0,
+    searchIndexingFailures: search?.failures ?? 0,
     deniedTotal: member?.host.aclLog.denied ?? {},
     trackedKeys: member?.host.clientTracking.keys.size ?? 0,
     connections: clients?.open ?? 0,

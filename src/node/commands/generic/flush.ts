@@ -1,4 +1,4 @@
-/** Parses the SYNC or ASYNC option of FLUSHALL and FLUSHDB. */
+/** Contains the parts that FLUSHALL and FLUSHDB share. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -14,4 +14,9 @@ export function readFlushMode({ args, reply }: CommandContext): boolean {
     return false;
   }
   return true;
+}
+
+/** In cluster mode, indexes stay defined, because a flush affects only one of the shards that they span. */
+export function dropIndexes({ node }: CommandContext): void {
+  if (!node.clusterMode) node.search.dropAll();
 }

@@ -1,10 +1,11 @@
 /** Implements FLUSHALL, which deletes all keys of the shard. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { readFlushMode } from './flush.ts';
+import { dropIndexes, readFlushMode } from './flush.ts';
 
 function run(context: CommandContext): void {
   if (!readFlushMode(context)) return;
   context.keyspace.flushAll();
+  dropIndexes(context);
   context.reply.ok();
 }
 

@@ -1,10 +1,11 @@
 /** Implements FLUSHDB, which deletes all keys of the selected database. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { readFlushMode } from './flush.ts';
+import { dropIndexes, readFlushMode } from './flush.ts';
 
 function run(context: CommandContext): void {
   if (!readFlushMode(context)) return;
   context.keyspace.flush(context.physicalDb);
+  if (context.session.database === 0) dropIndexes(context);
   context.reply.ok();
 }
 

@@ -12,6 +12,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { entryOf, tail } from './command-argument.ts';
 import { writeCommandDocs } from './command-docs.ts';
 import { writeCommandInfo } from './command-info.ts';
+import { MODULES } from './module.ts';
 
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];
 const SHARED = {
@@ -100,7 +101,8 @@ function list({ args, reply, node }: CommandContext): void {
   if (args.count === 5 && args.equalsIgnoreCase(2, 'FILTERBY')) {
     const wanted = args.text(4);
     if (args.equalsIgnoreCase(3, 'MODULE')) {
-      entries = [];
+      const group = MODULES.find(({ name }) => name === wanted)?.group;
+      entries = entries.filter(({ spec }) => spec.group === group);
     } else if (args.equalsIgnoreCase(3, 'ACLCAT')) {
       const category = wanted.toLowerCase();
       entries = isCategory(category)

@@ -6,6 +6,7 @@
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import { fragmentationOf } from './fragmentation.ts';
 import type { InfoData } from './info-data.ts';
+import { MODULES } from './module.ts';
 
 type Fields = readonly (readonly [string, string | number])[];
 
@@ -337,7 +338,11 @@ export const SECTIONS: Readonly<Record<string, Section>> = {
   stats: { title: 'Stats', byDefault: true, fields: stats },
   replication: { title: 'Replication', byDefault: true, fields: replication },
   cpu: { title: 'CPU', byDefault: true, fields: cpu },
-  modules: { title: 'Modules', byDefault: true, fields: () => [] },
+  modules: {
+    title: 'Modules',
+    byDefault: true,
+    fields: () => MODULES.map(({ name, version }) => ['module', `name=${name},ver=${version}`]),
+  },
   commandstats: { title: 'Commandstats', byDefault: false, fields: commandStatistics },
   errorstats: { title: 'Errorstats', byDefault: true, fields: errorStatistics },
   latencystats: { title: 'Latencystats', byDefault: false, fields: latencyStatistics },

@@ -32,6 +32,8 @@ import type { ElementVisitor } from '#node/keyspace/types/element-visitor.ts';
 export const LIBRARY = 128;
 /** The pseudo-type of a stored script. */
 export const SCRIPT = 129;
+/** The pseudo-type of the catalog of search indexes. */
+export const CATALOG = 130;
 
 const C1 = 0x239b961b;
 const C2 = 0xab0e9789 | 0;
@@ -94,7 +96,7 @@ export class ContentDigest implements ElementVisitor {
 
   /** Starts a key. Elements that are added afterward belong to it. */
   begin(
-    type: ValueType | typeof LIBRARY | typeof SCRIPT,
+    type: ValueType | typeof LIBRARY | typeof SCRIPT | typeof CATALOG,
     expiresAtMs: number,
     key: ByteRange,
   ): void {

@@ -1,6 +1,6 @@
 /**
  * Computes the digest of the keyspace (content-digest.ts) from a cached digest for each slot and the digest of the
- * function libraries and stored scripts.
+ * function libraries, stored scripts and the index catalog.
  * Keys that a slot migration is still importing (transfer/staged-keys.ts) are not included and have
  * a separate digest.
  *
@@ -22,8 +22,7 @@ const IN_PROGRESS = 2;
 
 /** The part of the store that the digest uses. */
 interface DigestStore extends DigestPassStore {
-  readonly libraries: { readonly digest: DigestWords };
-  readonly scripts: { readonly digest: DigestWords };
+  readonly slotless: readonly { readonly digest: DigestWords }[];
 }
 
 export class Digest {
@@ -73,9 +72,12 @@ export class Digest {
         this.#digestSlot(slot);
       }
     }
-    const { digest: libraries } = this.#store.libraries;
-    const { digest: scripts } = this.#store.scripts;
-    return digestText(this.#total.map((sum, word) => sum ^ libraries[word] ^ scripts[word]));
+    const { slotless } = this.#store;
+    return digestText(
+      this.#total.map((keys, word) =>
+        slotless.reduce((sum, { digest }) => sum ^ digest[word], keys),
+      ),
+    );
   }
 
   /** Like {@link text}, but only for the keys in the slots from `first` to `last`. */

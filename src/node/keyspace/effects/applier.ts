@@ -97,8 +97,9 @@ export class EffectApplier {
       conflict = this.#check.ofTypeEffect(owner, op, reader, keyStart, keyEnd);
       if (conflict === null && owner.handler.apply(op, reader, keyStart, keyEnd)) return;
     } else if (isLibraryOp(op)) {
-      const sources = store.scripts.owns(op) ? store.scripts : store.libraries;
-      if (sources.apply(op, reader, this.#bytes, keyStart, keyEnd)) return;
+      for (const content of store.slotless) {
+        if (content.owns(op) && content.apply(op, reader, this.#bytes, keyStart, keyEnd)) return;
+      }
     } else {
       conflict = this.#check.ofKeyEffect(op, reader, keyStart, keyEnd);
       if (conflict === null) {

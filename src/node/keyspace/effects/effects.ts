@@ -97,6 +97,10 @@ export const EFFECT = {
   scriptPut: 52,
   /** SHA-1. Format level 6. */
   scriptDelete: 53,
+  /** version, content: stores the catalog of search indexes. Format level 6. */
+  catalogPut: 54,
+  /** version. Format level 6. */
+  catalogDelete: 55,
   /**
    * key, page name, offset, count, bytes: replaces `count` bytes of a JSON document's page. Creates the page and the
    * key if necessary, and deletes them when they become empty. Format level 6.
@@ -168,6 +172,8 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   libraryDelete: [],
   scriptPut: ['bytes'],
   scriptDelete: [],
+  catalogPut: ['bytes'],
+  catalogDelete: [],
 };
 
 /** The operands after the key, by op number. */

@@ -2,17 +2,20 @@
  * A point in the running execution unit to which the keyspace can be rolled back, used when a script is aborted.
  * Setting it costs only a few comparisons, so every script can have one.
  */
+import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import type { Store } from '#node/keyspace/store.ts';
 
 type SavepointStore = Pick<
   Store,
-  'effects' | 'forget' | 'recording' | 'undo' | 'snapshotScan' | 'watches'
+  'effects' | 'forget' | 'indexCatalog' | 'recording' | 'undo' | 'snapshotScan' | 'watches'
 >;
 
 export class Savepoint {
   readonly #store: SavepointStore;
   readonly #undoRow: (bytes: Uint8Array, start: number, end: number) => void;
   #effectBytes = 0;
+  /** A script changes the catalog if it flushes a standalone cluster. */
+  #indexCatalog = NO_LIBRARIES;
 
   /** @param undoRow applies a row of the undo log */
   constructor(
@@ -29,6 +32,7 @@ export class Savepoint {
     undo.mark();
     watches.mark();
     this.#effectBytes = effects.length;
+    this.#indexCatalog = this.#store.indexCatalog.all;
   }
 
   forget(): void {
@@ -53,6 +57,7 @@ export class Savepoint {
     store.recording = true;
     store.effects.length = this.#effectBytes;
     store.forget();
+    store.indexCatalog.rollBack(this.#indexCatalog);
     store.watches.rollBack();
     return true;
   }

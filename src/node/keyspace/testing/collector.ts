@@ -125,7 +125,7 @@ function valueOf(type: TypeName, { parts, size, isTimed }: Begun): ModelValue | 
     case 'stream':
       return streamOf(names);
     default:
-      throw new Error(`the model has no type ${String(type)}`);
+      throw new Error(`the model has no type ${type}`);
   }
 }
 

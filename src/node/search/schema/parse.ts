@@ -2,6 +2,8 @@
  * Parses the arguments of FT.CREATE. The log stores these arguments, so every later version must accept what this one
  * accepts.
  */
+import { JsonError } from '#node/json/errors.ts';
+import { parsePath } from '#node/json/path/parser.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import type { Field, IndexSchema } from './schema.ts';
@@ -63,6 +65,7 @@ function parseField(
   keyType: IndexSchema['keyType'],
 ): Field {
   const identifier = reader.string('SCHEMA');
+  if (keyType === 'JSON') checkPath(identifier);
   const name = reader.accept('AS') ? reader.string('AS') : identifier;
   const type = reader.oneOf(`the type of ${quoted(name)}`, ['TAG', 'NUMERIC', 'TEXT', 'VECTOR']);
   const vector = type === 'VECTOR' ? parseVectorOptions(reader) : null;
@@ -81,6 +84,15 @@ function parseField(
   if (vector !== null) return { ...base, ...vector };
   if (type === 'TAG') return { ...base, type, separator };
   return type === 'TEXT' ? { ...base, type, weight } : { ...base, type: 'NUMERIC' };
+}
+
+function checkPath(path: string): void {
+  try {
+    parsePath(path);
+  } catch (error) {
+    if (!(error instanceof JsonError)) throw error;
+    throw new SearchError(`ERR invalid JSON path ${quoted(path)} in the schema: ${error.message}`);
+  }
 }
 
 /** A field after a TEXT field may itself be named `weight`. */

@@ -1,12 +1,10 @@
 /** Parses the algorithm and the attributes of a VECTOR field in FT.CREATE. */
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { SearchError } from '#node/search/errors.ts';
+import { MAX_DIMENSIONS, MAX_EF, MAX_M, METRICS } from '#node/vectors/options.ts';
 import type { VectorField } from './schema.ts';
 
 const MAX_ATTRIBUTES = 64;
-const MAX_DIMENSIONS = 32_768;
-const MAX_M = 512;
-export const MAX_EF = 4096;
 export const MAX_EPSILON = 1000;
 
 export function parseVectorOptions(
@@ -20,8 +18,7 @@ export function parseVectorOptions(
   while (!reader.isAtEnd) {
     if (reader.accept('TYPE')) reader.oneOf('TYPE', ['FLOAT32']);
     else if (reader.accept('DIM')) dimensions = reader.integer('DIM', 1, MAX_DIMENSIONS);
-    else if (reader.accept('DISTANCE_METRIC'))
-      metric = reader.oneOf('DISTANCE_METRIC', ['L2', 'IP', 'COSINE']);
+    else if (reader.accept('DISTANCE_METRIC')) metric = reader.oneOf('DISTANCE_METRIC', METRICS);
     else if (reader.accept('M')) graph.m = reader.integer('M', 2, MAX_M);
     else if (reader.accept('EF_CONSTRUCTION'))
       graph.efConstruction = reader.integer('EF_CONSTRUCTION', 1, MAX_EF);

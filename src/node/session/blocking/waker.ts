@@ -70,6 +70,10 @@ export class Waker {
     this.#host.awaitWake(session, command);
     if ('type' in command.awaits) {
       this.#waitQueues.add(session, command.awaits, this.#storedArgs(session, entry));
+    } else if ('cancel' in command.awaits) {
+      command.awaits.onDone = () => {
+        if (session.blockedCommand === command) this.wake(session, this.#host.clock.monotonicMs());
+      };
     }
   }
 
@@ -95,6 +99,7 @@ export class Waker {
 
   /** Unregisters the blocked command of a session. */
   forget(session: Session): void {
+    session.blockedJob?.cancel();
     this.#waitQueues.delete(session);
     this.#interrupted.delete(session);
     this.#host.awaitNoWake(session);
@@ -102,9 +107,9 @@ export class Waker {
   }
 
   /**
-   * Retries a command that waits for replicas, as its own unit; the attempt at its deadline is the last. A command
-   * blocked on keys is retried when they change, so only its deadline is checked here. Returns true if the command
-   * replied.
+   * Retries a command that waits for replicas or a job, as its own unit; the attempt at its deadline is the last. A
+   * command blocked on keys is retried when they change, so only its deadline is checked here. Returns true if the
+   * command replied.
    */
   wake(session: Session, nowMs: number): boolean {
     const { blockedCommand: command, blockedEntry: entry } = session;

@@ -393,7 +393,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   /** Records a denied command in ACL LOG and the audit trail. `argument` is the position of a denied key or channel. */
   logDenied(
     reason: AclDenial,
-    { fullName }: CommandEntry,
+    { fullName }: Pick<CommandEntry, 'fullName'>,
     args: Arguments,
     argument: number,
   ): void {

@@ -34,12 +34,14 @@ import { Monitors } from '#node/session/push/monitors.ts';
 import { Publisher } from '#node/session/push/publisher.ts';
 import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
 import { Pushes } from '#node/session/push/pushes.ts';
+import { SearchService } from '#node/search/distributed/service.ts';
 import { Runner, type RunnerHost } from '#node/session/runner.ts';
 import { FunctionTable } from '#node/session/scripting/function-table.ts';
 import { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import { Session, type SessionHost } from '#node/session/session.ts';
 import { CommandStatistics } from '#node/session/statistics.ts';
 import { luaParts } from './lua-parts.ts';
+import { searchHostOf } from './search-host.ts';
 
 export const OPEN_USER: UserDefinition = {
   name: 'default',
@@ -225,6 +227,8 @@ export class TestHost implements SessionHost, RunnerHost {
   readonly clock = { monotonicMs: (): number => this.nowMs, wallMs: (): number => this.nowMs };
   /** Replace it to verify tokens or to record the audit trail. */
   logins = new Logins({ clock: this.clock, wake: () => undefined });
+  /** Its jobs advance only when the test calls `search.run`. */
+  readonly search: SearchService = new SearchService(searchHostOf(this));
   #nextId = 1;
 
   /** @param commandIndex the commands that the node admits */
@@ -407,6 +411,10 @@ class TestNode implements NodePort {
 
   get scripts(): ScriptCache {
     return this.#host.scripts;
+  }
+
+  get search(): SearchService {
+    return this.#host.search;
   }
 
   get functions(): FunctionTable {

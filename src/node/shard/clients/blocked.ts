@@ -61,7 +61,7 @@ export class BlockedSessions {
   add(session: Session, { awaits }: BlockedCommand): void {
     this.#awaited.set(session, awaits);
     if (session.blockedUntilMs < Infinity) this.#byDeadline.add(session.blockedUntilMs, session);
-    if (!('type' in awaits)) this.#enqueue(session, awaits);
+    if ('replicas' in awaits) this.#enqueue(session, awaits);
   }
 
   #enqueue(session: Session, copies: DurabilityTarget): void {
@@ -80,7 +80,7 @@ export class BlockedSessions {
     if (copies === undefined) return;
     this.#awaited.delete(session);
     if (session.blockedUntilMs < Infinity) this.#byDeadline.delete(session.blockedUntilMs, session);
-    if ('type' in copies) return;
+    if (!('replicas' in copies)) return;
     const queue = this.#queues.get(queueIdOf(copies));
     queue?.delete(copies.write, session);
     if (queue?.first === null) this.#queues.delete(queueIdOf(copies));
@@ -110,6 +110,8 @@ export class BlockedSessions {
    */
   unblock(): void {
     for (const session of this.#awaited.keys()) {
+      // A search continues with the next primary.
+      if (session.blockedJob !== null) continue;
       this.#host.runner.waker.unblock(session, ERRORS.unblockedByRole);
     }
   }

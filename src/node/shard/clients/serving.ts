@@ -23,6 +23,7 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
+import { SearchService } from '#node/search/distributed/service.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { Logins } from '#node/session/connection/logins.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
@@ -45,6 +46,7 @@ import type { MemberLimits, MemberOptions, MemberPorts } from '#node/shard/optio
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { LossBound } from '#node/shard/replication/loss-bound.ts';
 import { Readers } from '#node/shard/replication/readers.ts';
+import { MemberSearchHost } from '#node/shard/search-host.ts';
 import { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 import { Routes } from '#node/shard/slots/routes.ts';
@@ -106,6 +108,7 @@ export class ServingHost implements ServingView, Clients {
   readonly scripts: ScriptCache;
   readonly migrationWaiters: MigrationWaiters;
   readonly functions: FunctionTable;
+  readonly search: SearchService;
   readonly lua: LuaParts;
   readonly #member: MemberState;
   /** `reads: log`: the primary's replies wait for an entry proposed after the command ran, regardless of clocks. */
@@ -179,6 +182,7 @@ export class ServingHost implements ServingView, Clients {
     this.runner = new Runner(this);
     this.scripts = new ScriptCache(this, this.runner);
     this.functions = new FunctionTable(this, this.runner);
+    this.search = new SearchService(new MemberSearchHost(member, this, options, ports));
     publishKeyEvents(this);
   }
 
@@ -401,6 +405,7 @@ export class ServingHost implements ServingView, Clients {
     }
     this.clientMemory.resumeWaiting();
     this.logins.turnStarted();
+    if (!this.runner.scripts.paused) this.search.run();
     if (this.#later.size === 0) return;
     const later = this.#later;
     this.#later = new Set();

@@ -19,6 +19,7 @@ import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import type { SearchService } from '#node/search/distributed/service.ts';
 import { matchesFilter } from '#node/session/connection/client-info.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';
@@ -46,7 +47,7 @@ export type ViewedMember = InfoMember &
   Pick<MemberState, 'formatLevel' | 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
-  Pick<ServingView, 'electing' | 'keyspace' | 'pause' | 'slowCommands' | 'turnMs'>;
+  Pick<ServingView, 'electing' | 'keyspace' | 'pause' | 'search' | 'slowCommands' | 'turnMs'>;
 
 export class NodeView implements NodePort {
   readonly commands: CommandIndex;
@@ -92,6 +93,10 @@ export class NodeView implements NodePort {
 
   get scripts(): ScriptCache {
     return this.#host.scripts;
+  }
+
+  get search(): SearchService {
+    return this.#host.search;
   }
 
   get functions(): FunctionTable {

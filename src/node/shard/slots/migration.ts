@@ -1,5 +1,6 @@
 /** Connects slot migration (`#node/migration`) to this member's Raft core, keyspace, clients and gossip. */
 import type { SlotMap } from '#node/cluster/slot-map.ts';
+import { CATALOG_LEVEL, installCatalog } from '#node/keyspace/index-catalog.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
 import { mergeScripts, SCRIPTS_LEVEL } from '#node/keyspace/stored-scripts.ts';
@@ -39,6 +40,7 @@ interface MigratingMember
     | 'migrationWaiters'
     | 'newestBatch'
     | 'runner'
+    | 'search'
   >;
 }
 
@@ -138,6 +140,14 @@ export class SlotMigration implements MigrationHost {
     return this.#member.formatLevel >= LEVEL && this.#member.ownership.logged;
   }
 
+  get formatLevel(): number {
+    return this.#member.formatLevel;
+  }
+
+  get holdsSlots(): boolean {
+    return this.#member.host.search.holdsSlots;
+  }
+
   get checkpointIsDue(): boolean {
     return this.#member.checkpointIsDue;
   }
@@ -184,6 +194,19 @@ export class SlotMigration implements MigrationHost {
     for (const script of mergeScripts([scripts.all, decodeLibraries(encoded)]).values()) {
       if (!scripts.all.has(script.name)) scripts.put(script);
     }
+    host.endUnit(0);
+  }
+
+  committedCatalog(): Uint8Array | null {
+    const { all, uncommittedBatch } = this.keys.indexCatalog;
+    return uncommittedBatch === 0 ? encodeLibraries(all) : null;
+  }
+
+  takeCatalog(encoded: Uint8Array): void {
+    const { host, formatLevel } = this.#member;
+    if (encoded.length === 0 || formatLevel < CATALOG_LEVEL) return;
+    host.beginUnit();
+    installCatalog(this.keys.indexCatalog, decodeLibraries(encoded));
     host.endUnit(0);
   }
 

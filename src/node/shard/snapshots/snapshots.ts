@@ -218,6 +218,7 @@ export class Snapshots {
       shard,
       libraries: keyspace.libraries.all,
       scripts: keyspace.scripts.all,
+      indexCatalog: keyspace.indexCatalog.all,
     };
     const writer = new SnapshotWriter(whole, (bytes) => {
       sink.write(bytes);

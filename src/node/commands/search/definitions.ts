@@ -1,0 +1,79 @@
+/** Implements the commands that create, extend, drop and list indexes. */
+import { KEY_READ_WRITE } from '#node/acl/selector.ts';
+import { ArgumentReader } from '#node/search/argument-reader.ts';
+import { parseSchema } from '#node/search/schema/parse.ts';
+import {
+  CHANGES_CATALOG,
+  changeCatalog,
+  indexAt,
+  requireAccess,
+  searchCommand,
+} from './search-command.ts';
+
+const BY_SHARDS = 'O(N), N = shards; existing keys are indexed in the background';
+
+export const ftCreate = searchCommand({
+  name: 'ft.create',
+  arity: -3,
+  summary: 'Creates an index on the hashes or JSON documents of all shards.',
+  complexity: BY_SHARDS,
+  flags: [...CHANGES_CATALOG, 'denyoom'],
+  operands: ['index'],
+  task: (call) => {
+    const [, name, ...args] = call.args;
+    requireAccess(call, parseSchema(args));
+    return changeCatalog(call, { kind: 'create', name, args });
+  },
+});
+
+export const ftAlter = searchCommand({
+  name: 'ft.alter',
+  arity: -6,
+  summary: 'Adds fields to an index and rebuilds it.',
+  complexity: BY_SHARDS,
+  flags: [...CHANGES_CATALOG, 'denyoom'],
+  operands: ['index'],
+  task: (call) => {
+    const indexId = indexAt(call, 1).id;
+    const reader = new ArgumentReader(call.args, 2);
+    if (!reader.accept('SCHEMA') || !reader.accept('ADD')) throw reader.unexpected();
+    return changeCatalog(call, { kind: 'addFields', indexId, args: call.args.slice(4) });
+  },
+});
+
+export const ftDropindex = searchCommand({
+  name: 'ft.dropindex',
+  arity: -2,
+  summary: 'Drops an index and, with DD, deletes its documents.',
+  complexity: 'O(N), N = shards, plus documents with DD',
+  flags: CHANGES_CATALOG,
+  operands: ['index'],
+  *task(call) {
+    const index = indexAt(call, 1);
+    const reader = new ArgumentReader(call.args, 2);
+    const deletesDocuments = reader.accept('DD');
+    // Some versions of redis-py send an empty argument in place of DD.
+    reader.accept('');
+    if (!reader.isAtEnd) throw reader.unexpected();
+    if (deletesDocuments) {
+      requireAccess(call, index.schema, KEY_READ_WRITE);
+      yield* call.coordinator.deleteDocuments(call.job, index);
+    }
+    return yield* changeCatalog(call, { kind: 'drop', indexId: index.id });
+  },
+});
+
+export const ftList = searchCommand({
+  name: 'ft._list',
+  arity: 1,
+  summary: 'Returns the names of the indexes whose keys the user may read.',
+  complexity: 'O(N), N = indexes',
+  operands: [],
+  task: (call) => {
+    const visible = call.catalog.indexes.filter(({ schema }) => call.permits(schema));
+    return ({ reply }) => {
+      reply.array(visible.length);
+      for (const { name } of visible) reply.bulkLatin1(name);
+    };
+  },
+});

@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest';
+import { OPEN_USER, TestHost } from '#node/session/testing/host.ts';
+
+const CREATE = 'FT.CREATE docs PREFIX 1 doc: SCHEMA n NUMERIC';
+const OK = '+OK\r\n';
+
+function start(accessString = 'on ~* +@all') {
+  const host = new TestHost([OPEN_USER, { ...OPEN_USER, name: 'app', accessString }]);
+  const client = host.connect();
+  const send = (line: string) => {
+    const early = client.send(...line.split(' '));
+    while (client.session.blocked) host.search.run();
+    client.session.resume();
+    return early + client.connection.take();
+  };
+  expect(send(CREATE)).toBe(OK);
+  send('HSET doc:1 n 1');
+  return { host, send };
+}
+
+test.each([
+  ['~doc:* +@search', true],
+  ['%R~d* +@read', true],
+  ['%R~* +ft.search', true],
+  ['~[a-e]?c* +ft.search|docs', true],
+  ['~doc:1* +@all', false],
+  ['~doc: +@all', false],
+  ['~doc[:* +@all', false],
+  ['%W~doc:* +@all', false],
+  ['~other:* +@all (~doc:* +get)', false],
+])('a user with %s may search: %s', (rules, isAllowed) => {
+  const { send, host } = start(`on ${rules}`);
+  expect(send('AUTH app any')).toBe(OK);
+  expect(send('FT.SEARCH docs * NOCONTENT')).toContain(isAllowed ? 'doc:1' : '-NOPERM');
+  expect(host.aclLog.denied.key).toBe(isAllowed ? 0 : 1);
+});
+
+test('a user can neither see nor change an index on other keys, nor delete keys that it only reads', () => {
+  const { send } = start('on %R~own:* +@all');
+  send('FT.ALIASADD live docs');
+  send('AUTH app any');
+  expect(send('FT.CREATE own PREFIX 1 own: SCHEMA n TAG')).toBe(OK);
+  expect(send('FT._LIST')).toBe('*1\r\n$3\r\nown\r\n');
+  for (const line of [
+    'FT.INFO live',
+    'FT.DROPINDEX docs',
+    'FT.ALIASDEL live',
+    'FT.ALIASUPDATE live own',
+    'FT.CREATE all SCHEMA n TAG',
+    'FT.DROPINDEX own DD',
+  ]) {
+    expect(send(line), line).toMatch(/^-NOPERM/);
+  }
+});
+
+test.each([
+  ['FT.CREATE x SCHEMA a TAG a TEXT', 'Duplicate field'],
+  ['FT.CREATE x SCHEMA a GEO', 'expected TAG or NUMERIC or TEXT or VECTOR'],
+  ['FT.CREATE x PREFIX 3 a', 'missing value for PREFIX'],
+  ['FT.CREATE x ON JSON SCHEMA $[ TAG', 'invalid JSON path'],
+  ['FT.CREATE x SCHEMA v VECTOR FLAT 4 DIM 32769 DISTANCE_METRIC L2', 'from 1 to 32768'],
+  ['FT.CREATE x SCHEMA v VECTOR HNSW 2 DIM 2', 'DISTANCE_METRIC'],
+  ['FT.ALTER docs SCHEMA ADD n TAG', 'Duplicate field'],
+  ['FT.ALIASADD docs docs', 'an index with this name exists'],
+  ['FT.ALIASDEL docs', 'Alias does not exist'],
+  ['FT.DROPINDEX docs NOW', 'unsupported argument'],
+  ['FT.DROPINDEX x', '-Unknown index name\r\n'],
+])('%s is refused and changes nothing', (line, error) => {
+  const { send, host } = start();
+  const before = host.keyspace.digest();
+  expect(send(line)).toContain(error);
+  expect(host.keyspace.digest()).toBe(before);
+});
+
+test('FT.ALTER indexes the new fields of existing keys', () => {
+  const { send } = start();
+  send('HSET doc:2 title lamp weight 7');
+  expect(send('FT.ALTER docs SCHEMA ADD title TEXT weight NUMERIC')).toBe(OK);
+  expect(send('FT.SEARCH docs @title:lamp')).toContain('doc:2');
+  expect(send('FT.INFO docs')).toContain('+num_docs\r\n:2\r\n');
+});
+
+test('a search in a transaction sees the writes before it', () => {
+  const { send } = start();
+  for (const line of ['MULTI', 'HSET doc:2 n 2', 'FT.SEARCH docs * LIMIT 0 0']) send(line);
+  expect(send('EXEC')).toBe('*2\r\n:1\r\n*1\r\n:2\r\n');
+});
+
+test('a flush drops the indexes only in standalone mode, and a rollback restores them', () => {
+  const { send, host } = start();
+  send('FLUSHALL');
+  expect(send('FT._LIST')).toContain('docs');
+  host.clusterMode = false;
+  host.keyspace.setSavepoint();
+  host.search.dropAll();
+  host.keyspace.rollBack();
+  host.keyspace.forgetSavepoint();
+  expect(send('FT._LIST')).toContain('docs');
+  send('FLUSHDB');
+  expect(send('FT._LIST')).toBe('*0\r\n');
+});

@@ -1,0 +1,22 @@
+/** Decides whether a write must wait until search indexes have caught up with earlier writes. */
+import type { CommandEntry } from '#node/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
+import type { SearchService } from '#node/search/distributed/service.ts';
+
+const keys = new KeyPositions();
+
+/** If this returns true, the session must park the command, and is resumed later. */
+export function isThrottled(
+  session: { resume(): void },
+  search: SearchService,
+  entry: CommandEntry,
+  args: Arguments,
+): boolean {
+  if (!(entry.denyOom || entry.callsOthers) || !extractKeys(entry.spec, args, keys)) return false;
+  for (let k = 0; k < keys.count; k++) {
+    const at = keys.positions[k];
+    if (search.throttles(session, args.bytes, args.start(at), args.end(at))) return true;
+  }
+  return false;
+}

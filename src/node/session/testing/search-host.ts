@@ -1,0 +1,42 @@
+/** Connects search to a test host, which is the primary of all slots and has no peers. */
+import type { SearchHost } from '#node/search/distributed/host.ts';
+import { ALL_SLOTS } from '#node/search/distributed/slot-set.ts';
+import type { ShardState, UnitBoundaries } from '#node/session/host.ts';
+import { VectorStore } from '#node/vectors/store.ts';
+import { testPlatform } from '#node/vectors/testing/platform.ts';
+
+export function searchHostOf(host: ShardState & UnitBoundaries): SearchHost {
+  const { keyspace, clock } = host;
+  return {
+    memberId: 'test',
+    leaderId: 'test',
+    keyspace,
+    clock,
+    vectors: new VectorStore(testPlatform),
+    role: 'primary',
+    isLoading: false,
+    ownedSlots: ALL_SLOTS,
+    primaries: new Map(),
+    holdsReads: false,
+    mayWrite: true,
+    waitsForCommit: true,
+    maxmemoryBytes: 0,
+    resultBytes: 8 << 20,
+    get epoch() {
+      return keyspace.rewinds;
+    },
+    get newestBatch() {
+      return host.newestBatch;
+    },
+    inUnit: (change) => {
+      host.beginUnit();
+      change?.();
+      const batch = host.newestBatch;
+      host.endUnit(batch);
+      return batch;
+    },
+    mayRelease: (batch) => batch < keyspace.openBatch,
+    send: () => undefined,
+    wake: () => undefined,
+  };
+}
