@@ -170,6 +170,23 @@ test.each(Array.from({ length: 12 }, (_, i) => i + 1))(
   },
 );
 
+test('a key that moves between the branches of a union at any step is found once', () => {
+  const harness = new IndexHarness('SCHEMA g TAG');
+  harness.shards = [null];
+  harness.limits.stepUnits = 1;
+  for (let n = 0; n < 20; n++) harness.put(`k${n}`, { g: 'a' });
+  for (let moveAt = 0; moveAt < 30; moveAt++) {
+    let step = 0;
+    harness.put('moving', { g: 'b' });
+    while (harness.indexes.work());
+    harness.betweenSteps = () => {
+      if (step++ === moveAt) harness.put('moving', { g: 'a' });
+      harness.indexes.work();
+    };
+    expect(harness.search('@g:{a|b}', 'COUNT')).toEqual([21]);
+  }
+});
+
 test('a selective query takes few steps in a large index', () => {
   const harness = new IndexHarness('SCHEMA t TEXT g TAG n NUMERIC');
   for (let n = 0; n < 5000; n++) harness.put(`k${n}`, { t: `all w${n}`, g: 'all', n });

@@ -102,7 +102,9 @@ export class Backfill {
     const contents = this.#contents;
     const found: number[] = [];
     const visit: KeyObserver['keyChanged'] = (key, hash, type) => {
-      const doc = this.#filter.track(key, hash, type);
+      // A known document is up to date or already dirty.
+      const known = contents.documents.find(key.bytes, key.start, key.end, hash);
+      const doc = known === NO_DOC ? this.#filter.track(key, hash, type) : known;
       if (doc !== NO_DOC) found.push(doc);
       if (this.scanned + 1 < this.total) this.scanned++;
       this.#budget.charge(1 + (key.length >>> 7));

@@ -22,7 +22,7 @@ import { TermIndex } from './term-index.ts';
 import { VectorFields } from './vector-fields.ts';
 
 const DOCUMENT_UNITS = 8;
-const TERM_UNITS = 3;
+const TERM_UNITS = 6;
 const MAX_REPORTED_KEY_BYTES = 256;
 
 export interface IndexDefinition {
