@@ -33,4 +33,16 @@ export const SEARCH_MUTANTS: readonly Mutant[] = [
     '[...this.#open.values()].reduce(difference, this.#uncovered)',
     'this.#uncovered',
   ),
+  mutant(
+    'the index does not catch up before a query',
+    'src/node/search/execution/query-context.ts',
+    'yield* this.#indexer.catchUp(this.budget);',
+    '',
+  ),
+  mutant(
+    'the index does not scan imported slots',
+    'src/node/search/index/search-index.ts',
+    'backfill.request(first, end);',
+    '',
+  ),
 ];
