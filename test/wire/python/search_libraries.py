@@ -52,7 +52,8 @@ def redisvl():
     from redisvl.query import CountQuery, TextQuery, VectorQuery, VectorRangeQuery
     from redisvl.query.filter import Num, Tag
 
-    client = RedisCluster.from_url(URL, **RETRY)
+    # redisvl selects RESP2 for the cluster clients that it creates, and cannot parse FT.INFO otherwise.
+    client = RedisCluster.from_url(URL, protocol=2, **RETRY)
     fields = [
         {"name": "parity", "type": "tag"},
         {"name": "rank", "type": "numeric"},

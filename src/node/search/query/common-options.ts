@@ -23,7 +23,8 @@ export class CommonOptions implements QueryOptions {
     else if (reader.accept('TIMEOUT'))
       this.timeoutMs = reader.integer('TIMEOUT', 0, Number.MAX_SAFE_INTEGER);
     else if (reader.accept('VERBATIM')) this.isVerbatim = true;
-    else if (reader.accept('SCORER')) reader.oneOf('SCORER', ['BM25STD', 'BM25']);
+    // All three score by BM25. redis-py sends TFIDF with every FT.AGGREGATE.
+    else if (reader.accept('SCORER')) reader.oneOf('SCORER', ['BM25STD', 'BM25', 'TFIDF']);
     else if (reader.accept('LANGUAGE')) reader.oneOf('LANGUAGE', ['ENGLISH']);
     else if (reader.accept('SOMESHARDS')) this.allowsMissingShards = true;
     else if (reader.accept('ALLSHARDS')) this.allowsMissingShards = false;
