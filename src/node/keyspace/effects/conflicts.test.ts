@@ -133,8 +133,14 @@ test(`arbitrary effects leave all members identical, with a snapshot that loads 
     expect(one.conflicts).not.toEqual([]);
     const digest = one.driver.keyspace.digest();
     expect(other.driver.keyspace.digest()).toBe(digest);
-    const { libraries, scripts } = one.driver.keyspace;
-    const head = { ...HEAD, formatLevel: 6, libraries: libraries.all, scripts: scripts.all };
+    const { libraries, scripts, indexCatalog } = one.driver.keyspace;
+    const head = {
+      ...HEAD,
+      formatLevel: 6,
+      libraries: libraries.all,
+      scripts: scripts.all,
+      indexCatalog: indexCatalog.all,
+    };
     expect(load(fileOf(one.driver.keyspace, head)).driver.keyspace.digest()).toBe(digest);
     expect(one.driver.find('bystander')).toEqual(bystander);
   }

@@ -36,12 +36,8 @@ export class Scheduler {
 
   /** Starts a command's job. A short one completes during this call. */
   addCommand(job: Job): void {
-    const hasCapacity = this.#activeCommands.size + this.#queuedCommands.size < MAX_ACTIVE_COMMANDS;
-    job.isInline = true;
-    while (hasCapacity && job.outcome === null && this.#inlineSteps++ < STEPS_PER_TURN) {
-      if (!job.step(job.startedMs)) break;
-    }
-    job.isInline = false;
+    if (this.#activeCommands.size + this.#queuedCommands.size < MAX_ACTIVE_COMMANDS)
+      this.#runInline(job);
     if (job.outcome !== null) return;
     this.#queuedCommands.add(job);
     this.#host.wake();
@@ -86,6 +82,14 @@ export class Scheduler {
       if (waiting >= this.#running.size) break;
     }
     if (steps > 0) this.#host.wake();
+  }
+
+  #runInline(job: Job): void {
+    job.isInline = true;
+    while (this.#inlineSteps++ < STEPS_PER_TURN) {
+      if (!job.step(job.startedMs) || job.outcome !== null) break;
+    }
+    job.isInline = false;
   }
 
   #admit(nowMs: number): void {
