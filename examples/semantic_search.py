@@ -1,7 +1,7 @@
 """
 Finds sentences by meaning, in a Holdfast cluster with any number of shards.
 
-    pip install redis numpy onnxruntime tokenizers huggingface_hub
+    pip install redis numpy onnxruntime tokenizers==1.0.1 huggingface_hub
     python semantic_search.py redis://127.0.0.1:6379 "Can I get my money back?"
 
 With TLS and a user, the URL is rediss://USER:PASSWORD@HOST:PORT?ssl_ca_certs=CA_FILE.
@@ -28,14 +28,14 @@ ANSWERS = [
 ]
 
 url, question = sys.argv[1:]
-tokenizer = Tokenizer.from_file(hf_hub_download(MODEL, "tokenizer.json"))
-tokenizer.no_padding()
+tokenizer = Tokenizer.from_file(hf_hub_download(MODEL, "tokenizer.json")).compile()
 model = InferenceSession(hf_hub_download(MODEL, "onnx/model.onnx"))
 
 
 def embed(text: str) -> bytes:
     """Returns the mean of the token vectors as 384 float32 values."""
-    ids = numpy.int64([tokenizer.encode(text).ids])
+    tokens = tokenizer.encode(text)
+    ids = numpy.int64([tokens.ids[: sum(tokens.attention_mask)]])
     inputs = {"input_ids": ids, "attention_mask": numpy.ones_like(ids), "token_type_ids": numpy.zeros_like(ids)}
     return model.run(None, inputs)[0][0].mean(axis=0).tobytes()
 
