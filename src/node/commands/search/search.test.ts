@@ -49,7 +49,7 @@ test('a user can neither see nor change an index on other keys, nor delete keys 
     'FT.CREATE all SCHEMA n TAG',
     'FT.DROPINDEX own DD',
   ]) {
-    expect(send(line), line).toMatch(/^-NOPERM/);
+    expect([line, send(line)]).toEqual([line, expect.stringMatching(/^-NOPERM/)]);
   }
 });
 

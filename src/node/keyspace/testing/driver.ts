@@ -258,7 +258,7 @@ function valueOf(
       return streamOf(parts);
     }
     default:
-      throw new Error(`the model has no type ${String(type)}`);
+      throw new Error(`the model has no type ${type}`);
   }
 }
 

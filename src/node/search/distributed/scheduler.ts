@@ -86,7 +86,8 @@ export class Scheduler {
 
   #runInline(job: Job): void {
     job.isInline = true;
-    while (this.#inlineSteps++ < STEPS_PER_TURN) {
+    for (let left = STEPS_PER_TURN - this.#inlineSteps; left > 0; left--) {
+      this.#inlineSteps++;
       if (!job.step(job.startedMs) || job.outcome !== null) break;
     }
     job.isInline = false;
