@@ -339,7 +339,11 @@ export class Runner implements CommandContext {
     this.#runOnKeys(session, entry, run);
     const tookMs = clock.monotonicMs() - startMs;
     statistics.observe(entry.id, tookMs, weight);
-    if (tookMs >= SLOW_MS) this.#unit.timeIsOld = true;
+    if (tookMs >= SLOW_MS) {
+      this.#unit.timeIsOld = true;
+      // Scripts have their own time budget.
+      if (!entry.callsOthers && !this.scripts.running) session.slowCommandMs += Math.ceil(tookMs);
+    }
     if (tookMs >= slow.thresholdMs && session.blockedCommand === null) {
       slow.note(entry, this.args, session, tookMs, clock.wallMs());
     }

@@ -63,7 +63,12 @@ const MAX_UNRUN_BYTES = 2 ** 31 - 1;
  */
 const TIGHT_UNSENT_BYTES = 64 * 1024;
 
+/** After slow commands of this total duration, a pipeline continues in the next event-loop iteration. */
+const YIELD_MS = 50;
+
 export class Session extends ClientState<SessionHost> implements SessionPort, MemoryUser {
+  /** The duration of the slow commands that have run since this session last yielded. */
+  slowCommandMs = 0;
   /**
    * Set by the host: the session is released at the end of this iteration; its position among the pending sessions, or
    * -1.
@@ -367,6 +372,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     const { host, output } = this;
     const decoder = this.#decoder;
     this.#consuming = true;
+    this.slowCommandMs = 0;
     output.begin();
     this.#retryParked();
     // `connection.bufferedBytes` does not change during this loop.
@@ -378,7 +384,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       if ((done & (PREFETCH_EVERY - 1)) === 0 && this.database === 0) {
         prefetchKeys(decoder, host.keyspace);
       }
-      if (host.overloaded || output.bytesSoFar > freeBytes) {
+      if (host.overloaded || output.bytesSoFar > freeBytes || this.slowCommandMs > YIELD_MS) {
         this.input.stop();
         break;
       }
