@@ -33,10 +33,10 @@ export class Indexer {
   }
 
   /** Runs one background step. Returns false if there was nothing to do. */
-  work(): boolean {
+  work(mayBackfill: boolean): boolean {
     const { backfill } = this;
     const { documents } = this.contents;
-    const wasBackfilling = backfill.pendingPasses > 0;
+    const wasBackfilling = mayBackfill && backfill.pendingPasses > 0;
     if (wasBackfilling) backfill.step();
     if (documents.dequeued === documents.enqueued) return wasBackfilling && !backfill.isPaused;
     const budget = new StepBudget(this.limits.stepUnits);

@@ -66,9 +66,12 @@ export class Indexes implements KeyObserver {
 
   #workOnNextIndex(): boolean {
     const indexes = this.#indexes;
+    // Indexes are built oldest first, so that after a restart one that never fit takes no memory from the others.
+    const building = indexes.find((index) => index.isInFirstBackfill);
     for (let left = indexes.length; left > 0; left--) {
       this.#lastWorked = (this.#lastWorked + 1) % indexes.length;
-      if (indexes[this.#lastWorked].work()) return true;
+      const index = indexes[this.#lastWorked];
+      if (index.work(index === building || !index.isInFirstBackfill)) return true;
     }
     return false;
   }

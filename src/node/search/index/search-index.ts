@@ -77,6 +77,10 @@ export class SearchIndex {
     );
   }
 
+  get isInFirstBackfill(): boolean {
+    return this.#state === 'active' && this.#indexer.backfill.completedPasses === 0;
+  }
+
   covers(key: Uint8Array, start: number, end: number): boolean {
     return this.#indexer.filter.covers(key, start, end);
   }
@@ -103,11 +107,11 @@ export class SearchIndex {
   }
 
   /** Runs one background step. Returns false if there was nothing to do. */
-  work(): boolean {
+  work(mayBackfill: boolean): boolean {
     try {
       this.#replaceIfStale();
       if (this.#state !== 'active') return false;
-      return this.#indexer.work() || this.#indexer.contents.arena.releaseToSystem();
+      return this.#indexer.work(mayBackfill) || this.#indexer.contents.arena.releaseToSystem();
     } catch (error) {
       this.#fail(error);
       return false;
