@@ -26,6 +26,7 @@ import { pubsub } from './groups/pubsub.ts';
 import { replica } from './groups/replica.ts';
 import { returning } from './groups/returning.ts';
 import { scaling } from './groups/scaling.ts';
+import { search } from './groups/search.ts';
 import { snapshots } from './groups/snapshots.ts';
 import { soak } from './groups/soak.ts';
 import { stalls } from './groups/stalls.ts';
@@ -58,6 +59,7 @@ const GROUPS: readonly Group[] = [
   returning,
   backups,
   migration,
+  search,
   profile,
   failover,
   soak,

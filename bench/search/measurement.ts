@@ -1,0 +1,23 @@
+/** Declares the plan and the result of a vector search benchmark. All rates are operations per CPU-second. */
+import type { Settings } from '#bench/groups/group.ts';
+
+export interface Plan extends Settings {
+  readonly m: number;
+  readonly efConstruction: number;
+  /** Queries are timed at the first of `efs` that reaches each of these recalls, or else at the last. */
+  readonly recalls: readonly number[];
+  readonly efs: readonly number[];
+}
+
+export interface QueryMeasurement {
+  readonly ef: number;
+  readonly recall: number;
+  readonly rate: number;
+}
+
+export interface Measurement {
+  readonly insertRate: number;
+  readonly indexBytes: number;
+  /** One for each recall of the plan. */
+  readonly queries: readonly QueryMeasurement[];
+}
