@@ -15,6 +15,11 @@ export const MAX_PATCHES = 200_000;
 export const VISIT_COST = 24;
 const MAX_WORK = 6 * MAX_DOCUMENT_BYTES;
 
+/** Returns the work that one command may do on a member with this size limit for documents. */
+export function workLimit(documentBytes: number): number {
+  return Math.floor(MAX_WORK * Math.max(1 / 4, documentBytes / MAX_DOCUMENT_BYTES));
+}
+
 export function checkLimit(subject: string, value: number, most: number): void {
   if (value > most) throw new JsonError(JSON_ERRORS.limit(subject, most));
 }

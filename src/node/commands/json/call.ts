@@ -9,7 +9,7 @@ import { JsonDocument } from '#node/json/document/document.ts';
 import type { Edit } from '#node/json/document/edit.ts';
 import type { Patch } from '#node/json/document/pages.ts';
 import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import { Budget, checkSize, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts';
+import { Budget, checkSize, MAX_DOCUMENT_BYTES, workLimit } from '#node/json/limits.ts';
 import { checkPathLength, parsePath } from '#node/json/path/parser.ts';
 import type { Path } from '#node/json/path/syntax.ts';
 import { type JsonValue, parseJson } from '#node/json/text/compact.ts';
@@ -40,7 +40,7 @@ export class JsonCall {
   readonly context: CommandContext;
   readonly args: Arguments;
   readonly reply: ReplyWriter;
-  readonly budget = new Budget();
+  readonly budget: Budget;
   /** The size limit of a document. */
   readonly maxBytes: number;
 
@@ -48,7 +48,10 @@ export class JsonCall {
     this.context = context;
     this.args = context.args;
     this.reply = context.reply;
-    this.maxBytes = Math.min(MAX_DOCUMENT_BYTES, context.session.limits.bulkBytes);
+    const { bulkBytes, replyBytes } = context.session.limits;
+    // A new document is copied more often than a string, so a member can afford only a smaller one.
+    this.maxBytes = Math.min(MAX_DOCUMENT_BYTES, bulkBytes, Math.floor(replyBytes / 3));
+    this.budget = new Budget(workLimit(this.maxBytes));
   }
 
   /** Returns the path in this argument, or `.` if the command has fewer arguments. */
