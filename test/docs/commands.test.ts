@@ -34,6 +34,7 @@ function blockFaults(block: CodeBlock, page: string): readonly string[] {
       return yamlFaults(block.text, page);
     case 'js':
     case 'python':
+    case 'redis':
       // Other tests run these programs; all-run.test.ts enforces that.
       return [];
     case '':

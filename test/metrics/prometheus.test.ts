@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Cluster } from 'ioredis';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { CLOUDWATCH } from '#node/admin/metrics/cloudwatch.ts';
 import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
 import { metricName } from '#node/admin/metrics/registry.ts';
@@ -30,6 +30,11 @@ beforeAll(async () => {
   client.on('error', () => {});
   await client.set('greeting', 'hello');
   await client.eval('return 1', 0).catch(() => {}); // counted even without an interpreter
+  // A command has a series only after its first call. The shard may still be raising its format level.
+  await vi.waitFor(() => client.call('JSON.SET', 'document', '$', '1'), 30_000);
+  await client.call('JSON.GET', 'document');
+  await client.call('FT.CREATE', 'index', 'SCHEMA', 'kind', 'TAG');
+  await client.call('FT.SEARCH', 'index', '*');
   client.disconnect();
   await new Promise<void>((resolve) => operatorMetrics.listen(0, '127.0.0.1', resolve));
 });
