@@ -119,9 +119,11 @@ describe.skipIf(!hasServer('redis-7.2'))('compared with Redis 7.2', () => {
     ]);
   });
 
-  test('Redis knows every setting that CONFIG GET reports, and matches names in the same way', async () => {
+  test('Redis knows every reported setting except that of the built-in modules, and matches names in the same way', async () => {
     const known = await configOf(theirs, '*');
-    expect(Object.keys(await configOf(ours, '*')).filter((name) => !(name in known))).toEqual([]);
+    expect(Object.keys(await configOf(ours, '*')).filter((name) => !(name in known))).toEqual([
+      'module-reply-dialect',
+    ]);
     for (const patterns of [
       ['hash-max-*'],
       ['TIMEOUT', 'databases'],

@@ -15,8 +15,8 @@ export interface EffectiveSetting {
 const PARAMETERS =
   `acllog-max-len active-expire-effort client-query-buffer-limit hash-max-listpack-entries
   hash-max-listpack-value latency-monitor-threshold lfu-decay-time lfu-log-factor maxmemory-policy maxmemory-samples
-  notify-keyspace-events proto-max-bulk-len set-max-intset-entries slowlog-log-slower-than slowlog-max-len
-  tcp-keepalive timeout tracking-table-max-keys zset-max-listpack-entries zset-max-listpack-value`.split(
+  module-reply-dialect notify-keyspace-events proto-max-bulk-len set-max-intset-entries slowlog-log-slower-than
+  slowlog-max-len tcp-keepalive timeout tracking-table-max-keys zset-max-listpack-entries zset-max-listpack-value`.split(
     /\s+/,
   );
 
