@@ -184,7 +184,7 @@ test('each kind of invalid op is rejected with a specific message', () => {
   const op = (...bytes: number[]): string | null => faultOf(forged([new Uint8Array(bytes)]));
   const key = [0, 0, 0, 1, 0x6b];
   expect(op(0)).toBe('unknown value type');
-  expect(op(7, ...key, 8, 1, 0)).toBe('extended type 8 requires a newer version of Holdfast');
+  expect(op(7, ...key, 99, 1, 0)).toBe('extended type 99 requires a newer version of Holdfast');
   expect(op(7, ...key, 1, 0)).toBe('invalid extended type number 1');
   expect(op(7, ...key, 7, 0)).toBe('invalid extended type number 7');
   expect(op(7, ...key)).toBe('truncated value');
