@@ -341,8 +341,9 @@ export class Runner implements CommandContext {
     statistics.observe(entry.id, tookMs, weight);
     if (tookMs >= SLOW_MS) {
       this.#unit.timeIsOld = true;
-      // Scripts have their own time budget.
-      if (!entry.callsOthers && !this.scripts.running) session.slowCommandMs += Math.ceil(tookMs);
+      // Scripts have their own time budget, and the commands of a transaction count individually.
+      const isScript = entry.spec.group === 'scripting' || this.scripts.running;
+      if (!isScript && !entry.isExec) session.slowCommandMs += Math.ceil(tookMs);
     }
     if (tookMs >= slow.thresholdMs && session.blockedCommand === null) {
       slow.note(entry, this.args, session, tookMs, clock.wallMs());
