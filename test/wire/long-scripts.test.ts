@@ -47,6 +47,14 @@ test('scripts that cannot be paused are aborted one by one, without a failover, 
   expect(await terms()).toEqual(before);
 });
 
+test('slow commands of many clients cause no failover, although together they exceed max-stall-ms', async () => {
+  const before = await terms();
+  const clients = await Promise.all(Array.from({ length: 20 }, () => connect('primary')));
+  const replies = clients.map((client) => client.multi().get('none').debug('SLEEP', 0.2).exec());
+  for (const reply of replies) expect((await reply)?.at(-1)).toEqual([null, 'OK']);
+  expect(await terms()).toEqual(before);
+});
+
 test('a script in a coroutine causes BUSY errors, and SCRIPT KILL rolls back even a change that has no undo record', async () => {
   const before = await terms();
   const [client, other] = [await connect('primary'), await connect('primary')];

@@ -153,6 +153,10 @@ export class RequestDecoder {
     return this.#end - (this.#held ? this.#at : this.#from);
   }
 
+  get hasUnparsedInput(): boolean {
+    return this.#at < this.#end;
+  }
+
   /** Memory that the decoder holds, in bytes. */
   get memoryBytes(): number {
     return this.#own.length + this.args.rangeBytes;

@@ -47,6 +47,8 @@ const MINUS = 0x2d;
 const MANY_ARGUMENTS = 64;
 /** After a command that took this long, the next unit reads the clock again. */
 const SLOW_MS = 0.5;
+/** When the slow commands of all clients have taken this long, other commands wait for the next tick. */
+const MAX_SLOW_MS_PER_TICK = 100;
 const NO_ARGUMENTS = new Arguments();
 
 const deniedAt: DeniedAt = { argument: 0 };
@@ -84,6 +86,7 @@ export class Runner implements CommandContext {
   #paused: PausedCommand | null = null;
   /** The arguments as the client sent them, while {@link args} has the stored key names. */
   #given: Arguments | null = null;
+  #slowMsSinceTick = 0;
 
   constructor(host: RunnerHost) {
     this.#host = host;
@@ -104,6 +107,17 @@ export class Runner implements CommandContext {
 
   get given(): Arguments {
     return this.#given ?? this.args;
+  }
+
+  /** Commands that touch the keyspace must wait, for a paused script or for the next tick. */
+  get holdsCommands(): boolean {
+    return this.scripts.holdsOthers || this.#slowMsSinceTick > MAX_SLOW_MS_PER_TICK;
+  }
+
+  /** Call on each tick of the member. */
+  ticked(): void {
+    this.#slowMsSinceTick = 0;
+    this.scripts.ticked();
   }
 
   get physicalDb(): number {
@@ -343,7 +357,10 @@ export class Runner implements CommandContext {
       this.#unit.timeIsOld = true;
       // Scripts have their own time budget, and the commands of a transaction count individually.
       const isScript = entry.spec.group === 'scripting' || this.scripts.running;
-      if (!isScript && !entry.isExec) session.slowCommandMs += Math.ceil(tookMs);
+      if (!isScript && !entry.isExec) {
+        session.slowCommandMs += Math.ceil(tookMs);
+        this.#slowMsSinceTick += Math.ceil(tookMs);
+      }
     }
     if (tookMs >= slow.thresholdMs && session.blockedCommand === null) {
       slow.note(entry, this.args, session, tookMs, clock.wallMs());

@@ -384,7 +384,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       if ((done & (PREFETCH_EVERY - 1)) === 0 && this.database === 0) {
         prefetchKeys(decoder, host.keyspace);
       }
-      if (host.overloaded || output.bytesSoFar > freeBytes || this.slowCommandMs > YIELD_MS) {
+      const yields = this.slowCommandMs > YIELD_MS && decoder.hasUnparsedInput;
+      if (host.overloaded || output.bytesSoFar > freeBytes || yields) {
         this.input.stop();
         break;
       }

@@ -12,3 +12,24 @@ test('a pipeline of slow commands yields to other clients, and then continues', 
   client.session.resume();
   expect(client.connection.take()).toBe('$1\r\n1\r\n');
 });
+
+test('a slow command without a successor leaves the connection readable', () => {
+  const host = new TestHost();
+  const client = host.connect();
+  expect(client.send('DEBUG', 'SLEEP', '0.06')).toBe('+OK\r\n');
+  expect(client.session.stopped).toBe(false);
+});
+
+test('the slow commands of all clients share one budget, which a tick renews', () => {
+  const host = new TestHost();
+  host.clock.monotonicMs = () => (host.nowMs += 30);
+  // This host would tick at the end of each client's input.
+  host.awaitTurn = () => {};
+  const holds = Array.from({ length: 4 }, () => {
+    host.connect().send('JSON.GET', 'k');
+    return host.runner.holdsCommands;
+  });
+  expect(holds).toEqual([false, false, false, true]);
+  host.runner.ticked();
+  expect(host.runner.holdsCommands).toBe(false);
+});

@@ -324,7 +324,7 @@ export class TestHost implements SessionHost, RunnerHost {
     const batch = this.durable ? LEAVES_AT_ONCE : this.keyspace.openBatch;
     for (const one of this.#answered.splice(0)) one.release(batch);
     this.replies.clear();
-    this.runner.scripts.ticked();
+    this.runner.ticked();
     this.clientTracking.broadcast();
     this.pushes.release(batch);
   }

@@ -52,7 +52,7 @@ export class Routing {
       if (host.migrationWaiters.holds(session, entry, slot, changes)) return PARK;
     }
     let refusal = this.#routeByRole(slot, write, session);
-    if (refusal === null && host.runner.scripts.holdsOthers) refusal = PARK;
+    if (refusal === null && host.runner.holdsCommands) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
     return refusal;
   }
@@ -73,7 +73,7 @@ export class Routing {
   get mustPark(): boolean {
     const member = this.#member;
     const { runner, lossBound, clock } = this.#host;
-    if (runner.scripts.holdsOthers) return true;
+    if (runner.holdsCommands) return true;
     if (member.state === 'primary') {
       if (member.parking || lossBound === null || lossBound.stuck) return member.parking;
       return lossBound.isNear(clock.monotonicMs());

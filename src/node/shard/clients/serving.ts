@@ -232,7 +232,7 @@ export class ServingHost implements ServingView, Clients {
 
   /** Runs the periodic checks and takes metric samples. Call it once per tick. */
   measure(nowMs: number): void {
-    this.runner.scripts.ticked();
+    this.runner.ticked();
     this.scripts.tick();
     updateMemoryLimits(this);
     this.pushes.tick(nowMs);
