@@ -1,5 +1,6 @@
 /** Types for the data behind INFO. The member collects it, and `info-sections.ts` converts it to Redis fields. */
 import type { DatabaseStats } from '#node/keyspace/keyspace.ts';
+import type { SearchTotals } from '#node/search/distributed/service.ts';
 import type { EngineIdentity } from './version.ts';
 
 /** A replica that is connected and receives the log. */
@@ -205,6 +206,7 @@ export interface InfoData {
     readonly patterns: number;
     readonly shardChannels: number;
   };
+  readonly search: SearchTotals;
   /** The fields of the Holdfast section, with names in snake case. */
   readonly holdfast: Readonly<Record<string, string | number>>;
 }

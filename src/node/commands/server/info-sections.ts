@@ -10,6 +10,16 @@ import { MODULES } from './module.ts';
 
 type Fields = readonly (readonly [string, string | number])[];
 
+function search({ search: totals }: InfoData): Fields {
+  return [
+    ['search_number_of_indexes', totals.indexes],
+    ['search_total_indexed_keys', totals.documents],
+    ['search_used_memory_bytes', totals.memoryBytes],
+    ['search_index_queue_size', totals.pendingKeys],
+    ['search_indexing_failures', totals.failures],
+  ];
+}
+
 function server(data: InfoData): Fields {
   const { engine } = data;
   const isValkey = engine.name === 'valkey';
@@ -351,6 +361,7 @@ export const SECTIONS: Readonly<Record<string, Section>> = {
     byDefault: true,
     fields: ({ clusterMode }) => [['cluster_enabled', clusterMode ? 1 : 0]],
   },
+  search: { title: 'Search', byDefault: false, fields: search },
   keyspace: { title: 'Keyspace', byDefault: true, fields: keyspace },
   holdfast: { title: 'Holdfast', byDefault: true, fields: (data) => Object.entries(data.holdfast) },
 };

@@ -100,6 +100,14 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
       hits: 8,
       misses: 9,
     },
+    search: {
+      indexes: 1,
+      documents: 2,
+      memoryBytes: 3,
+      pendingKeys: 4,
+      unlinkedVectors: 5,
+      failures: 6,
+    },
     holdfast: { durability: 'sync', commit_index: 12 },
   };
 }

@@ -37,6 +37,7 @@ export type InfoHost = Pick<
   | 'publisher'
   | 'runner'
   | 'scripts'
+  | 'search'
   | 'sessions'
   | 'settings'
   | 'statistics'
@@ -147,6 +148,7 @@ export function infoOf(
       patterns: subscriptions.count('pattern'),
       shardChannels: subscriptions.count('shard-channel'),
     },
+    search: host.search.totals(),
     holdfast: {
       cluster: identity.cluster,
       shard: identity.shard,
