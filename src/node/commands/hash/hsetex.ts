@@ -3,6 +3,7 @@ import { expirationArgument, TIME_FORMS, TIME_OPTIONS } from '#node/commands/exp
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { hasValidVectors } from './check-vectors.ts';
 import { findKeyAndField, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields, setFieldTo } from './find-hash.ts';
 
@@ -23,7 +24,7 @@ function run(context: CommandContext): void {
   const options = readOptions(context);
   if (options === null) return;
   const found = findHash(context);
-  if (found === 'refused') return;
+  if (found === 'refused' || !hasValidVectors(context, options.first)) return;
   if (options.key !== null && options.key !== found) {
     reply.integer(0);
     return;

@@ -1,11 +1,12 @@
 /** Implements HSETNX, which sets a hash field if it does not exist. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { hasValidVectors } from './check-vectors.ts';
 import { findField, findHash, setField } from './find-hash.ts';
 
 function run(context: CommandContext): void {
   const found = findHash(context);
-  if (found === 'refused') return;
+  if (found === 'refused' || !hasValidVectors(context, 2)) return;
   if (found === 'found' && findField(context, 2)) {
     context.reply.integer(0);
     return;

@@ -2,6 +2,7 @@
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { hasValidVectors } from './check-vectors.ts';
 import { findHash, setField } from './find-hash.ts';
 
 /**
@@ -13,7 +14,7 @@ export function setFields(context: CommandContext, command: string): number | un
     reply.error(ERRORS.wrongArity(command));
     return undefined;
   }
-  if (findHash(context) === 'refused') return undefined;
+  if (findHash(context) === 'refused' || !hasValidVectors(context, 2)) return undefined;
   let created = 0;
   for (let i = 2; i < args.count; i += 2) if (setField(context, i, i + 1)) created++;
   raise(context, 'hset');

@@ -21,8 +21,10 @@ import {
 import type { Path, Selector } from '#node/json/path/syntax.ts';
 import type { JsonValue } from '#node/json/text/compact.ts';
 import { COLON } from '#node/json/text/scan.ts';
+import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { Change, JsonCall } from './call.ts';
+import { checkVectors } from './check-vectors.ts';
 import { jsonCommand, KEY, PATH, VALUE } from './command.ts';
 
 type Condition = 'NX' | 'XX' | null;
@@ -109,13 +111,13 @@ function readCondition({ args }: JsonCall): Condition {
 
 function set(call: JsonCall): void {
   const condition = readCondition(call);
-  const change = planSet(call, 1, call.find(), condition);
+  const document = call.find();
+  const change = planSet(call, 1, document, condition);
   if (change === null) {
     call.reply.null();
     return;
   }
-  call.commit([change], 'json.set');
-  call.reply.ok();
+  commitOne(call, { document, change }, 'json.set');
 }
 
 /** The last planned change to a key, and the document to which it applies. */
@@ -133,6 +135,12 @@ function preview({ budget }: JsonCall, { document, change }: Planned): JsonDocum
     pages.apply(patch);
   }
   return new JsonDocument(pages, budget);
+}
+
+function commitOne(call: JsonCall, planned: Planned, event: KeyEvent): void {
+  checkVectors(call, 1, () => preview(call, planned));
+  call.commit([planned.change], event);
+  call.reply.ok();
 }
 
 function setMany(call: JsonCall): void {
@@ -155,6 +163,9 @@ function setMany(call: JsonCall): void {
     checkLimit('the number of changes', patches, MAX_MATCHES);
     checkLimit('the size of the changes in bytes', bytes, call.maxBytes);
   }
+  for (const last of planned.values()) {
+    checkVectors(call, last.change.keyAt, () => preview(call, last));
+  }
   call.commit(changes, 'json.mset');
   call.reply.ok();
 }
@@ -165,8 +176,8 @@ function mergePatch(call: JsonCall): void {
   const patch = nodeOfText(text, call.budget);
   const document = call.find();
   if (document === null) {
-    call.commit([planNew(call, 1, path, withoutNullMembers(patch, depth))], 'json.merge');
-    call.reply.ok();
+    const change = planNew(call, 1, path, withoutNullMembers(patch, depth));
+    commitOne(call, { document, change }, 'json.merge');
     return;
   }
   const { matches, vacancies } = findTargets(document, path);
@@ -185,8 +196,8 @@ function mergePatch(call: JsonCall): void {
     const others = vacancies.filter(({ object }) => !isMerged(object));
     addMembers(edit, others, withoutNullMembers(patch, depth));
   }
-  call.commitEdit(edit, 'json.merge');
-  call.reply.ok();
+  const change = { keyAt: 1, isNew: false, patches: edit.finish() };
+  commitOne(call, { document, change }, 'json.merge');
 }
 
 export const jsonSet = jsonCommand({

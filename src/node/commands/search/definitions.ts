@@ -1,5 +1,5 @@
 /** Implements the commands that create, extend, drop and list indexes. */
-import { KEY_READ_WRITE } from '#node/acl/selector.ts';
+import { KEY_READ, KEY_READ_WRITE } from '#node/acl/selector.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { parseSchema } from '#node/search/schema/parse.ts';
 import {
@@ -7,10 +7,18 @@ import {
   changeCatalog,
   indexAt,
   requireAccess,
+  type SearchCall,
   searchCommand,
 } from './search-command.ts';
 
 const BY_SHARDS = 'O(N), N = shards; existing keys are indexed in the background';
+
+/** A vector field makes writes of other values fail, so defining one needs write access to the keys. */
+function requireAccessToDefine(call: SearchCall, args: readonly string[]): void {
+  const schema = parseSchema(args);
+  const hasVector = schema.fields.some(({ type }) => type === 'VECTOR');
+  requireAccess(call, schema, hasVector ? KEY_READ_WRITE : KEY_READ);
+}
 
 export const ftCreate = searchCommand({
   name: 'ft.create',
@@ -21,7 +29,7 @@ export const ftCreate = searchCommand({
   operands: ['index'],
   task: (call) => {
     const [, name, ...args] = call.args;
-    requireAccess(call, parseSchema(args));
+    requireAccessToDefine(call, args);
     return changeCatalog(call, { kind: 'create', name, args });
   },
 });
@@ -34,10 +42,12 @@ export const ftAlter = searchCommand({
   flags: [...CHANGES_CATALOG, 'denyoom'],
   operands: ['index'],
   task: (call) => {
-    const indexId = indexAt(call, 1).id;
+    const index = indexAt(call, 1);
     const reader = new ArgumentReader(call.args, 2);
     if (!reader.accept('SCHEMA') || !reader.accept('ADD')) throw reader.unexpected();
-    return changeCatalog(call, { kind: 'addFields', indexId, args: call.args.slice(4) });
+    const args = call.args.slice(4);
+    requireAccessToDefine(call, [...index.args, ...args]);
+    return changeCatalog(call, { kind: 'addFields', indexId: index.id, args });
   },
 });
 

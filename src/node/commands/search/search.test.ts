@@ -48,6 +48,7 @@ test('a user can neither see nor change an index on other keys, nor delete keys 
     'FT.ALIASUPDATE live own',
     'FT.CREATE all SCHEMA n TAG',
     'FT.DROPINDEX own DD',
+    'FT.ALTER own SCHEMA ADD v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2',
   ]) {
     expect([line, send(line)]).toEqual([line, expect.stringMatching(/^-NOPERM/)]);
   }

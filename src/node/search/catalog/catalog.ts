@@ -5,6 +5,7 @@ import { type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { parseSchema } from '#node/search/schema/parse.ts';
 import type { IndexSchema } from '#node/search/schema/schema.ts';
+import { type VectorRule, vectorRules } from './vector-rules.ts';
 
 /** Clients compare the whole text. */
 export const UNKNOWN_INDEX = 'Unknown index name';
@@ -33,6 +34,8 @@ export class Catalog implements Content<IndexDefinition> {
   readonly version: number;
   readonly indexes: readonly IndexDefinition[] = [];
   readonly changeIds: readonly string[] = [];
+  readonly hashVectors: readonly VectorRule[] = [];
+  readonly jsonVectors: readonly VectorRule[] = [];
 
   constructor(stored: LibraryMap) {
     this.stored = stored;
@@ -43,6 +46,8 @@ export class Catalog implements Content<IndexDefinition> {
       const { indexes, changeIds } = JSON.parse(text(source)) as Content<StoredIndex>;
       this.indexes = indexes.map((index) => ({ ...index, schema: parseSchema(index.args) }));
       this.changeIds = changeIds;
+      this.hashVectors = vectorRules(this.indexes, 'HASH');
+      this.jsonVectors = vectorRules(this.indexes, 'JSON');
     } catch {
       // No log entry may stop a member, so an unreadable catalog has no indexes.
     }

@@ -1,6 +1,6 @@
 /** Assembles search on one member, and runs its background work: indexing, jobs and the spreading of the catalog. */
 import { installCatalog } from '#node/keyspace/index-catalog.ts';
-import { storedCatalog } from '#node/search/catalog/catalog.ts';
+import { type Catalog, storedCatalog } from '#node/search/catalog/catalog.ts';
 import { Coordinator } from './coordinator.ts';
 import type { SearchHost } from './host.ts';
 import { Job, type Task } from './job.ts';
@@ -48,6 +48,11 @@ export class SearchService {
       this.#start((job) => operations.serve(job, decodeRequest(request))),
     );
     this.coordinator = new Coordinator(host, this.#indexes, this.#guard, this.#transport);
+  }
+
+  /** This member's copy of the index definitions. */
+  get catalog(): Catalog {
+    return this.#indexes.currentCatalog();
   }
 
   /** Some job or client waits, so {@link run} must be called after commits and at every tick. */
