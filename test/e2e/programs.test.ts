@@ -57,6 +57,25 @@ function waitForProgress(program: RunningProgram, lost = ''): Promise<string> {
   });
 }
 
+test('a vector search covers the JSON documents of all shards', async () => {
+  const program = `
+import redis, struct
+from redis.commands.search.field import VectorField
+from redis.commands.search.index_definition import IndexDefinition, IndexType
+from redis.commands.search.query import Query
+client = redis.RedisCluster("shop", ssl=True, ssl_ca_certs="/ca/ca.crt", username="app-user", password="${PASSWORD}", protocol=2)
+index = client.ft("points")
+field = VectorField("$.v", "HNSW", {"TYPE": "FLOAT32", "DIM": 2, "DISTANCE_METRIC": "L2"}, as_name="v")
+index.create_index([field], definition=IndexDefinition(["point:"], index_type=IndexType.JSON))
+for x in range(100):
+    client.json().set(f"point:{x}", "$", {"v": [x, 0]})
+found = index.search(Query("*=>[KNN 4 @v $q AS d]").sort_by("d"), {"q": struct.pack("<2f", 2.2, 0)})
+print(*(document.id for document in found.docs))`;
+  expect((await pod.script(['python3', '-'], program)).trim()).toBe(
+    'point:2 point:3 point:1 point:4',
+  );
+});
+
 test('a queue, Pub/Sub, a stream and a client-side cache keep working through a failover', async () => {
   const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
   const program = pod.start(['python3', 'programs.py'], settings);

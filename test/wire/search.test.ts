@@ -10,6 +10,14 @@ import { PythonProgram } from './python.ts';
 
 const PATIENCE = { timeout: 180_000 };
 const RANKS = Array.from({ length: 20 }, (_, rank) => rank);
+/** One key on each shard. */
+const CART_KEYS = ['a', 'b', 'c'];
+const CART = {
+  total: 1,
+  paid: false,
+  note: 'é',
+  items: Array.from({ length: 2000 }, (_, id) => ({ id })),
+};
 const vector = (x: number) => Buffer.from(Float32Array.of(x, 0).buffer);
 
 async function runPython(cluster: LocalCluster, scenarios: string[]) {
@@ -50,6 +58,7 @@ describe('three shards', () => {
     }
     expect(JSON.stringify(replies.at(-2))).toMatch(/^(?!.*product:2).*product:1/);
     expect(JSON.stringify(replies.at(-1))).toContain('"65"');
+    expect(await client.info('search')).toContain('search_number_of_indexes:1');
   });
 
   test('redis-py, redisvl, LangChain for MemoryDB and LangGraph', PATIENCE, async () => {
@@ -88,6 +97,17 @@ describe('three shards', () => {
       { dataType: 'JSON', prefixes: ['js:'] },
     );
     for (const rank of RANKS) await redis.json.set(`js:${rank}`, '$', { rank, v: [rank, 0] });
+    for (const key of CART_KEYS) {
+      expect(await redis.json.set(key, '$', CART)).toBe('OK');
+      expect(await redis.json.numIncrBy(key, '$.total', 1)).toEqual([2]);
+      expect(await redis.json.type(key, { path: '$.total' })).toEqual(['integer']);
+      expect(await redis.json.arrPop(key, { path: '$.items', index: 0 })).toEqual([{ id: 0 }]);
+      expect(await redis.json.merge(key, '$', { note: null })).toBe('OK');
+      expect(await GlideJson.numincrby(glide, key, '$.total', 0.5)).toBe('[2.5]');
+      expect(await GlideJson.type(glide, key, { path: '$.total' })).toEqual(['number']);
+      expect(await GlideJson.toggle(glide, key, { path: '.paid' })).toBe(true);
+      expect(await GlideJson.objkeys(glide, key)).toEqual(['total', 'paid', 'items']);
+    }
     await failOver(shop);
 
     // The clients may still be reconnecting.
@@ -103,6 +123,16 @@ describe('three shards', () => {
       .poll(() => redis.ft.search('ranks', '@rank:[19 +inf]'))
       .toMatchObject({ total: 1, documents: [{ id: 'js:19', value: { v: [19, 0] } }] });
     await expect.poll(() => redis.ft.info('ranks')).toMatchObject({ num_docs: 20 });
+    await expect
+      .poll(() => GlideJson.mget(glide, CART_KEYS, '.total'))
+      .toEqual(CART_KEYS.map(() => '2.5'));
+    for (const key of CART_KEYS) {
+      await expect
+        .poll(() => redis.json.get(key))
+        .toEqual({ total: 2.5, paid: true, items: CART.items.slice(1) });
+      expect(await redis.json.del(key, { path: '$.items[?(@.id>1)]' })).toBe(1998);
+      expect(await GlideJson.arrappend(glide, key, '$.items', ['{}'])).toEqual([2]);
+    }
   });
 });
 

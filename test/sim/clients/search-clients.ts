@@ -37,7 +37,30 @@ export function searchClients(crew: MigrationClients): string[] {
   for (const [i, document] of documents.entries())
     writer(crew, document, isJson, i % 2 === 0 ? 20 : 400);
   for (let i = 0; i < SEARCHERS; i++) searcher(crew, documents);
+  deleter(crew, documents, isJson);
   return documents.map(({ key }) => key);
+}
+
+/** Creates and deletes documents, and searches after each write. Negative counters hide them from other searches. */
+function deleter(crew: MigrationClients, documents: readonly Document[], isJson: boolean): void {
+  let round = 0;
+  crew.join(100, (client, next) => {
+    const n = -++round;
+    const key = `doc:{${documents[round % DOCUMENTS].key}}${n}`;
+    const writeAndCount = (write: string[], expected: number, then: () => void): void =>
+      client.send(write, (written) => {
+        if (written === undefined) return next();
+        client.send(['FT.SEARCH', 'docs', `@n:[${n} ${n}]`, 'NOCONTENT'], (reply) => {
+          if (Array.isArray(reply) && reply[0] !== expected) {
+            const fault = reply[0] === 0 ? 'missed a document' : 'returned a surplus document';
+            crew.reportViolation(`a search ${fault}: "${key}" after ${write[0]}`);
+          }
+          then();
+        });
+      });
+    const create = isJson ? ['JSON.SET', key, '$', `{"n":${n}}`] : ['HSET', key, 'n', String(n)];
+    writeAndCount(create, 1, () => writeAndCount(['DEL', key], 0, next));
+  });
 }
 
 function writer(
