@@ -100,3 +100,18 @@ test('a flush drops the indexes only in standalone mode, and a rollback restores
   send('FLUSHDB');
   expect(send('FT._LIST')).toBe('*0\r\n');
 });
+
+test('a transaction may use an uncommitted catalog, and its reply waits for the commit', () => {
+  const { host } = start();
+  host.durable = true;
+  host.connect().send(...'FT.CREATE new SCHEMA n TAG'.split(' '));
+  host.search.run();
+  expect(host.keyspace.indexCatalog.uncommittedBatch).toBeGreaterThan(0);
+  const client = host.connect();
+  client.send('MULTI');
+  client.send('FT._LIST');
+  expect(client.send('EXEC')).toBe('');
+  expect(client.session.pendingBatch).toBe(host.keyspace.indexCatalog.uncommittedBatch);
+  host.commit();
+  expect(client.connection.take()).toContain('new');
+});

@@ -136,7 +136,9 @@ export class Coordinator {
   *#committedCatalog(job: Job): Task<Catalog> {
     const { keyspace, ownedSlots } = this.#host;
     const own = this.#indexes.currentCatalog();
-    const isCommitted = keyspace.indexCatalog.uncommittedBatch === 0;
+    // A transaction or script cannot wait for the commit, so its reply does.
+    if (job.isAtomic) keyspace.indexCatalog.read();
+    const isCommitted = job.isAtomic || keyspace.indexCatalog.uncommittedBatch === 0;
     if (isCommitted && ownedSlots.length > 0 && this.#guard.serves(job)) return own;
     const slot = ownedSlots.at(0)?.[0] ?? 0;
     const known = isCommitted ? own : EMPTY_CATALOG;

@@ -17,6 +17,8 @@ export class Job<Result = unknown> {
   timeoutHint = 'narrow the query, raise TIMEOUT, or wait until FT.INFO shows no backfill';
   /** The current step runs inside the client's command, whose reply waits for commits and the lease anyway. */
   isInline = false;
+  /** Every step runs inside the client's transaction or script. */
+  isAtomic = false;
   /** The client allows reads from this member even if it is a replica. */
   acceptsReplica = false;
   onDone: (() => void) | null = null;

@@ -48,6 +48,7 @@ export class Scheduler {
     const { clock } = this.#host;
     const endMs = job.startedMs + ATOMIC_MS - this.#atomicMs;
     job.isInline = true;
+    job.isAtomic = true;
     while (job.outcome === null) {
       const nowMs = clock.monotonicMs();
       if (nowMs > endMs) {
