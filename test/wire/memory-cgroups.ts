@@ -76,3 +76,12 @@ export class MemoryCgroups {
     for (const directory of [...this.#members, this.#directory]) rmdirSync(directory);
   }
 }
+
+export function tryCgroups(): MemoryCgroups | null {
+  try {
+    return new MemoryCgroups();
+  } catch (error) {
+    console.warn(`skipped: cannot create a memory cgroup (${(error as Error).message})`);
+    return null;
+  }
+}

@@ -15,7 +15,7 @@ import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import { APP } from './cluster.ts';
-import { MemoryCgroups } from './memory-cgroups.ts';
+import { tryCgroups } from './memory-cgroups.ts';
 import { encode, encodeAll, RawClient, type Word } from './raw-client.ts';
 
 const MIB = 1024 * 1024;
@@ -47,15 +47,6 @@ kind: Secret
 metadata: {name: secret}
 stringData: {password: ${APP.password}}
 `;
-
-function tryCgroups(): MemoryCgroups | null {
-  try {
-    return new MemoryCgroups();
-  } catch (error) {
-    console.warn(`skipped: cannot create a memory cgroup (${(error as Error).message})`);
-    return null;
-  }
-}
 
 const cgroups = tryCgroups();
 const clients: RawClient[] = [];

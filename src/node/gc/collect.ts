@@ -2,7 +2,10 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-type Collector = (options?: { readonly type: 'minor' }) => void;
+type Collector = (options?: {
+  readonly type: 'minor' | 'major';
+  readonly flavor?: 'last-resort';
+}) => void;
 
 /** A buffer that survives two minor collections needs a full one, so this exceeds the bytes in flight in a transfer. */
 const MINOR_AFTER_BYTES = 2 << 20;
@@ -21,6 +24,11 @@ function collector(): Collector {
 /** Takes some milliseconds, because keys and values are not on the heap. */
 export function collectGarbage(): void {
   collector()();
+}
+
+/** Also returns the heap's free pages to the kernel, which other collections keep. It takes several times as long. */
+export function shrinkHeap(): void {
+  collector()({ type: 'major', flavor: 'last-resort' });
 }
 
 /**

@@ -10,14 +10,15 @@
  * - Little memory is free. These collections repeat at growing intervals.
  *
  * In the last two cases, the member then returns the free pages of the C heap to the kernel. Otherwise it keeps those
- * pages, because a member under load needs them again at once.
+ * pages, because a member under load needs them again at once. V8 also keeps the pages that its heap has once used,
+ * for example for search results. The member returns those if little memory is free.
  *
  * A collection does not shrink V8's young generation (the heap space for new objects), which grows to 64 MiB under
  * load. On a member with less than 1 GiB, its growth is therefore stopped early.
  */
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { collectGarbage } from '#node/gc/collect.ts';
+import { collectGarbage, shrinkHeap } from '#node/gc/collect.ts';
 import { mallocTrim } from './malloc-trim.ts';
 
 const MIB = 1024 * 1024;
@@ -30,6 +31,8 @@ const MIN_GROWTH_BYTES = 8 * MIB;
 const SCARCE_FRACTION = 0.2;
 /** The fixed costs of closed connections that justify a collection: once a second, unless memory is scarce. */
 const CLOSED_BYTES = 4 * MIB;
+/** The free pages of V8's old generation that justify shrinking the heap. */
+const SHRINKABLE_BYTES = 16 * MIB;
 const FIRST_REPEAT_MS = 1000;
 const LONGEST_REPEAT_MS = 16_000;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
@@ -47,16 +50,19 @@ export class GcMonitor {
   readonly #thresholdBytes: number;
   /** The lowest resident size since the last collection. */
   #lowestBytes = 0;
-  /** The resident size when the young generation was last measured, or the lowest since then. */
+  /** The resident size when the heap was last measured, or the lowest since then. */
   #measuredAtBytes = 0;
   /** The highest fixed costs of connections since the last collection. */
   #maxConnectionBytes = 0;
+  /** The largest size of the old generation since the heap was shrunk. */
+  #maxOldBytes = 0;
   /** V8 frees buffers in the background after a collection, so the next check trims again. */
   #trimsAgain = false;
   #checkedAtMs = 0;
   #collectedAtMs = 0;
   #repeatAfterMs = FIRST_REPEAT_MS;
-  #limitsYoungGeneration: boolean;
+  #isYoungGrowthStopped = false;
+  readonly #limitsYoungGeneration: boolean;
   readonly #collect: () => void;
   readonly #trim: () => void;
 
@@ -80,9 +86,10 @@ export class GcMonitor {
     if (this.#trimsAgain) this.#trim();
     this.#trimsAgain = false;
     const residentBytes = this.#measure();
-    if (this.#limitsYoungGeneration && residentBytes > this.#measuredAtBytes + MIB) {
+    if (residentBytes > this.#measuredAtBytes + MIB) {
       this.#measuredAtBytes = residentBytes;
-      this.#limitYoungGeneration();
+      this.#maxOldBytes = Math.max(this.#maxOldBytes, heapSpace('old_space').space_size);
+      if (this.#limitsYoungGeneration) this.#limitYoungGeneration();
     }
     this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
@@ -98,6 +105,7 @@ export class GcMonitor {
       (isScarce || elapsedMs >= FIRST_REPEAT_MS);
     if (!hasGrown && !haveClosed && !isRepeatDue) return;
     this.#collect();
+    if (isScarce) this.#shrinkHeapIfSparse();
     if (isScarce || haveClosed) {
       this.#trim();
       this.#trimsAgain = true;
@@ -118,12 +126,28 @@ export class GcMonitor {
     return residentBytes;
   }
 
-  #limitYoungGeneration(): void {
-    const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    if (young === undefined || young.space_size < SMALL_YOUNG_BYTES) return;
-    setFlagsFromString('--semi-space-growth-factor=1');
-    this.#limitsYoungGeneration = false;
+  #shrinkHeapIfSparse(): void {
+    if (this.#maxOldBytes - heapSpace('old_space').space_used_size < SHRINKABLE_BYTES) return;
+    shrinkHeap();
+    this.#maxOldBytes = 0;
+    // The young generation has shrunk too, and must be able to grow back.
+    if (this.#isYoungGrowthStopped) this.#setYoungGrowth(true);
   }
+
+  #limitYoungGeneration(): void {
+    if (!this.#isYoungGrowthStopped && heapSpace('new_space').space_size >= SMALL_YOUNG_BYTES)
+      this.#setYoungGrowth(false);
+  }
+
+  #setYoungGrowth(grows: boolean): void {
+    setFlagsFromString(`--semi-space-growth-factor=${grows ? 2 : 1}`);
+    this.#isYoungGrowthStopped = !grows;
+  }
+}
+
+function heapSpace(name: string): { space_size: number; space_used_size: number } {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === name);
+  return space ?? { space_size: 0, space_used_size: 0 };
 }
 
 /** The cgroup's memory limit; 0 if there is none. An unlimited cgroup reports a huge number. */

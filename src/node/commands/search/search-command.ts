@@ -105,7 +105,7 @@ function run(context: CommandContext, command: SearchCommand): void {
   const permits = ({ prefixes }: IndexSchema, access = KEY_READ): boolean =>
     mayUsePrefixes(session.user, entry, firstArgument, prefixes, access);
   const { coordinator } = node.search;
-  const started = node.search.startCommand(session, (job) =>
+  const started = node.search.startCommand(session, given.totalBytes, (job) =>
     coordinator.withCatalog(job, (catalog) =>
       answerOf(command, { args, catalog, job, coordinator, permits }),
     ),

@@ -19,6 +19,8 @@ export class Job<Result = unknown> {
   isInline = false;
   /** Every step runs inside the client's transaction or script. */
   isAtomic = false;
+  /** The size of the command's arguments. */
+  requestBytes = 0;
   /** The client allows reads from this member even if it is a replica. */
   acceptsReplica = false;
   onDone: (() => void) | null = null;

@@ -8,11 +8,8 @@ import type { Steps } from '#base/steps.ts';
 import { SearchError } from '#node/search/errors.ts';
 import type { SearchHost } from './host.ts';
 import { type Job, type Task, WAIT } from './job.ts';
+import { RunLimiter } from './run-limiter.ts';
 import { difference, intersection, type SlotSet } from './slot-set.ts';
-
-/** Work of more steps counts as long. Its memory grows with its steps, so only a few long runs proceed at a time. */
-const SHORT_STEPS = 16;
-const MAX_LONG_RUNS = 2;
 
 export interface Covered<Result> {
   readonly slots: SlotSet;
@@ -20,7 +17,7 @@ export interface Covered<Result> {
 }
 
 export interface Work<Result> {
-  /** Steps run only while the member may write. */
+  /** Steps run only while the member may write. They hold little memory, so any number of them may run. */
   readonly writes?: boolean;
   /** The result waits for the commit even with `durability: async`. */
   readonly isDurable?: boolean;
@@ -31,8 +28,7 @@ const INTERRUPTED = Symbol('interrupted');
 
 export class ReadGuard {
   readonly #host: SearchHost;
-  /** The long runs in arrival order. The first {@link MAX_LONG_RUNS} proceed. */
-  readonly #longRuns: Job[] = [];
+  readonly #limiter = new RunLimiter();
   readonly #restarted = new Set<Job>();
 
   constructor(host: SearchHost) {
@@ -64,9 +60,11 @@ export class ReadGuard {
           if (result instanceof SearchError) throw result;
           return { slots, result };
         }
+        this.#limiter.release(job);
         this.#restarted.add(job);
       }
     } finally {
+      this.#limiter.release(job);
       this.#restarted.delete(job);
     }
   }
@@ -79,17 +77,23 @@ export class ReadGuard {
     isValid: () => boolean,
   ): Task<Result | SearchError | typeof INTERRUPTED> {
     const host = this.#host;
-    const steps: Steps<Result | typeof INTERRUPTED> = work.start(slots);
+    let steps: Steps<Result | typeof INTERRUPTED> | null = null;
     let owned = host.ownedSlots;
     try {
       for (let count = 0; isValid(); ) {
         if (owned !== host.ownedSlots && difference(slots, host.ownedSlots).length > 0) break;
         owned = host.ownedSlots;
-        const isHeld = work.writes === true ? !host.mayWrite : host.holdsReads;
-        if (isHeld || (count >= SHORT_STEPS && !job.isInline && !this.#mayRunLong(job))) {
+        if (work.writes !== true && !this.#limiter.admits(job, count)) {
+          steps?.return(INTERRUPTED);
+          steps = null;
           yield WAIT;
           continue;
         }
+        if (work.writes === true ? !host.mayWrite : host.holdsReads) {
+          yield WAIT;
+          continue;
+        }
+        steps ??= work.start(slots);
         const step = steps.next();
         if (step.done) return step.value;
         count++;
@@ -100,15 +104,9 @@ export class ReadGuard {
       if (error instanceof SearchError) return error;
       throw error;
     } finally {
-      steps.return(INTERRUPTED);
-      const position = this.#longRuns.indexOf(job);
-      if (position >= 0) this.#longRuns.splice(position, 1);
+      steps?.return(INTERRUPTED);
+      this.#limiter.computed(job);
     }
-  }
-
-  #mayRunLong(job: Job): boolean {
-    if (!this.#longRuns.includes(job)) this.#longRuns.push(job);
-    return this.#longRuns.indexOf(job) < MAX_LONG_RUNS;
   }
 
   /** Returns false if the data that was read may never be committed. */

@@ -8,19 +8,24 @@ const STEPS_PER_TURN = 16;
 const TURN_MS = 2;
 /** Further commands wait in arrival order. */
 const MAX_ACTIVE_COMMANDS = 64;
+/** The arguments of active commands may have this share of the limit on a result. Parsing multiplies their size. */
+const REQUEST_SHARE = 1 / 64;
 /** A command in a transaction or script blocks the member, so all such commands of one iteration share this limit. */
 const ATOMIC_MS = 500;
 
+type SchedulerHost = Pick<SearchHost, 'clock' | 'wake' | 'resultBytes'>;
+
 export class Scheduler {
-  readonly #host: Pick<SearchHost, 'clock' | 'wake'>;
+  readonly #host: SchedulerHost;
   /** In round-robin order. */
   readonly #running = new Set<Job>();
   readonly #activeCommands = new Set<Job>();
   readonly #queuedCommands = new Set<Job>();
+  #activeBytes = 0;
   #inlineSteps = 0;
   #atomicMs = 0;
 
-  constructor(host: Pick<SearchHost, 'clock' | 'wake'>) {
+  constructor(host: SchedulerHost) {
     this.#host = host;
   }
 
@@ -36,10 +41,13 @@ export class Scheduler {
 
   /** Starts a command's job. A short one completes during this call. */
   addCommand(job: Job): void {
-    if (this.#activeCommands.size + this.#queuedCommands.size < MAX_ACTIVE_COMMANDS)
+    if (this.#queuedCommands.size === 0 && this.#hasCapacity) {
       this.#runInline(job);
-    if (job.outcome !== null) return;
-    this.#queuedCommands.add(job);
+      if (job.outcome !== null) return;
+      this.#activate(job);
+    } else {
+      this.#queuedCommands.add(job);
+    }
     this.#host.wake();
   }
 
@@ -96,15 +104,27 @@ export class Scheduler {
 
   #admit(nowMs: number): void {
     for (const job of this.#queuedCommands) {
-      if (this.#activeCommands.size >= MAX_ACTIVE_COMMANDS && !job.isOverdue(nowMs)) return;
+      if (!this.#hasCapacity && !job.isOverdue(nowMs)) return;
       this.#queuedCommands.delete(job);
-      this.#activeCommands.add(job);
-      this.#running.add(job);
+      this.#activate(job);
     }
   }
 
+  get #hasCapacity(): boolean {
+    return (
+      this.#activeCommands.size < MAX_ACTIVE_COMMANDS &&
+      this.#activeBytes <= this.#host.resultBytes * REQUEST_SHARE
+    );
+  }
+
+  #activate(job: Job): void {
+    this.#activeBytes += job.requestBytes;
+    this.#activeCommands.add(job);
+    this.#running.add(job);
+  }
+
   #finish(job: Job): void {
-    this.#activeCommands.delete(job);
+    if (this.#activeCommands.delete(job)) this.#activeBytes -= job.requestBytes;
     job.onDone?.();
   }
 }

@@ -68,9 +68,11 @@ export class SearchService {
   /** Starts a command's task. If the client cannot block, the returned job has ended. */
   startCommand<Result>(
     client: { readonly readOnly: boolean; readonly mayBlock: boolean },
+    requestBytes: number,
     task: (job: Job) => Task<Result>,
   ): Job<Result> {
     const job = new Job(this.#host.clock.monotonicMs(), task);
+    job.requestBytes = requestBytes;
     job.acceptsReplica = client.readOnly;
     if (client.mayBlock) this.#scheduler.addCommand(job);
     else this.#scheduler.runAtomically(job);
