@@ -13,12 +13,11 @@ export const MAX_PATCHES = 200_000;
 
 /** The cost of visiting one value, in the units of {@link Budget}. */
 export const VISIT_COST = 24;
-const MAX_WORK = 6 * MAX_DOCUMENT_BYTES;
-
-/** Returns the work that one command may do on a member with this size limit for documents. */
-export function workLimit(documentBytes: number): number {
-  return Math.floor(MAX_WORK * Math.max(1 / 4, documentBytes / MAX_DOCUMENT_BYTES));
-}
+/** Enough to parse, format or filter a document of ordinary records. */
+const WORK_PER_BYTE = 5;
+/** The work that any command may do: about 200 ms. */
+export const COMMAND_WORK = WORK_PER_BYTE * 16 * 1024 * 1024;
+const MAX_WORK = WORK_PER_BYTE * MAX_DOCUMENT_BYTES;
 
 export function checkLimit(subject: string, value: number, most: number): void {
   if (value > most) throw new JsonError(JSON_ERRORS.limit(subject, most));
@@ -38,10 +37,19 @@ export function checkSize(bytes: number, maxBytes: number): void {
 
 /** Counts the work of one command. One unit is about the time to scan one byte. */
 export class Budget {
+  #limit: number;
   #left: number;
 
   constructor(units = MAX_WORK) {
+    this.#limit = units;
     this.#left = units;
+  }
+
+  /** Raises the limit if a document of this size needs more. Several documents do not add up. */
+  allowDocument(bytes: number): void {
+    const extra = Math.max(0, Math.min(MAX_WORK, WORK_PER_BYTE * bytes) - this.#limit);
+    this.#limit += extra;
+    this.#left += extra;
   }
 
   charge(units: number): void {

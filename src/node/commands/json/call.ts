@@ -5,11 +5,11 @@
 import { effectBytesOf, replyIsLost, writeRefusal } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { JsonDocument } from '#node/json/document/document.ts';
+import { JsonDocument, ownPageOf } from '#node/json/document/document.ts';
 import type { Edit } from '#node/json/document/edit.ts';
-import type { Patch } from '#node/json/document/pages.ts';
+import { type Patch, readHeader } from '#node/json/document/pages.ts';
 import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import { Budget, checkSize, MAX_DOCUMENT_BYTES, workLimit } from '#node/json/limits.ts';
+import { Budget, checkSize, COMMAND_WORK, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts';
 import { checkPathLength, parsePath } from '#node/json/path/parser.ts';
 import type { Path } from '#node/json/path/syntax.ts';
 import { type JsonValue, parseJson } from '#node/json/text/compact.ts';
@@ -30,8 +30,10 @@ export interface Change {
 }
 
 const DEFAULT_PATH: Path = { isLegacy: true, segments: [] };
-/** The work of parsing one byte of a path, and of preparing to parse a value. */
+/** The work of parsing one byte of a path. */
 const PARSE_COST = 200;
+/** The work of opening a document, or of preparing to parse a value. */
+const SETUP_COST = 600;
 const MAX_CACHED_PATHS = 256;
 const MAX_CACHED_PATH_BYTES = 128;
 const cachedPaths = new Map<string, Path>();
@@ -40,7 +42,7 @@ export class JsonCall {
   readonly context: CommandContext;
   readonly args: Arguments;
   readonly reply: ReplyWriter;
-  readonly budget: Budget;
+  readonly budget = new Budget(COMMAND_WORK);
   /** The size limit of a document. */
   readonly maxBytes: number;
 
@@ -51,7 +53,6 @@ export class JsonCall {
     const { bulkBytes, replyBytes } = context.session.limits;
     // A new document is copied more often than a string, so a member can afford only a smaller one.
     this.maxBytes = Math.min(MAX_DOCUMENT_BYTES, bulkBytes, Math.floor(replyBytes / 3));
-    this.budget = new Budget(workLimit(this.maxBytes));
   }
 
   /** Returns the path in this argument, or `.` if the command has fewer arguments. */
@@ -70,7 +71,8 @@ export class JsonCall {
 
   value(at: number): JsonValue {
     checkSize(this.args.length(at), this.maxBytes);
-    this.budget.charge(PARSE_COST);
+    this.budget.allowDocument(this.args.length(at));
+    this.budget.charge(SETUP_COST);
     return parseJson(this.args.view(at), this.budget);
   }
 
@@ -98,7 +100,11 @@ export class JsonCall {
   /** Returns the document that the keyspace found last. */
   found(): JsonDocument {
     const { keyspace } = this.context;
-    return new JsonDocument(keyspace.apiOf(jsonType).pagesOf(keyspace.found), this.budget);
+    const pages = keyspace.apiOf(jsonType).pagesOf(keyspace.found);
+    const document = new JsonDocument(pages, this.budget);
+    if (ownPageOf(document.root) !== null) this.budget.allowDocument(readHeader(pages).storedBytes);
+    this.budget.charge(SETUP_COST);
+    return document;
   }
 
   findExisting(): JsonDocument {

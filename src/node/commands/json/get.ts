@@ -82,7 +82,7 @@ function get(call: JsonCall): void {
     return;
   }
   const indented = call.output();
-  writeIndented(out.text, layout, indented);
+  writeIndented(out.text, layout, indented, call.budget);
   reply.bulk(indented.text);
 }
 

@@ -131,7 +131,8 @@ test('the limits of the member bound documents, replies and log entries', () => 
 
 test('the matches of a write and the containers around them are limited', () => {
   const { send } = start(`[${Array<string>(2100).fill(DEEPEST.slice(1, -1)).join(',')}]`);
-  expect(send('JSON.DEL k $..*')).toMatch(/^-LIMIT the number of matches/);
+  send(`JSON.SET flat $ [${'1,'.repeat(100_000)}1]`);
+  expect(send('JSON.DEL flat $..*')).toMatch(/^-LIMIT the number of matches/);
   expect(send(`JSON.DEL k $[*]${'[0]'.repeat(126)}`)).toMatch(/^-LIMIT the number of containers/);
 });
 

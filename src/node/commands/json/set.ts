@@ -30,6 +30,8 @@ import { jsonCommand, KEY, PATH, VALUE } from './command.ts';
 type Condition = 'NX' | 'XX' | null;
 
 const NAME_SEPARATOR = Uint8Array.of(COLON);
+/** The work of planning and applying the change to one key of JSON.MSET. */
+const KEY_COST = 2000;
 
 /** Returns the selector of the last segment, if the segment has only one and is not recursive. */
 function lastSelector({ segments }: Path): Selector | null {
@@ -151,6 +153,7 @@ function setMany(call: JsonCall): void {
   let patches = 0;
   let bytes = 0;
   for (let keyAt = 1; keyAt < args.count; keyAt += 3) {
+    call.budget.charge(KEY_COST + args.length(keyAt));
     const key = args.latin1(keyAt);
     const earlier = planned.get(key);
     const document = earlier === undefined ? call.find(keyAt) : preview(call, earlier);

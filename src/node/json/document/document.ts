@@ -20,7 +20,7 @@ import {
 import { Directory } from './directory.ts';
 import { type PageSource, REFERENCE, REFERENCE_BYTES, referencedPage, ROOT_PAGE } from './pages.ts';
 
-const SKIP_COST = 4;
+const SKIP_COST = 8;
 const PAGE_COST = 4 * VISIT_COST;
 
 /** The root page or a leaf. */
@@ -145,7 +145,7 @@ export class JsonDocument {
   member(object: JsonNode, name: Uint8Array): JsonNode | null {
     const directory = this.directoryOf(object);
     if (directory === null) return this.#memberIn(object, innerSpan(object), name);
-    this.budget.charge(name.length + 2 * directory.leaves);
+    this.budget.charge(name.length);
     const hash = hashName(name, 0, name.length);
     let leaf = directory.findCandidate(hash, 0);
     for (; leaf !== -1; leaf = directory.findCandidate(hash, leaf + 1)) {
@@ -178,7 +178,7 @@ export class JsonDocument {
     const own = ownPageOf(container);
     if (own === null) return null;
     const directory = new Directory(own, this.read(own));
-    this.budget.charge(directory.leaves);
+    this.budget.charge(2 * directory.leaves);
     return directory;
   }
 
@@ -190,7 +190,7 @@ export class JsonDocument {
 
   #expand(stored: Uint8Array, depth: number, out: TextOutput): void {
     checkDepth(depth);
-    this.budget.charge(VISIT_COST + stored.length);
+    this.budget.charge(3 * VISIT_COST + stored.length);
     let from = 0;
     for (let at = stored.indexOf(REFERENCE); at !== -1; at = stored.indexOf(REFERENCE, from)) {
       out.write(stored, from, at);
@@ -233,10 +233,10 @@ export class JsonDocument {
     const { bytes } = span.page;
     // Names in one object often share a prefix, so their last bytes are compared first.
     const last = name[name.length - 2];
-    this.budget.charge(span.end - span.start);
     for (let at = span.start; at < span.end; ) {
       const colon = stringEnd(bytes, at, span.end);
       const end = valueEnd(bytes, colon + 1, span.end);
+      this.budget.charge(end - at);
       if (bytes[colon - 2] === last && equalBytes(bytes, at, colon, name, 0, name.length)) {
         return this.#node(parent, span.page, at, colon + 1, end);
       }

@@ -22,6 +22,9 @@ import { PAGE_BYTES, type Patch, REFERENCE, referencedPage, type Splice } from '
 import { fragmentsOf, PatchList } from './patch-list.ts';
 import { Splitter } from './splitter.ts';
 
+/** The work of planning and applying one change. */
+const CHANGE_COST = 600;
+
 interface PageEdit {
   readonly page: TextPage;
   readonly splices: Splice[];
@@ -128,6 +131,7 @@ export class Edit {
   }
 
   #count(added: Uint8Array): void {
+    this.document.budget.charge(CHANGE_COST);
     this.#addedBytes += added.length;
     checkSize(this.#addedBytes, this.#maxBytes);
     checkLimit('the number of changes', ++this.#changes, MAX_MATCHES);

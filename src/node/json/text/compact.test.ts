@@ -26,7 +26,7 @@ test.each([1, 2])(
       );
       expect(compact(escaped)).toBe(JSON.stringify(value));
       const out = new TextOutput();
-      writeIndented(utf8(JSON.stringify(value)), layout, out);
+      writeIndented(utf8(JSON.stringify(value)), layout, out, new Budget());
       expect(text(out.text)).toBe(indented);
     }
   },

@@ -1,4 +1,5 @@
 /** Formats compact text with the INDENT, NEWLINE and SPACE options of JSON.GET. */
+import type { Budget } from '#node/json/limits.ts';
 import type { TextOutput } from './output.ts';
 import { COLON, COMMA, isClosing, isOpening, valueEnd } from './scan.ts';
 
@@ -8,7 +9,13 @@ export interface Layout {
   space: Uint8Array;
 }
 
-export function writeIndented(text: Uint8Array, layout: Layout, out: TextOutput): void {
+export function writeIndented(
+  text: Uint8Array,
+  layout: Layout,
+  out: TextOutput,
+  budget: Budget,
+): void {
+  budget.charge(text.length);
   let depth = 0;
   for (let at = 0; at < text.length; at++) {
     const byte = text[at];
@@ -19,6 +26,7 @@ export function writeIndented(text: Uint8Array, layout: Layout, out: TextOutput)
       startLine(--depth, layout, out);
       out.byte(byte);
     } else if (byte === COMMA || (isOpening(byte) && !isClosing(text[at + 1]))) {
+      budget.charge(2 * depth);
       out.byte(byte);
       startLine(byte === COMMA ? depth : ++depth, layout, out);
     } else {
