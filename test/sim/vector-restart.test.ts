@@ -38,3 +38,29 @@ test('a restart keeps the graph and indexes the writes that follow the snapshot'
   // A rebuilt graph would number its nodes in the order of the backfill instead of the order of the writes.
   expect(graph()).toEqual(before);
 });
+
+test('a backfill causes one snapshot, and the backfill after a restart causes none', () => {
+  const cluster = new SimCluster([[[0, 16383]]], { seed: 1 });
+  cluster.ready();
+  const [shard] = cluster.shards;
+  const client = shard.connect(shard.ready());
+  const snapshotsUntilIdle = () => {
+    const { member } = shard.ready();
+    const before = member?.snapshots.madeCount ?? 0;
+    cluster.pass(5000);
+    return (member?.snapshots.madeCount ?? 0) - before;
+  };
+  for (let doc = 1000; doc < 2100; doc++) ask(shard, client, 'HSET', `doc:${doc}`, 'v', `${doc}`);
+  snapshotsUntilIdle();
+  ask(
+    shard,
+    client,
+    ...'FT.CREATE docs SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2'.split(' '),
+  );
+  expect(snapshotsUntilIdle()).toBe(1);
+
+  const restarted = [shard.ready(), ...shard.members.filter(({ kind }) => kind === 'log')];
+  for (const node of shard.members) shard.crash(node);
+  for (const node of restarted) shard.start(node);
+  expect(snapshotsUntilIdle()).toBe(0);
+});

@@ -6,6 +6,8 @@ import { type Libraries, type LibraryMap, NO_LIBRARIES } from './libraries.ts';
 
 /** The format level that the catalog requires. */
 export const CATALOG_LEVEL = 6;
+/** A full member is slightly over `maxmemory`, and must still be able to rebuild its indexes after a restart. */
+const BACKFILL_TOLERANCE = 1.05;
 
 /** Returns 0 if no index was ever defined. */
 export function catalogVersion(catalog: LibraryMap): number {
@@ -25,4 +27,9 @@ export function newestCatalog(catalogs: readonly (LibraryMap | undefined)[]): Li
       catalogVersion(next) > catalogVersion(newest) ? next : newest,
     NO_LIBRARIES,
   );
+}
+
+/** Returns true if keys and indexes of this size leave enough memory to build the indexes. */
+export function fitsBackfill(memoryBytes: number, maxmemoryBytes: number): boolean {
+  return maxmemoryBytes === 0 || memoryBytes <= maxmemoryBytes * BACKFILL_TOLERANCE;
 }

@@ -20,6 +20,7 @@ const CENTER_PART_LENGTH = 4096;
 export function* graphBlocks(id: string, graph: Graph): Generator<Uint8Array, void, void> {
   const { kernel, center, lastNode } = graph.memory;
   if (kernel.entry() === 0) return;
+  graph.unsavedCount = 0;
   const out = new ByteWriter();
   writeHeader(out, id, graph);
   yield out.written;

@@ -25,6 +25,8 @@ export class Graph {
   /** The batches of pending nodes that jobs are linking. */
   readonly linking = new Set<Uint32Array>();
   deletedCount = 0;
+  /** The number of nodes that were linked since a snapshot saved the graph. */
+  unsavedCount = 0;
   /** The nodes come from a snapshot, and documents may still claim them. */
   awaitsBackfill = false;
   readonly #kernel: Kernel;
@@ -50,10 +52,16 @@ export class Graph {
   /** Excludes nodes without documents, which are reused, so that evicting a key lowers the figure at once. */
   get memoryBytes(): number {
     const { memory, docs } = this;
-    const nodes = this.awaitsBackfill ? memory.lastNode : docs.nodeCount;
-    return (
-      memory.overheadBytes + nodes * (memory.nodeBytes + EXTRA_NODE_BYTES) + docs.size * DOC_BYTES
-    );
+    return memory.overheadBytes + docs.nodeCount * this.#nodeBytes + docs.size * DOC_BYTES;
+  }
+
+  /** The memory of the nodes without documents. */
+  get unusedBytes(): number {
+    return (this.memory.lastNode - this.docs.nodeCount) * this.#nodeBytes;
+  }
+
+  get #nodeBytes(): number {
+    return this.memory.nodeBytes + EXTRA_NODE_BYTES;
   }
 
   pendingNodes(): Uint32Array {
@@ -88,6 +96,7 @@ export class Graph {
 
   /** Records that a pending node is now part of the graph. */
   linked(node: number): void {
+    this.unsavedCount++;
     if (this.docs.isUsed(node)) this.#kernel.setState(node, LINKED);
     else this.#markDeleted(node);
   }

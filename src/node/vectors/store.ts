@@ -50,6 +50,11 @@ export class VectorStore {
     return false;
   }
 
+  /** See {@link VectorIndex.takeSnapshotRequest}. */
+  takeSnapshotRequest(): boolean {
+    return this.#open.some(({ index }) => index.takeSnapshotRequest());
+  }
+
   /** Yields the snapshot blocks of all graphs, which may change meanwhile. Each block is valid until the next. */
   *save(): Generator<Uint8Array, void, void> {
     const graphs = new Map(this.#restored);

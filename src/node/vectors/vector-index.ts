@@ -14,6 +14,11 @@ const CANDIDATES_PER_RESULT = 1.25;
 const RANGE_EF = 64;
 /** An index that becomes empty returns its memory if it has allocated this many nodes. */
 const MIN_RELEASED_NODES = 1024;
+/** A backfill justifies a snapshot if it has linked this many nodes, and this fraction of all nodes. */
+const MIN_UNSAVED_NODES = 1024;
+const MIN_UNSAVED_FRACTION = 0.1;
+/** Continuous writes always leave some nodes unlinked, so that snapshot does not wait for this fraction. */
+const UNLINKED_FRACTION = 0.01;
 
 export class VectorIndex {
   readonly #platform: VectorPlatform;
@@ -21,6 +26,7 @@ export class VectorIndex {
   readonly #onClose: () => void;
   #graph: Graph | null;
   #linker: Linker | null = null;
+  #isLinkingBackfill = false;
 
   constructor(
     platform: VectorPlatform,
@@ -70,7 +76,17 @@ export class VectorIndex {
   /** Reports that all existing documents are set, so that unclaimed nodes from a snapshot can be reclaimed. */
   backfilled(): void {
     if (this.#graph !== null) this.#graph.awaitsBackfill = false;
+    this.#isLinkingBackfill = this.#graph !== null;
     this.#releaseIfEmpty();
+  }
+
+  /** Returns true once, when the vectors of the backfill are linked and a restart would have to repeat that work. */
+  takeSnapshotRequest(): boolean {
+    if (!this.#isLinkingBackfill || this.#graph === null) return false;
+    const { unlinked, unsavedCount, docs } = this.#graph;
+    if (unlinked > docs.nodeCount * UNLINKED_FRACTION) return false;
+    this.#isLinkingBackfill = false;
+    return unsavedCount >= Math.max(MIN_UNSAVED_NODES, docs.nodeCount * MIN_UNSAVED_FRACTION);
   }
 
   nearest(query: Float32Array, k: number, ef: number, scope: VectorScope): Steps<Neighbors> {

@@ -55,7 +55,7 @@ export const ftDropindex = searchCommand({
   name: 'ft.dropindex',
   arity: -2,
   summary: 'Drops an index and, with DD, deletes its documents.',
-  complexity: 'O(N), N = shards, plus documents with DD',
+  complexity: 'O(N), N = shards, plus keys with DD',
   flags: CHANGES_CATALOG,
   operands: ['index'],
   *task(call) {

@@ -1,16 +1,14 @@
 /** Indexes whole tables of the keyspace: all of them for a new index, and later the slots that are dropped or added. */
 import type { Steps } from '#base/steps.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
+import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { KeyObserver } from '#node/keyspace/watches.ts';
 import { type SearchLimits, StepBudget } from '#node/search/limits.ts';
 import type { IndexContents } from './contents.ts';
 import { DOC_FLAG, NO_DOC } from './document-table.ts';
-import type { KeyFilter } from './key-filter.ts';
 
 const KEYS_PER_SCAN = 16;
-/** A full member is slightly over `maxmemory`, and must still be able to rebuild its indexes after a restart. */
-const MEMORY_TOLERANCE = 1.05;
 
 interface Pass {
   /** A flag for each table. */
@@ -26,21 +24,16 @@ export class Backfill {
   isPaused = false;
   completedPasses = 0;
   readonly #contents: IndexContents;
-  readonly #filter: KeyFilter;
   readonly #keyspace: Keyspace;
   readonly #limits: SearchLimits;
   readonly #budget: StepBudget;
   #running: Pass | null = null;
   #requested: Uint8Array | null = null;
+  /** The requested tables may have lost keys whose documents still use memory. */
+  #mayFreeMemory = false;
 
-  constructor(
-    contents: IndexContents,
-    filter: KeyFilter,
-    keyspace: Keyspace,
-    limits: SearchLimits,
-  ) {
+  constructor(contents: IndexContents, keyspace: Keyspace, limits: SearchLimits) {
     this.#contents = contents;
-    this.#filter = filter;
     this.#keyspace = keyspace;
     this.#limits = limits;
     this.#budget = new StepBudget(limits.stepUnits);
@@ -54,6 +47,7 @@ export class Backfill {
   request(first: number, end: number): void {
     this.#requested ??= new Uint8Array(TABLE_COUNT);
     this.#requested.fill(1, first, end);
+    this.#mayFreeMemory = true;
   }
 
   /** True if the documents of this slot may be out of date without being dirty. */
@@ -84,6 +78,14 @@ export class Backfill {
   }
 
   *#run(tables: Uint8Array): Steps<void> {
+    yield* this.#updateKnown(tables);
+    for (let table = 0; table < TABLE_COUNT; table++) {
+      if (tables[table] === 1 && this.#keyspace.indexSource.sizeOf(table) > 0)
+        yield* this.#scan(table);
+    }
+  }
+
+  *#updateKnown(tables: Uint8Array): Steps<void> {
     const { documents } = this.#contents;
     for (let doc = 0, { end } = documents; doc < end; doc++) {
       if (documents.exists(doc) && tables[documents.slotOf(doc)] === 1) {
@@ -91,10 +93,6 @@ export class Backfill {
         this.#budget.charge(this.#contents.update(doc));
       }
       if (this.#budget.spend(0.1)) yield;
-    }
-    for (let table = 0; table < TABLE_COUNT; table++) {
-      if (tables[table] === 1 && this.#keyspace.indexSource.sizeOf(table) > 0)
-        yield* this.#scan(table);
     }
   }
 
@@ -104,7 +102,7 @@ export class Backfill {
     const visit: KeyObserver['keyChanged'] = (key, hash, type) => {
       // A known document is up to date or already dirty.
       const known = contents.documents.find(key.bytes, key.start, key.end, hash);
-      const doc = known === NO_DOC ? this.#filter.track(key, hash, type) : known;
+      const doc = known === NO_DOC ? contents.track(key, hash, type) : known;
       if (doc !== NO_DOC) found.push(doc);
       if (this.scanned + 1 < this.total) this.scanned++;
       this.#budget.charge(1 + (key.length >>> 7));
@@ -113,7 +111,8 @@ export class Backfill {
     do {
       cursor = this.#keyspace.indexSource.scan(table, cursor, KEYS_PER_SCAN, visit);
       for (const doc of found.splice(0)) {
-        while (this.#pausesForMemory()) yield;
+        while (!fitsBackfill(this.#keyspace.memoryBytes, this.#limits.maxmemoryBytes))
+          yield* this.#awaitMemory();
         if (contents.documents.has(doc, DOC_FLAG.dirty) && this.#budget.spend(contents.update(doc)))
           yield;
       }
@@ -121,10 +120,15 @@ export class Backfill {
     } while (cursor !== 0);
   }
 
-  #pausesForMemory(): boolean {
-    const { maxmemoryBytes } = this.#limits;
-    this.isPaused =
-      maxmemoryBytes > 0 && this.#keyspace.memoryBytes > maxmemoryBytes * MEMORY_TOLERANCE;
-    return this.isPaused;
+  /** Frees the documents of dropped slots, which the next pass would do too late, or else pauses for one step. */
+  *#awaitMemory(): Steps<void> {
+    if (this.#mayFreeMemory && this.#requested !== null) {
+      this.#mayFreeMemory = false;
+      yield* this.#updateKnown(this.#requested);
+      return;
+    }
+    this.isPaused = true;
+    yield;
+    this.isPaused = false;
   }
 }

@@ -2,9 +2,10 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import { Arena } from '#node/data/arena.ts';
+import type { Arena } from '#node/data/arena.ts';
 import { clientNameStart } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { ValueType } from '#node/keyspace/record.ts';
 import {
   type AnalyzedDocument,
   Analyzer,
@@ -17,7 +18,8 @@ import { BYTES_PER_UNIT } from '#node/search/limits.ts';
 import type { IndexSchema } from '#node/search/schema/schema.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import type { DocSet } from './doc-set.ts';
-import { DOC_FLAG, DocumentTable } from './document-table.ts';
+import { DOC_FLAG, DocumentTable, NO_DOC } from './document-table.ts';
+import { KeyFilter, MAX_KEY_BYTES } from './key-filter.ts';
 import { TermIndex } from './term-index.ts';
 import { VectorFields } from './vector-fields.ts';
 
@@ -30,9 +32,14 @@ export interface IndexDefinition {
   readonly schema: IndexSchema;
 }
 
+export function createReader({ keyType }: IndexSchema, keyspace: Keyspace): DocumentReader {
+  return keyType === 'HASH' ? new HashReader(keyspace.hashes) : new JsonReader(keyspace);
+}
+
 export class IndexContents {
   /** Each index has its own arena, so that dropping or flushing it visits no document. */
-  readonly arena = new Arena();
+  readonly arena: Arena;
+  readonly filter: KeyFilter;
   readonly physicalDb: number;
   readonly documents: DocumentTable;
   readonly termIndex: TermIndex;
@@ -43,13 +50,20 @@ export class IndexContents {
   readonly changeTrackers = new Set<DocSet>();
   readonly errors = { failures: 0, lastError: '', lastErrorKey: '' };
   readonly #keyspace: Keyspace;
+  #peakArenaBytes = 0;
 
-  constructor({ id, schema }: IndexDefinition, keyspace: Keyspace, vectors: VectorStore) {
+  constructor(
+    { id, schema }: IndexDefinition,
+    keyspace: Keyspace,
+    vectors: VectorStore,
+    arena: Arena,
+  ) {
+    this.arena = arena;
     this.#keyspace = keyspace;
     this.physicalDb = keyspace.indexSource.physicalDb;
     this.analyzer = new Analyzer(schema);
-    this.reader =
-      schema.keyType === 'HASH' ? new HashReader(keyspace.hashes) : new JsonReader(keyspace);
+    this.filter = new KeyFilter(this.physicalDb, schema.prefixes);
+    this.reader = createReader(schema, keyspace);
     this.documents = new DocumentTable(this.arena, keyspace.indexSource.hashSeed);
     this.termIndex = new TermIndex(this.arena, this.documents, this.analyzer.dictionaryCount);
     this.vectors = new VectorFields(id, schema, vectors);
@@ -65,6 +79,31 @@ export class IndexContents {
     const bytes = this.arena.usedBytes + this.documents.rowBytes + this.vectors.memoryBytes;
     const removed = this.documents.countWith(DOC_FLAG.removed);
     return removed === 0 ? bytes : Math.ceil(bytes * (1 - removed / this.size));
+  }
+
+  /** The memory of removed documents that only new documents of this index can reuse. */
+  get unusedBytes(): number {
+    const { usedBytes, reservedBytes } = this.arena;
+    const touchedBytes = Math.min(this.#peakArenaBytes, reservedBytes);
+    return Math.max(0, touchedBytes - usedBytes) + this.vectors.unusedBytes;
+  }
+
+  /** Marks the key's document as dirty, adding it if necessary. Returns {@link NO_DOC} for an unrelated key. */
+  track(key: ByteRange, hash: number, type: ValueType | null): number {
+    if (!this.filter.covers(key.bytes, key.start, key.end)) return NO_DOC;
+    const { documents, reader } = this;
+    let doc = documents.find(key.bytes, key.start, key.end, hash);
+    if (doc === NO_DOC) {
+      if (type !== reader.type) return NO_DOC;
+      if (key.length > MAX_KEY_BYTES) {
+        this.#noteFailure(key, `cannot index a key name of more than ${MAX_KEY_BYTES} bytes`);
+        return NO_DOC;
+      }
+      doc = documents.add(key, hash);
+    }
+    documents.markDirty(doc);
+    documents.setFlag(doc, DOC_FLAG.removed, type === null && documents.has(doc, DOC_FLAG.indexed));
+    return doc;
   }
 
   /** Opens a document's key in {@link reader} and returns its record, or 0 if the key is no longer a document. */
@@ -91,6 +130,7 @@ export class IndexContents {
     for (const tracker of this.changeTrackers) tracker.add(doc);
     documents.setFlag(doc, DOC_FLAG.dirty, false);
     documents.setFlag(doc, DOC_FLAG.removed, false);
+    this.#peakArenaBytes = Math.max(this.#peakArenaBytes, this.arena.usedBytes);
     let terms = termIndex.remove(doc);
     const record = this.open(doc);
     const analyzed = record === 0 ? null : this.#analyzeAndSetVectors(doc);
@@ -104,7 +144,7 @@ export class IndexContents {
     return DOCUMENT_UNITS + terms * TERM_UNITS + reader.bytesRead / BYTES_PER_UNIT;
   }
 
-  noteFailure({ bytes, start, end }: ByteRange, message: string): void {
+  #noteFailure({ bytes, start, end }: ByteRange, message: string): void {
     const nameStart = clientNameStart(bytes, start, end);
     this.errors.failures++;
     this.errors.lastError = message;
@@ -131,7 +171,7 @@ export class IndexContents {
       return analyzed;
     } catch (error) {
       if (!(error instanceof IndexingError)) throw error;
-      this.noteFailure(this.documents.keyOf(doc), error.message);
+      this.#noteFailure(this.documents.keyOf(doc), error.message);
       return null;
     }
   }

@@ -8,26 +8,18 @@ import { type SearchLimits, StepBudget } from '#node/search/limits.ts';
 import { Backfill } from './backfill.ts';
 import type { IndexContents } from './contents.ts';
 import { DOC_FLAG, NO_DOC } from './document-table.ts';
-import { KeyFilter } from './key-filter.ts';
 
 export class Indexer {
   readonly contents: IndexContents;
-  readonly filter: KeyFilter;
   readonly backfill: Backfill;
   readonly limits: SearchLimits;
   readonly #keyspace: Keyspace;
 
-  constructor(
-    contents: IndexContents,
-    prefixes: readonly string[],
-    keyspace: Keyspace,
-    limits: SearchLimits,
-  ) {
+  constructor(contents: IndexContents, keyspace: Keyspace, limits: SearchLimits) {
     this.contents = contents;
     this.limits = limits;
     this.#keyspace = keyspace;
-    this.filter = new KeyFilter(contents, prefixes);
-    this.backfill = new Backfill(contents, this.filter, keyspace, limits);
+    this.backfill = new Backfill(contents, keyspace, limits);
     this.backfill.request(firstTableOf(contents.physicalDb), endOfTables(contents.physicalDb));
     this.backfill.start();
   }

@@ -1,5 +1,7 @@
 /** Holds the search indexes of one data member and passes key changes to them. They cover logical database 0. */
 import type { ByteRange } from '#base/byte-range.ts';
+import { Arena } from '#node/data/arena.ts';
+import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 import type { KeyObserver } from '#node/keyspace/watches.ts';
@@ -8,13 +10,21 @@ import type { VectorStore } from '#node/vectors/store.ts';
 import type { IndexDefinition } from './contents.ts';
 import { type IndexEnvironment, SearchIndex } from './search-index.ts';
 
+/** Data and unused index memory may together reach this multiple of `maxmemory`, as the memory budget assumes. */
+const MAX_HELD_RATIO = 1.3;
+
 export class Indexes implements KeyObserver {
   readonly #environment: IndexEnvironment;
   #indexes: readonly SearchIndex[] = [];
   #lastWorked = 0;
 
-  constructor(keyspace: Keyspace, vectors: VectorStore, limits: SearchLimits) {
-    this.#environment = { keyspace, vectors, limits, retiredArenas: [] };
+  constructor(
+    keyspace: Keyspace,
+    vectors: VectorStore,
+    limits: SearchLimits,
+    createArena = (): Arena => new Arena(),
+  ) {
+    this.#environment = { keyspace, vectors, limits, createArena, retiredArenas: [] };
   }
 
   /** The memory of all indexes, with their vectors. `Keyspace.memoryBytes` includes it. */
@@ -51,7 +61,7 @@ export class Indexes implements KeyObserver {
   work(): boolean {
     const { vectors, retiredArenas } = this.#environment;
     if (retiredArenas.at(-1)?.releaseToSystem() === false) retiredArenas.pop();
-    const hasIndexed = this.#workOnNextIndex();
+    const hasIndexed = this.#rebuildIfSparse() || this.#workOnNextIndex();
     return vectors.work() || hasIndexed || retiredArenas.length > 0;
   }
 
@@ -62,6 +72,21 @@ export class Indexes implements KeyObserver {
 
   tablesChanged(first: number, end: number): void {
     for (const index of this.#indexes) index.tablesChanged(first, end);
+  }
+
+  /** Rebuilds the index with the most unused memory if other data needs that memory. Returns true if it did. */
+  #rebuildIfSparse(): boolean {
+    const indexes = this.#indexes;
+    const { maxmemoryBytes } = this.#environment.limits;
+    if (maxmemoryBytes === 0 || indexes.some((index) => index.isInFirstBackfill)) return false;
+    const { memoryBytes } = this.#environment.keyspace;
+    const heldBytes = indexes.reduce((sum, index) => sum + index.unusedBytes, memoryBytes);
+    if (heldBytes <= maxmemoryBytes * MAX_HELD_RATIO || !fitsBackfill(memoryBytes, maxmemoryBytes))
+      return false;
+    indexes
+      .reduce((most, index) => (index.unusedBytes > most.unusedBytes ? index : most))
+      .rebuild();
+    return true;
   }
 
   #workOnNextIndex(): boolean {

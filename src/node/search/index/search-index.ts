@@ -1,6 +1,6 @@
 /**
- * Manages the life of one index on one member: it replaces the contents after a flush or SWAPDB, reports their memory,
- * and ensures that no query continues on contents that were replaced or dropped.
+ * Manages the life of one index on one member: it replaces the contents after a flush, SWAPDB or a failed
+ * allocation, reports their memory, and ensures that no query continues on contents that were replaced or dropped.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Steps } from '#base/steps.ts';
@@ -12,12 +12,13 @@ import { SearchError } from '#node/search/errors.ts';
 import { type SearchLimits, StepBudget } from '#node/search/limits.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import { IndexContents, type IndexDefinition } from './contents.ts';
+import { DocumentKeys, type KeyBatches } from './document-keys.ts';
 import { DOC_FLAG, NO_DOC } from './document-table.ts';
 import { Indexer } from './indexer.ts';
 
 /** Writes are throttled above this many dirty keys, which bounds the time that a query spends catching up. */
 const MAX_PENDING_KEYS = 4096;
-const KEYS_PER_BATCH = 64;
+const NO_MEMORY = 'the index could not allocate memory; free memory and retry, or drop the index';
 
 /** The numbers can be summed over shards. */
 export interface IndexStatistics {
@@ -40,10 +41,28 @@ export interface IndexStatistics {
   readonly lastErrorKey: string;
 }
 
+/** An index without contents reports a backfill that has not started. */
+const FAILED_STATISTICS: IndexStatistics = {
+  documents: 0,
+  records: 0,
+  terms: 0,
+  memoryBytes: 0,
+  vectorBytes: 0,
+  vectors: 0,
+  unlinkedVectors: 0,
+  pendingKeys: 0,
+  failures: 1,
+  backfillScanned: 0,
+  backfillTotal: 1,
+  lastError: NO_MEMORY,
+  lastErrorKey: '',
+};
+
 export interface IndexEnvironment {
   readonly keyspace: Keyspace;
   readonly vectors: VectorStore;
   readonly limits: SearchLimits;
+  readonly createArena: () => Arena;
   /** Cleared arenas whose memory has yet to be returned to the system. */
   readonly retiredArenas: Arena[];
 }
@@ -53,15 +72,17 @@ export class SearchIndex {
   memoryBytes = 0;
   readonly #definition: IndexDefinition;
   readonly #environment: IndexEnvironment;
-  #indexer: Indexer;
-  /** `flushed` contents await replacement. `failed` contents are inconsistent, because an allocation failed. */
-  #state: 'active' | 'flushed' | 'failed' | 'dropped' = 'active';
+  /** Null unless the state is `active`. */
+  #indexer: Indexer | null = null;
+  /** An `empty` index gets new contents in the next step. A `failed` one gets them when a query needs it. */
+  #state: 'active' | 'empty' | 'failed' | 'dropped' = 'empty';
+  /** The memory that counts during a rebuild, so that writes cannot take it. */
+  #reservedBytes = 0;
 
   constructor(definition: IndexDefinition, environment: IndexEnvironment) {
     this.#definition = definition;
     this.#environment = environment;
-    this.#indexer = this.#createIndexer();
-    this.#reportMemory();
+    this.#currentIndexer();
   }
 
   get id(): number {
@@ -69,7 +90,7 @@ export class SearchIndex {
   }
 
   get isBacklogged(): boolean {
-    if (this.#state !== 'active') return false;
+    if (this.#indexer === null) return false;
     const { documents, vectors } = this.#indexer.contents;
     return (
       documents.countWith(DOC_FLAG.dirty) > MAX_PENDING_KEYS ||
@@ -78,29 +99,34 @@ export class SearchIndex {
   }
 
   get isInFirstBackfill(): boolean {
-    return this.#state === 'active' && this.#indexer.backfill.completedPasses === 0;
+    return this.#indexer?.backfill.completedPasses === 0;
+  }
+
+  /** The memory that {@link rebuild} would return. It does not count toward `maxmemory`. */
+  get unusedBytes(): number {
+    return this.#indexer?.contents.unusedBytes ?? 0;
   }
 
   covers(key: Uint8Array, start: number, end: number): boolean {
-    return this.#indexer.filter.covers(key, start, end);
+    return this.#indexer?.contents.filter.covers(key, start, end) ?? false;
   }
 
   keyChanged(key: ByteRange, hash: number, type: ValueType | null): void {
-    if (this.#state !== 'active') return;
+    if (this.#indexer === null) return;
     try {
-      if (this.#indexer.filter.track(key, hash, type) !== NO_DOC) this.#reportMemory();
+      if (this.#indexer.contents.track(key, hash, type) !== NO_DOC) this.#reportMemory();
     } catch (error) {
       this.#fail(error);
     }
   }
 
   tablesChanged(first: number, end: number): void {
+    if (this.#indexer === null) return;
     const { contents, backfill } = this.#indexer;
     const ownFirst = firstTableOf(contents.physicalDb);
     const ownEnd = endOfTables(contents.physicalDb);
     if (first <= ownFirst && end >= ownEnd) {
-      this.#state = 'flushed';
-      this.#reportMemory();
+      this.#release('empty');
     } else if (first < ownEnd && end > ownFirst) {
       backfill.request(first, end);
     }
@@ -108,10 +134,10 @@ export class SearchIndex {
 
   /** Runs one background step. Returns false if there was nothing to do. */
   work(mayBackfill: boolean): boolean {
+    const indexer = this.#currentIndexer();
+    if (indexer === null) return false;
     try {
-      this.#replaceIfStale();
-      if (this.#state !== 'active') return false;
-      return this.#indexer.work(mayBackfill) || this.#indexer.contents.arena.releaseToSystem();
+      return indexer.work(mayBackfill) || indexer.contents.arena.releaseToSystem();
     } catch (error) {
       this.#fail(error);
       return false;
@@ -120,10 +146,19 @@ export class SearchIndex {
     }
   }
 
+  /** Frees the contents and starts a backfill. */
+  rebuild(): void {
+    const { memoryBytes } = this;
+    this.#release('empty');
+    this.#reservedBytes = memoryBytes;
+    this.#currentIndexer();
+  }
+
   /** Runs the steps that `start` returns, and starts again if the contents are replaced between two steps. */
   *read<Result, Yield = void>(
     start: (indexer: Indexer) => Generator<Yield, Result, void>,
   ): Generator<Yield, Result, void> {
+    if (this.#state === 'failed') this.#state = 'empty';
     for (;;) {
       const indexer = this.#activeIndexer();
       const steps: Iterator<Yield, Result, void> = start(indexer);
@@ -148,13 +183,18 @@ export class SearchIndex {
   }
 
   /** Yields the stored names of the documents in these slots (null for all), in small and possibly empty batches. */
-  keys(slots: Uint8Array | null): Generator<readonly Uint8Array[], void, void> {
-    return this.read((indexer) => keyBatches(indexer, slots));
+  *keys(slots: Uint8Array | null): KeyBatches {
+    const keys = new DocumentKeys(this.#definition.schema, this.#environment.keyspace);
+    for (const batch of keys.batches(slots)) {
+      this.#refuseIfDropped();
+      yield batch;
+    }
   }
 
   statistics(): IndexStatistics {
-    this.#replaceIfStale();
-    const { contents, backfill } = this.#indexer;
+    const indexer = this.#currentIndexer();
+    if (indexer === null) return FAILED_STATISTICS;
+    const { contents, backfill } = indexer;
     const { termIndex, vectors } = contents;
     return {
       documents: contents.size,
@@ -172,74 +212,64 @@ export class SearchIndex {
   }
 
   drop(): void {
-    this.#state = 'dropped';
-    this.#releaseContents();
-    this.#reportMemory();
+    this.#release('dropped');
+  }
+
+  #refuseIfDropped(): void {
+    if (this.#state === 'dropped')
+      throw new SearchError('ERR the index was dropped during the query');
   }
 
   #activeIndexer(): Indexer {
-    if (this.#state === 'dropped')
-      throw new SearchError('ERR the index was dropped during the query');
-    this.#replaceIfStale();
-    if (this.#state === 'active') return this.#indexer;
-    throw new SearchError('OOM the index could not allocate memory; drop it and create it again');
+    this.#refuseIfDropped();
+    const indexer = this.#currentIndexer();
+    if (indexer === null) throw new SearchError(`OOM ${NO_MEMORY}`);
+    return indexer;
   }
 
-  #replaceIfStale(): void {
-    if (this.#state === 'dropped') return;
-    const { physicalDb } = this.#environment.keyspace.indexSource;
-    if (this.#state !== 'flushed' && physicalDb === this.#indexer.contents.physicalDb) return;
-    this.#releaseContents();
-    this.#indexer = this.#createIndexer();
-    this.#state = 'active';
+  /** Replaces contents that were flushed or belong to another database. */
+  #currentIndexer(): Indexer | null {
+    const { keyspace, vectors, limits, createArena } = this.#environment;
+    if (this.#indexer?.contents.physicalDb === keyspace.indexSource.physicalDb)
+      return this.#indexer;
+    if (this.#state === 'active') this.#release('empty');
+    if (this.#state !== 'empty') return null;
+    try {
+      const contents = new IndexContents(this.#definition, keyspace, vectors, createArena());
+      this.#indexer = new Indexer(contents, keyspace, limits);
+      this.#state = 'active';
+      this.#reportMemory();
+    } catch (error) {
+      this.#fail(error);
+    }
+    return this.#indexer;
+  }
+
+  #release(state: 'empty' | 'failed' | 'dropped'): void {
+    if (this.#indexer !== null) {
+      const { arena, vectors } = this.#indexer.contents;
+      for (const index of vectors.indexes) index.close();
+      arena.clear();
+      this.#environment.retiredArenas.push(arena);
+    }
+    this.#indexer = null;
+    this.#state = state;
     this.#reportMemory();
   }
 
-  #createIndexer(): Indexer {
-    const { keyspace, vectors, limits } = this.#environment;
-    const contents = new IndexContents(this.#definition, keyspace, vectors);
-    return new Indexer(contents, this.#definition.schema.prefixes, keyspace, limits);
-  }
-
-  #releaseContents(): void {
-    const { arena, vectors } = this.#indexer.contents;
-    for (const index of vectors.indexes) index.close();
-    arena.clear();
-    this.#environment.retiredArenas.push(arena);
-  }
-
-  /** Disables the index after a failed allocation, and rethrows any other error. */
+  /** Frees the contents, which a failed allocation leaves inconsistent. Rethrows any other error. */
   #fail(error: unknown): void {
-    if (!(error instanceof ArenaFullError)) throw error;
-    this.#state = 'failed';
+    const isBufferFailure =
+      error instanceof RangeError && error.message.includes('allocation failed');
+    if (!(isBufferFailure || error instanceof ArenaFullError)) throw error;
+    this.#release('failed');
   }
 
   #reportMemory(): void {
-    if (this.#state === 'failed') return;
-    const bytes = this.#state === 'active' ? this.#indexer.contents.memoryBytes : 0;
+    if (!this.isInFirstBackfill || this.#indexer?.backfill.isPaused === true)
+      this.#reservedBytes = 0;
+    const bytes = Math.max(this.#reservedBytes, this.#indexer?.contents.memoryBytes ?? 0);
     this.#environment.keyspace.indexSource.addMemory(bytes - this.memoryBytes);
     this.memoryBytes = bytes;
   }
-}
-
-function* keyBatches(
-  indexer: Indexer,
-  slots: Uint8Array | null,
-): Generator<readonly Uint8Array[], void, void> {
-  const { documents } = indexer.contents;
-  const budget = new StepBudget(indexer.limits.stepUnits);
-  yield* indexer.catchUp(budget).map(() => []);
-  const batch: Uint8Array[] = [];
-  for (let doc = 0, last = documents.end - 1; doc <= last; doc++) {
-    if (
-      documents.exists(doc) &&
-      slots?.[documents.slotOf(doc)] !== 0 &&
-      indexer.refresh(doc, budget)
-    ) {
-      const { bytes, start, end } = documents.keyOf(doc);
-      batch.push(bytes.slice(start, end));
-    }
-    if (budget.spend(1) || batch.length === KEYS_PER_BATCH) yield batch.splice(0);
-  }
-  yield batch;
 }

@@ -30,6 +30,10 @@ export class VectorFields {
     return bytes;
   }
 
+  get unusedBytes(): number {
+    return this.indexes.reduce((sum, { graph }) => sum + (graph?.unusedBytes ?? 0), 0);
+  }
+
   of(field: VectorField): VectorIndex {
     return this.indexes[this.#fields.findIndex(({ number }) => number === field.number)];
   }

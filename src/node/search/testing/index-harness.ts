@@ -2,6 +2,7 @@
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { complete, type Steps } from '#base/steps.ts';
+import { Arena } from '#node/data/arena.ts';
 import { createDocument } from '#node/json/document/splitter.ts';
 import { Budget, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
@@ -28,7 +29,15 @@ export function vectorOf(...elements: number[]): string {
 
 export class IndexHarness extends Driver {
   readonly limits = { maxmemoryBytes: 0, resultBytes: 1 << 24, stepUnits: 1000 };
-  readonly indexes = new Indexes(this.keyspace, new VectorStore(testPlatform), this.limits);
+  /** The number of chunks that a new index can allocate. */
+  arenaChunks = 64;
+  readonly vectors = new VectorStore(testPlatform);
+  readonly indexes = new Indexes(
+    this.keyspace,
+    this.vectors,
+    this.limits,
+    () => new Arena(1, 1 + this.arenaChunks),
+  );
   readonly schema: IndexSchema;
   protocol: 2 | 3 = 2;
   dialect: Dialect = 'redis';

@@ -133,6 +133,9 @@ export class Checkpoints {
     this.snapshots.tick(nowMs);
     if (!this.#owner.serves) return;
     this.#proposeDigest(nowMs);
+    // A backfill writes no log, so nothing else would cause the snapshot that saves its graph.
+    if (!this.snapshots.making && this.#owner.vectors.takeSnapshotRequest())
+      this.request(Math.max(this.#requestedIndex, this.snapshots.confirmedIndex + 1));
     this.#proposeCheckpoint(nowMs);
   }
 
