@@ -238,6 +238,7 @@ const MODULES: Record<string, Module> = {
       '#node/keyspace',
       '#node/cluster/descriptor.ts',
       '#node/config/budget.ts',
+      '#node/search/catalog/catalog.ts',
       '#node/gc',
       '#admin-client',
       'node:',

@@ -23,7 +23,9 @@ import {
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
+import { newestCatalog } from '#node/keyspace/index-catalog.ts';
 import { bytesOf, MAX_LIBRARY_BYTES } from '#node/keyspace/libraries.ts';
+import { Catalog } from '#node/search/catalog/catalog.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-sources.ts';
@@ -39,11 +41,13 @@ export interface Content {
   readonly heads: readonly SourceHead[];
   /** The engine version of the cluster that was backed up, or null for RDB files. */
   readonly engineVersion: string | null;
+  /** The members must build search indexes. Those of RDB files are not restored. */
+  readonly hasIndexes: boolean;
   /** The number of keys in databases 1 to 15. */
   readonly furtherKeys: number;
   /** Descriptions of the data that is skipped because Holdfast does not support it. */
   readonly leftOut: readonly string[];
-  /** Estimates the memory in bytes for the keys of these slots. */
+  /** Estimates the memory in bytes for the keys of these slots, with their share of the indexes. */
   memoryFor(slots: readonly SlotRange[]): number;
   streamInto(into: Resharder, after: After): Promise<void>;
 }
@@ -67,8 +71,10 @@ async function openParts(
     expiry === 'keep' ? 0 : Math.max(0, nowMs - cutAtMs(manifest, part));
   const heads: SourceHead[] = [];
   for (const part of manifest.parts) heads.push(await readHead(store, part));
+  const catalog = new Catalog(newestCatalog(heads.map(({ indexCatalog }) => indexCatalog)));
   return {
     kind: 'backup',
+    hasIndexes: catalog.indexes.length > 0,
     totalBytes: totalsOf(manifest.parts).sizeBytes,
     heads,
     engineVersion: manifest.cluster.engineVersion,
@@ -138,6 +144,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
   const databases = plan.files.flatMap((file) => file.databases);
   return {
     kind: 'rdb',
+    hasIndexes: false,
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     heads: [{ shardTimeMs: plan.nowMs, formatLevel: plan.formatLevel, libraries: plan.libraries }],
     engineVersion: null,

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { encodeManifest } from '#backup/catalog/manifest.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { loadableBytes } from '#node/config/budget.ts';
+import { storedCatalog } from '#node/search/catalog/catalog.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const MAXMEMORY_BYTES = 192 << 20;
@@ -37,6 +38,28 @@ test.each([
   writeFileSync(join(path, object), encodeManifest({ ...manifest, parts }));
   expect(await restoreInto(path, object, MAXMEMORY_BYTES)).toMatchObject(end);
 });
+
+test.each([
+  [104, 1, { type: 'restored' }],
+  [110, 1, { code: 'DoesNotFit', message: expect.stringContaining('search indexes') }],
+  [110, 0, { type: 'restored' }],
+])(
+  'a backup of %i percent of maxmemory with %i indexes ends as %o',
+  async (percent, count, end) => {
+    const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+    onTestFinished(() => rmSync(path, { recursive: true }));
+    const indexes = [{ id: 1, name: 'i', aliases: [], args: ['SCHEMA', 't', 'TEXT'] }].slice(
+      0,
+      count,
+    );
+    const catalog = storedCatalog(1, { indexes, changeIds: [] });
+    const { object, manifest } = makeBackup(path, 'monday', 3, undefined, 0, catalog);
+    const memoryBytes = Math.floor((MAXMEMORY_BYTES * percent) / 100 / manifest.parts.length);
+    const parts = manifest.parts.map((part) => ({ ...part, memoryBytes }));
+    writeFileSync(join(path, object), encodeManifest({ ...manifest, parts }));
+    expect(await restoreInto(path, object, MAXMEMORY_BYTES)).toMatchObject(end);
+  },
+);
 
 test('a backup that needed less memory than its files, as streams do, fits the same memory', async () => {
   const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));

@@ -9,6 +9,7 @@ import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { loadableBytes } from '#node/config/budget.ts';
+import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
@@ -102,12 +103,19 @@ function memoryPerSnapshotByte(content: Content): number {
 }
 
 /** A member accepts the write that crosses `maxmemory`, so the backup of a full shard is a little larger than that. */
-function checkFit({ kind }: Content, shard: string, bytes: number, maxmemoryBytes: number): void {
-  if (bytes <= maxmemoryBytes) return;
-  if (kind === 'backup' && bytes <= loadableBytes(maxmemoryBytes)) return;
+function fits({ kind, hasIndexes }: Content, bytes: number, maxmemoryBytes: number): boolean {
+  if (kind === 'rdb') return bytes <= maxmemoryBytes;
+  return (
+    bytes <= loadableBytes(maxmemoryBytes) && (!hasIndexes || fitsBackfill(bytes, maxmemoryBytes))
+  );
+}
+
+function checkFit(content: Content, shard: string, bytes: number, maxmemoryBytes: number): void {
+  if (fits(content, bytes, maxmemoryBytes)) return;
+  const data = content.hasIndexes ? 'keys and search indexes' : 'keys';
   const what =
     `shard ${shard} would take about ${mebibytes(bytes)} of memory, and its members have ` +
-    `${mebibytes(maxmemoryBytes)} for keys: more shards or more memory are needed`;
+    `${mebibytes(maxmemoryBytes)} for ${data}: more shards or more memory are needed`;
   throw new BackupJobError('DoesNotFit', what);
 }
 

@@ -11,6 +11,7 @@ import {
 import { manifestName, partName } from '#backup/catalog/names.ts';
 import type { Access, Report, Task } from '#backup/catalog/task.ts';
 import { run } from '#backup/job/run-task.ts';
+import { CATALOG_LEVEL } from '#node/keyspace/index-catalog.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
@@ -30,13 +31,15 @@ export function makeBackup(
   keys = 3,
   libraries = NO_LIBRARIES,
   minValueBytes = 0,
+  indexCatalog = NO_LIBRARIES,
 ): { readonly object: string; readonly manifest: Manifest } {
   const object = manifestName('shop', 'id', backup);
   const parts = SLOTS.map((slots, at) => {
     const driver = new Driver('primary');
     for (let i = 0; i < keys; i++)
       driver.set(`{${TAGS[at]}}${i}`, `value ${i}`.padEnd(minValueBytes));
-    const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries });
+    const formatLevel = indexCatalog.size > 0 ? CATALOG_LEVEL : 3;
+    const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel, libraries, indexCatalog });
     const { records, digest } = load(bytes);
     const name = partName(object, '0123456789ab', `000${at + 1}`);
     write(folder, name, bytes);
