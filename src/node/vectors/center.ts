@@ -1,4 +1,4 @@
-/** Chooses the vector that is subtracted before quantization, so that a common offset costs no precision. */
+/** Chooses the vector along which codes are exact, so that a common offset costs no precision. */
 import type { VectorOptions } from './options.ts';
 
 /** The center is chosen once an index has this many nodes. */

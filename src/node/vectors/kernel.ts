@@ -32,7 +32,7 @@ export interface Kernel {
   codeBytes(): number;
   workspaceBytes(): number;
 
-  /** The address of the vector that is subtracted before quantization. */
+  /** The address of the center (center.ts). */
   center(): number;
   /** The address of the input vector, through which the command thread passes vectors. */
   input(): number;
@@ -65,7 +65,7 @@ export interface Kernel {
   continueSearch(work: number, ef: number, isFiltered: number, budget: number): number;
   /** Whether the quantization error is small compared with the distance of the farthest result. */
   isPrecise(work: number): number;
-  /** Stores the results in the batch, with lower bounds of their distances. Returns their number. */
+  /** Stores the results in the batch, with probable lower bounds of their distances. Returns their number. */
   endSearch(work: number): number;
 
   /** Links the pending nodes of the batch, and replaces the other nodes' links to retired nodes. */

@@ -33,11 +33,11 @@ static double squared_distance(const float *a, const float *b) {
 // A zero vector has distance 1 from every vector.
 static double cosine_distance(const float *a, const float *b) {
   Doubles ab = {}, aa = {}, bb = {};
-  for (u32 i = 0; i < graph.dimensions; i += 2) {
-    Doubles x = two_at(a + i), y = two_at(b + i);
-    ab += x * y;
-    aa += x * x;
-    bb += y * y;
+  for (u32 i = 0; i < graph.dimensions; i += 4) {
+    Doubles a0 = two_at(a + i), a1 = two_at(a + i + 2), b0 = two_at(b + i), b1 = two_at(b + i + 2);
+    ab += a0 * b0 + a1 * b1;
+    aa += a0 * a0 + a1 * a1;
+    bb += b0 * b0 + b1 * b1;
   }
   double lengths = __builtin_sqrt(sum_of(aa) * sum_of(bb));
   return lengths == 0 ? 1 : non_negative(1 - sum_of(ab) / lengths);
@@ -48,27 +48,29 @@ static double exact_distance(const float *a, const float *b) {
   return graph.metric == IP ? 1 - dot(a, b) : cosine_distance(a, b);
 }
 
-// Returns the factor that is applied to a vector before it is quantized.
-static double normalizer(const float *vector) {
-  if (graph.metric != COSINE) return 1;
+static double inverse_length(const float *vector) {
   double length = __builtin_sqrt(dot(vector, vector));
   return length == 0 ? 0 : 1 / length;
 }
 
-static double scale_for(const float *vector, double factor) {
+static double scale_for(const float *vector, double factor, double center_factor) {
   v128_t largest = (v128_t)(Doubles){1e-100, 1e-100};
   for (u32 i = 0; i < graph.dimensions; i += 2) {
-    Doubles offset = two_at(vector + i) * factor - two_at(graph.center + i);
+    Doubles offset = two_at(vector + i) * factor - two_at(graph.center + i) * center_factor;
     largest = wasm_f64x2_pmax(largest, wasm_f64x2_abs((v128_t)offset));
   }
   return __builtin_wasm_max_f64(((Doubles)largest)[0], ((Doubles)largest)[1]) / INT8_MAX;
 }
 
+// Rounds only the part that is orthogonal to the center. It is never longer than the vector, however poor the center.
 static void quantize(const float *vector, Code *code) {
-  double factor = normalizer(vector), scale = scale_for(vector, factor), inverse = 1 / scale;
+  double factor = graph.metric == COSINE ? inverse_length(vector) : 1, to_unit = inverse_length(graph.center);
+  double projection = dot(vector, graph.center) * factor * to_unit, center_factor = projection * to_unit;
+  // The second term makes the code's error cover the floating-point error of the projection.
+  double scale = scale_for(vector, factor, center_factor) + 1e-9 * __builtin_fabs(projection), inverse = 1 / scale;
   Doubles squares = {}, errors = {};
   for (u32 i = 0, end = graph.dimensions; i < end; i += 2) {
-    Doubles exact = (two_at(vector + i) * factor - two_at(graph.center + i)) * inverse;
+    Doubles exact = (two_at(vector + i) * factor - two_at(graph.center + i) * center_factor) * inverse;
     Doubles rounded = (Doubles)wasm_f64x2_nearest((v128_t)exact);
     v128_t integers = wasm_i32x4_trunc_sat_f64x2_zero((v128_t)rounded);
     code->values[i] = integers[0];
@@ -78,6 +80,7 @@ static void quantize(const float *vector, Code *code) {
   }
   // The margin covers floating-point rounding.
   const double margin = 0.01;
+  code->projection = projection;
   code->scale = scale;
   code->error = __builtin_sqrt(sum_of(errors)) + margin;
   code->length = __builtin_sqrt(sum_of(squares)) + margin;
@@ -85,12 +88,14 @@ static void quantize(const float *vector, Code *code) {
   if (graph.metric == L2) code->bias = squared_length;
   // The cosine distance of unit vectors is half their squared distance. A zero vector lacks a length of 1.
   else if (graph.metric == COSINE) code->bias = (squared_length + (factor == 0)) / 2;
-  else code->bias = (1 + dot(graph.center, graph.center)) / 2 - dot(graph.center, vector);
+  else code->bias = 0.5;
 }
 
 INLINE double from_products(const Code *a, const Code *b, v128_t products) {
   double product = sum_of_lanes(products) * a->scale * b->scale;
-  return a->bias + b->bias - (graph.metric == L2 ? 2 * product : product);
+  double bias = a->bias + b->bias, gap = a->projection - b->projection;
+  if (graph.metric == IP) return bias - product - a->projection * b->projection;
+  return graph.metric == L2 ? bias - 2 * product + gap * gap : bias - product + gap * gap / 2;
 }
 
 INLINE v128_t eight_at(const Code *code, u32 i) { return wasm_i16x8_load8x8(code->values + i); }
@@ -106,7 +111,16 @@ static double code_distance(const Code *a, const Code *b) {
   return from_products(a, b, products);
 }
 
-// WebAssembly has no prefetch instruction. Reading four codes together overlaps their cache misses.
+// WebAssembly has no prefetch instruction. Reading one byte of each cache line overlaps the cache misses as well.
+INLINE void prefetch_codes(const u32 *nodes, u32 count) {
+  const u32 line_bytes = 64, last = code_bytes() - 1;
+  for (u32 i = 0; i < count; i++) {
+    const volatile u8 *code = (const u8 *)code_of(nodes[i]);
+    for (u32 at = 0; at < last; at += line_bytes) (void)code[at];
+    (void)code[last];
+  }
+}
+
 INLINE void measure_four(const Workspace *work, const u32 *nodes, double *distances) {
   const Code *codes[4];
   v128_t products[4] = {};
@@ -133,16 +147,28 @@ static double lower_bound(const Code *a, const Code *b, double approximate) {
   const double margin = 1e-11;
   if (graph.metric == IP) {
     double error = (double)a->error * b->length + (double)b->error * (a->length + a->error);
-    return approximate - error * a->scale * b->scale - margin * (1 + __builtin_fabs(a->bias) + __builtin_fabs(b->bias));
+    return approximate - error * a->scale * b->scale - margin * (1 + __builtin_fabs(a->projection * b->projection));
   }
   double squared = graph.metric == L2 ? approximate : 2 * approximate;
   double gap = non_negative(__builtin_sqrt(non_negative(squared)) - a->error * a->scale - b->error * b->scale);
   return graph.metric == L2 ? gap * gap : non_negative(gap * gap / 2 - margin);
 }
 
+// Returns a tighter bound, which fails with a probability below 0.001 if rounding errors are independent. Along any
+// direction, the standard deviation of a code's error is then 0.29 times its scale.
+static double probable_bound(const Code *a, const Code *b, double approximate) {
+  if (!graph.is_quantized) return approximate;
+  double certain = lower_bound(a, b, approximate);
+  if (graph.metric == IP) return certain;
+  double to_squared = graph.metric == L2 ? 1 : 2, error = a->error * a->scale + b->error * b->scale;
+  double gap = non_negative(__builtin_sqrt(non_negative(approximate * to_squared - error * error)) - a->scale - b->scale);
+  return __builtin_wasm_max_f64(certain, gap * gap / to_squared);
+}
+
 // Whether the Euclidean distance between two codes is large compared with their rounding errors.
 static bool are_resolved(const Code *a, const Code *b) {
-  double required = 3 * (a->error * a->scale + b->error * b->scale), squared = 0;
+  double required = 3 * (a->error * a->scale + b->error * b->scale);
+  double gap = a->projection - b->projection, squared = gap * gap;
   for (u32 i = 0; i < graph.dimensions; i++) {
     double difference = a->values[i] * a->scale - b->values[i] * b->scale;
     squared += difference * difference;

@@ -19,8 +19,10 @@ enum { FREE, PENDING, LINKED, DELETED, RETIRED };
 enum { MAX_LEVEL = 12, MAX_DEGREE = 1024, MAX_EF = 4096, QUEUE_LENGTH = 8192, BATCH_LENGTH = 4096 };
 enum { PAGE_BYTES = 1 << 16, MIN_CHUNK_BYTES = 1 << 18, MAX_CHUNKS = 1 << 14, STACK_BYTES = 2048 };
 
-// A quantized vector is the center plus `scale` times `values`. Otherwise `values` holds float32 numbers.
+// A quantized vector is `projection` times the center's unit vector, plus `scale` times `values`. Without quantization,
+// `values` holds float32 numbers.
 typedef struct {
+  double projection;
   double scale;
   double bias;  // The part of a distance that does not depend on the other vector.
   float error;  // An upper bound of the length of the rounding error, in units of `scale`.

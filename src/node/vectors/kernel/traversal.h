@@ -77,6 +77,7 @@ INLINE u32 visit_neighbors(Workspace *work, u32 node) {
     work->neighbors[count] = neighbor;
     count += visit(work, neighbor);
   }
+  prefetch_codes(work->neighbors, count);
   measure(work, work->neighbors, count);
   return count;
 }
@@ -143,7 +144,7 @@ EXPORT(endSearch) u32 end_search(Workspace *work) {
   for (u32 i = 0; i < count; i++) {
     Candidate result = work->best[i];
     work->batch[i] = result.node;
-    work->distances[i] = lower_bound(work->code, code_of(result.node), result.distance);
+    work->distances[i] = probable_bound(work->code, code_of(result.node), result.distance);
   }
   return count;
 }
