@@ -1,7 +1,8 @@
 /** Compares vector search through the network with hnswlib in process, at equal recall. */
 import { formatNumber, ratio, table } from '#bench/measure/markdown.ts';
-import type { Measurement, Plan, QueryMeasurement } from '#bench/search/measurement.ts';
-import { installPackages, loadDataset, measureHnswlib } from '#bench/search/python.ts';
+import { median } from '#bench/measure/median.ts';
+import type { Engine, Plan, QueryMeasurement } from '#bench/search/measurement.ts';
+import { installPackages, loadDataset, startHnswlib } from '#bench/search/python.ts';
 import { PIPELINE, SearchLoad } from '#bench/search/search-load.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
@@ -28,47 +29,81 @@ async function run({ cases, directory, settings }: GroupContext): Promise<string
 
 async function compare(kind: string, plan: Plan, directory: string): Promise<string> {
   const count = Math.max(MIN_COUNT, scaled(COUNTS[kind], plan));
-  progress(`search: ${kind}, hnswlib`);
   const data = loadDataset(kind, count);
-  const theirs = measureHnswlib(data, plan);
-  progress(`search: ${kind}, Holdfast`);
   const server = await holdfast({ title: 'Holdfast', voters: 1, durability: 'sync' }).start(
     directory,
   );
-  const load = new SearchLoad(server, data, plan);
+  const ours = new SearchLoad(server, data, plan);
+  const theirs = startHnswlib(data, plan);
   try {
-    const ours = await load.measure();
-    const recalls = await load.recallsAfterReplacement(ours.queries.map(({ ef }) => ef));
+    const rows: string[][] = [];
+    for await (const cells of measureRows(ours, theirs, plan, count)) {
+      progress(`search: ${kind}, ${cells.join(' | ')}`);
+      rows.push(cells);
+    }
     const title = `${kind}, ${formatNumber(count)} × ${data.dimensions}`;
-    return table(
-      [title, 'Holdfast', 'hnswlib', 'Holdfast ÷ hnswlib'],
-      [
-        ...rowsOf(ours, theirs, count),
-        [
-          'recalls after replacing half, at the same ef',
-          recalls.map(formatNumber).join(', '),
-          '',
-          '',
-        ],
-      ],
-    );
+    return table([title, 'Holdfast', 'hnswlib', 'Holdfast ÷ hnswlib'], rows);
   } finally {
-    load.close();
+    ours.close();
+    theirs.close();
     await server.stop();
   }
 }
 
-function rowsOf(ours: Measurement, theirs: Measurement, count: number): string[][] {
-  return [
-    row('inserts per CPU-second', ours.insertRate, theirs.insertRate),
-    row('index bytes per vector', ours.indexBytes / count, theirs.indexBytes / count),
-    ...RECALLS.map((recall, at) => [
-      `queries per CPU-second, recall ${recall}`,
-      queryCell(ours.queries[at]),
-      queryCell(theirs.queries[at]),
-      ratio(ours.queries[at].rate, theirs.queries[at].rate),
-    ]),
+/** The builds run at the same time and the query rounds alternate, so that other load affects both sides. */
+async function* measureRows(
+  ours: SearchLoad,
+  theirs: Engine,
+  plan: Plan,
+  count: number,
+): AsyncGenerator<string[]> {
+  const [ourBuild, theirBuild] = await Promise.all([ours.build(), theirs.build()]);
+  yield row('inserts per CPU-second', ourBuild.insertRate, theirBuild.insertRate);
+  yield row('index bytes per vector', ourBuild.indexBytes / count, theirBuild.indexBytes / count);
+  await ours.warmUp();
+  const efs: number[] = [];
+  for (const recall of plan.recalls) {
+    const [our, their] = await measureQueries([ours, theirs], recall, plan);
+    efs.push(our.ef);
+    const title = `queries per CPU-second, recall ${recall}`;
+    yield [title, queryCell(our), queryCell(their), ratio(our.rate, their.rate)];
+  }
+  const recalls = await ours.recallsAfterReplacement(efs);
+  yield [
+    'recalls after replacing half, at the same ef',
+    recalls.map(formatNumber).join(', '),
+    '',
+    '',
   ];
+}
+
+async function measureQueries(
+  engines: readonly Engine[],
+  recall: number,
+  { efs, rounds }: Plan,
+): Promise<QueryMeasurement[]> {
+  const tuned = await Promise.all(engines.map((engine) => tune(engine, recall, efs)));
+  const rates = engines.map((): number[] => []);
+  for (let round = 0; round < rounds; round++) {
+    for (const [at, engine] of engines.entries())
+      rates[at].push(await engine.queryRate(tuned[at].ef));
+  }
+  return tuned.map((setting, at) => ({ ...setting, rate: median(rates[at]) }));
+}
+
+/** Finds the first ef that reaches the recall, by bisection. */
+async function tune(
+  engine: Engine,
+  recall: number,
+  efs: readonly number[],
+): Promise<Omit<QueryMeasurement, 'rate'>> {
+  let low = 0;
+  for (let high = efs.length - 1; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((await engine.recall(efs[middle])) >= recall) high = middle;
+    else low = middle + 1;
+  }
+  return { ef: efs[low], recall: await engine.recall(efs[low]) };
 }
 
 function row(title: string, ours: number, theirs: number): string[] {

@@ -1,4 +1,4 @@
-/** Declares the plan and the result of a vector search benchmark. All rates are operations per CPU-second. */
+/** Declares the plan, the participants and the result of a vector search benchmark. All rates are operations per CPU-second. */
 import type { Settings } from '#bench/groups/group.ts';
 
 export interface Plan extends Settings {
@@ -9,15 +9,22 @@ export interface Plan extends Settings {
   readonly efs: readonly number[];
 }
 
+export interface Build {
+  readonly insertRate: number;
+  readonly indexBytes: number;
+}
+
+/** A vector index under measurement. */
+export interface Engine {
+  build(): Promise<Build>;
+  recall(ef: number): Promise<number>;
+  /** Repeats the queries for one round. */
+  queryRate(ef: number): Promise<number>;
+  close(): void;
+}
+
 export interface QueryMeasurement {
   readonly ef: number;
   readonly recall: number;
   readonly rate: number;
-}
-
-export interface Measurement {
-  readonly insertRate: number;
-  readonly indexBytes: number;
-  /** One for each recall of the plan. */
-  readonly queries: readonly QueryMeasurement[];
 }

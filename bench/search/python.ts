@@ -1,8 +1,9 @@
 /** Runs the Python parts of the search benchmark. Their packages and data sets are kept in `.cache/bench-search`. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Measurement, Plan } from './measurement.ts';
+import { createInterface } from 'node:readline';
+import type { Engine, Plan } from './measurement.ts';
 
 const CACHE = join(import.meta.dirname, '../../.cache/bench-search');
 const PYTHON = join(CACHE, 'python/bin/python');
@@ -64,6 +65,22 @@ export function loadDataset(kind: string, count: number): Dataset {
   };
 }
 
-export function measureHnswlib({ folder }: Dataset, plan: Plan): Measurement {
-  return JSON.parse(run(PYTHON, 'run_hnswlib.py', folder, JSON.stringify(plan))) as Measurement;
+export function startHnswlib({ folder }: Dataset, plan: Plan): Engine {
+  const child = spawn(PYTHON, ['run_hnswlib.py', folder, JSON.stringify(plan)], {
+    cwd: import.meta.dirname,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const call = async <Result>(method: string, ...args: number[]): Promise<Result> => {
+    child.stdin.write(`${JSON.stringify([method, ...args])}\n`);
+    const line = await lines.next();
+    if (line.done === true) throw new Error(`hnswlib exited during ${method}`);
+    return JSON.parse(line.value) as Result;
+  };
+  return {
+    build: () => call('build'),
+    recall: (ef) => call('recall', ef),
+    queryRate: (ef) => call('queryRate', ef),
+    close: () => child.kill(),
+  };
 }

@@ -1,6 +1,5 @@
-"""Measures hnswlib on one thread and prints a Measurement (measurement.ts). Arguments: FOLDER PLAN_AS_JSON."""
+"""Measures hnswlib on one thread, with one line of JSON for each call and result. Arguments: FOLDER PLAN_AS_JSON."""
 import json
-import statistics
 import sys
 import time
 from pathlib import Path
@@ -23,30 +22,27 @@ def search():
     return index.knn_query(queries, len(truth["neighbors"][0]))[0]
 
 
-def query_rate():
+def query_rate(ef):
+    index.set_ef(ef)
     start, count = time.process_time(), 0
-    while count == 0 or time.process_time() - start < plan["seconds"]:
+    end = time.monotonic() + plan["seconds"]
+    while count == 0 or time.monotonic() < end:
         count += len(search())
     return count / (time.process_time() - start)
 
 
-def at_recall(target):
-    for ef in plan["efs"]:
-        index.set_ef(ef)
-        recall = np.mean([np.isin(expected, found) for expected, found in zip(truth["neighbors"], search())])
-        if recall >= target:
-            break
-    return {"ef": ef, "recall": recall, "rate": statistics.median(query_rate() for _ in range(plan["rounds"]))}
+def recall(ef):
+    index.set_ef(ef)
+    return np.mean([np.isin(expected, found) for expected, found in zip(truth["neighbors"], search())])
 
 
-def insert_rate():
+def build():
     start = time.process_time()
     index.add_items(vectors)
-    return len(vectors) / (time.process_time() - start)
+    return {"insertRate": len(vectors) / (time.process_time() - start), "indexBytes": index.index_file_size()}
 
 
-print(json.dumps({
-    "insertRate": insert_rate(),
-    "indexBytes": index.index_file_size(),
-    "queries": [at_recall(target) for target in plan["recalls"]],
-}))
+METHODS = {"build": build, "recall": recall, "queryRate": query_rate}
+for line in sys.stdin:
+    method, *arguments = json.loads(line)
+    print(json.dumps(METHODS[method](*arguments)), flush=True)

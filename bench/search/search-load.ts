@@ -1,18 +1,19 @@
 /** Loads vectors into Holdfast and searches them through the network. CPU time covers all threads of the member. */
 import { Redis } from 'ioredis';
-import { median } from '#bench/measure/median.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { until, untilQuiet } from '#bench/measure/until.ts';
 import type { Server } from '#bench/servers/server.ts';
-import type { Measurement, Plan, QueryMeasurement } from './measurement.ts';
+import type { Build, Engine, Plan } from './measurement.ts';
 import type { Dataset, Truth } from './python.ts';
 
 export const PIPELINE = 16;
 const WRITE_PIPELINE = 256;
 const INDEX = 'vectors';
 const POLL_MS = 200;
+/** V8 optimizes the functions that run once for each query only after this many. */
+const WARM_UP_QUERIES = 40_000;
 
-export class SearchLoad {
+export class SearchLoad implements Engine {
   readonly #client: Redis;
   readonly #pid: number;
   readonly #data: Dataset;
@@ -25,17 +26,27 @@ export class SearchLoad {
     this.#plan = plan;
   }
 
-  async measure(): Promise<Measurement> {
+  async build(): Promise<Build> {
     const { dimensions, vectors } = this.#data;
-    const { m, efConstruction, recalls } = this.#plan;
+    const { m, efConstruction } = this.#plan;
     const field = `v VECTOR HNSW 10 TYPE FLOAT32 DIM ${dimensions} DISTANCE_METRIC COSINE M ${m} EF_CONSTRUCTION ${efConstruction}`;
     await untilQuiet(this.#pid);
     await this.#client.call('FT.CREATE', INDEX, 'SCHEMA', ...field.split(' '));
     const insertRate = await this.#rateOf(() => this.#write(vectors));
-    const indexBytes = await this.#info('space_usage');
-    const queries: QueryMeasurement[] = [];
-    for (const recall of recalls) queries.push(await this.#atRecall(recall));
-    return { insertRate, indexBytes, queries };
+    return { insertRate, indexBytes: await this.#info('space_usage') };
+  }
+
+  async warmUp(): Promise<void> {
+    const { efs } = this.#plan;
+    for (let left = WARM_UP_QUERIES; left > 0; ) left -= (await this.#search(efs[0])).length;
+  }
+
+  recall(ef: number): Promise<number> {
+    return this.#recall(ef, this.#data.neighbors);
+  }
+
+  queryRate(ef: number): Promise<number> {
+    return this.#rateOf(() => this.#searchFor(ef, this.#plan.seconds));
   }
 
   /** Replaces half the vectors, and returns the recall at each of `efs`. */
@@ -75,21 +86,6 @@ export class SearchLoad {
     const reply = (await this.#client.call('FT.INFO', INDEX)) as unknown[];
     if (!reply.includes(name)) throw new Error(`FT.INFO has no ${name}`);
     return Number(reply[reply.indexOf(name) + 1]);
-  }
-
-  async #atRecall(target: number): Promise<QueryMeasurement> {
-    const { efs, rounds, seconds, warmUpSeconds } = this.#plan;
-    let ef = 0;
-    let recall = 0;
-    for (ef of efs) {
-      recall = await this.#recall(ef, this.#data.neighbors);
-      if (recall >= target) break;
-    }
-    await this.#searchFor(ef, warmUpSeconds);
-    const rates: number[] = [];
-    while (rates.length < rounds)
-      rates.push(await this.#rateOf(() => this.#searchFor(ef, seconds)));
-    return { ef, recall, rate: median(rates) };
   }
 
   async #recall(ef: number, truth: Truth): Promise<number> {
