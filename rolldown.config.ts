@@ -26,9 +26,11 @@ const HOT_MODULES = [
   'node/lua',
   'node/raft',
   'node/resp',
+  'node/search',
   'node/session',
   'node/shard',
   'node/snapshot',
+  'node/vectors',
 ];
 
 /** Entry points that keep their path in dist/, because they or files next to them are located by path. */

@@ -1,4 +1,4 @@
-/** Declares the plan, the participants and the result of a vector search benchmark. All rates are operations per CPU-second. */
+/** Declares the plan, engines and results of a vector search benchmark. All rates are operations per CPU-second. */
 import type { Settings } from '#bench/groups/group.ts';
 
 export interface Plan extends Settings {

@@ -63,26 +63,19 @@ export class SlotMap {
    * Returns the slots that `shard` owns as ascending inclusive ranges, excluding claims that another shard supersedes.
    */
   rangesOf(shard: string): (readonly [number, number])[] {
-    const ranges: [number, number][] = [];
-    for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      if (this.ownerOf(slot)?.shard !== shard) continue;
-      const last = ranges.at(-1);
-      if (last !== undefined && last[1] === slot - 1) last[1] = slot;
-      else ranges.push([slot, slot]);
-    }
-    return ranges;
+    return this.rangesBy('shard').get(shard) ?? [];
   }
 
-  /** Like {@link rangesOf}, for all shards that have a primary, by the primary's memberId. */
-  rangesByPrimary(): Map<string, [number, number][]> {
+  /** Like {@link rangesOf}, for all shards, by name or by the primary's memberId. Omits a shard if that is empty. */
+  rangesBy(key: 'shard' | 'primary'): Map<string, [number, number][]> {
     const all = new Map<string, [number, number][]>();
     for (let first = 0, end = 0; first < SLOT_COUNT; first = end) {
       const owner = this.ownerOf(first);
       while (end < SLOT_COUNT && this.ownerOf(end) === owner) end++;
-      if (owner === null || owner.primary === '') continue;
-      const ranges = all.get(owner.primary) ?? [];
+      if (owner === null || owner[key] === '') continue;
+      const ranges = all.get(owner[key]) ?? [];
       ranges.push([first, end - 1]);
-      all.set(owner.primary, ranges);
+      all.set(owner[key], ranges);
     }
     return all;
   }

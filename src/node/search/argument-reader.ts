@@ -1,11 +1,12 @@
 /** Reads the arguments of a search command in order. Each method throws a {@link SearchError} on bad input. */
+import { type Argument, stringOf } from './argument.ts';
 import { quoted, SearchError } from './errors.ts';
 
 export class ArgumentReader {
-  readonly #args: readonly string[];
+  readonly #args: readonly Argument[];
   #at: number;
 
-  constructor(args: readonly string[], from = 0) {
+  constructor(args: readonly Argument[], from = 0) {
     this.#args = args;
     this.#at = from;
   }
@@ -16,21 +17,25 @@ export class ArgumentReader {
 
   /** Returns the argument at this offset from the next one, or '' if there is none. */
   peek(offset = 0): string {
-    return this.#args.at(this.#at + offset) ?? '';
+    return stringOf(this.#args.at(this.#at + offset) ?? '');
   }
 
   /** Consumes the next argument if it is this uppercase keyword, in any case. */
   accept(keyword: string): boolean {
     const next = this.#args.at(this.#at);
-    if (next?.length !== keyword.length || next.toUpperCase() !== keyword) return false;
+    if (next?.length !== keyword.length || stringOf(next).toUpperCase() !== keyword) return false;
     this.#at++;
     return true;
   }
 
   /** @param option names the value in an error. */
-  string(option: string): string {
+  argument(option: string): Argument {
     if (this.isAtEnd) throw new SearchError(`ERR missing value for ${option}`);
     return this.#args[this.#at++];
+  }
+
+  string(option: string): string {
+    return stringOf(this.argument(option));
   }
 
   oneOf<Keyword extends string>(option: string, keywords: readonly Keyword[]): Keyword {
@@ -61,7 +66,7 @@ export class ArgumentReader {
 
   /** Returns the error for the next argument, which no option matches. */
   unexpected(): SearchError {
-    return new SearchError(`ERR unknown or unsupported argument ${quoted(this.#args[this.#at])}`);
+    return new SearchError(`ERR unknown or unsupported argument ${quoted(this.peek())}`);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Prints the syntax tree of a query for FT.EXPLAIN and FT.EXPLAINCLI. */
+import type { Argument } from './argument.ts';
 import { ArgumentReader } from './argument-reader.ts';
 import { SearchOptions } from './plans/search-options.ts';
 import type { Bound, PatternNode, QueryNode } from './query/query.ts';
@@ -9,7 +10,7 @@ import { formatNumber } from './text/numbers.ts';
 const MAX_SHOWN_BYTES = 128;
 
 /** Returns Latin-1 lines. `args` is the whole command. */
-export function explain(args: readonly string[], schema: IndexSchema): string[] {
+export function explain(args: readonly Argument[], schema: IndexSchema): string[] {
   const { filter, knn } = new SearchOptions(new ArgumentReader(args, 2), schema).query;
   const lines: string[] = [];
   if (knn === null) print(filter, '', lines);

@@ -1,5 +1,6 @@
 /** Parses FT.SEARCH, FT.AGGREGATE, FT.PROFILE and FT.TAGVALS. Each shard parses the same arguments again. */
 import type { Steps } from '#base/steps.ts';
+import { type Argument, stringOf } from './argument.ts';
 import { parsePipeline } from './aggregate/parse-pipeline.ts';
 import { ArgumentReader } from './argument-reader.ts';
 import { QueryContext } from './execution/query-context.ts';
@@ -33,8 +34,8 @@ export interface Request<ShardPart = unknown> {
 }
 
 /** @param args the whole command. */
-export function parseRequest(args: readonly string[], schema: IndexSchema): Request {
-  const plan = parsePlan(args[0].toUpperCase(), new ArgumentReader(args, 2), schema);
+export function parseRequest(args: readonly Argument[], schema: IndexSchema): Request {
+  const plan = parsePlan(stringOf(args[0]).toUpperCase(), new ArgumentReader(args, 2), schema);
   const request: Request<Part> = {
     timeoutMs: plan.options.timeoutMs,
     allowsMissingShards: plan.options.allowsMissingShards,

@@ -80,7 +80,7 @@ export class MemberSearchHost implements SearchHost {
   get primaries(): ReadonlyMap<string, SlotSet> {
     if (this.#coverage !== this.#map.coverage()) {
       this.#coverage = this.#map.coverage();
-      this.#primaries = this.#map.rangesByPrimary();
+      this.#primaries = this.#map.rangesBy('primary');
     }
     return this.#primaries;
   }

@@ -17,7 +17,6 @@ export class IndexMemory {
   readonly shared: WebAssembly.Memory;
   readonly kernel: Kernel;
   readonly input: Float32Array;
-  readonly inputBytes: Uint8Array;
   readonly center: Float32Array;
   readonly isQuantized: boolean;
   readonly nodeBytes: number;
@@ -29,6 +28,8 @@ export class IndexMemory {
   filter: { passes(node: number): boolean } | null = null;
   /** The bytes that do not depend on the number of nodes. */
   overheadBytes = INITIAL_PAGES * PAGE_BYTES;
+  readonly #inputBytes: Uint8Array;
+  readonly #alignedBytes: Uint8Array;
   readonly #maxNodes: number;
   readonly #idle: Workspace[] = [];
 
@@ -58,7 +59,8 @@ export class IndexMemory {
     if (scratch === null) throw new RangeError('cannot allocate memory for a vector index');
     this.scratch = scratch;
     this.input = new Float32Array(this.shared.buffer, this.kernel.input(), options.dimensions);
-    this.inputBytes = this.bytesAt(this.input.byteOffset, this.input.byteLength);
+    this.#inputBytes = this.bytesAt(this.input.byteOffset, this.input.byteLength);
+    this.#alignedBytes = new Uint8Array(this.input.byteLength);
     this.center = new Float32Array(this.shared.buffer, this.kernel.center(), options.dimensions);
     this.nodeBytes = this.kernel.nodeBytes();
     this.#maxNodes = (maxBytes * NODE_FRACTION) / this.nodeBytes;
@@ -90,6 +92,12 @@ export class IndexMemory {
 
   release(workspace: Workspace): void {
     this.#idle.push(workspace);
+  }
+
+  /** Two copies are faster than one, because V8 copies an unaligned source to shared memory byte by byte. */
+  setInputBytes(bytes: Uint8Array): void {
+    this.#alignedBytes.set(bytes);
+    this.#inputBytes.set(this.#alignedBytes);
   }
 
   setQuery({ address }: Workspace, query: Float32Array): void {

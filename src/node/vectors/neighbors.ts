@@ -1,5 +1,6 @@
 /** Collects the nearest documents of a search, outside the JavaScript heap. */
 import type { Steps } from '#base/steps.ts';
+import { slabArray } from './slab.ts';
 
 /** Documents and their exact distances, in ascending order of distance. */
 export interface Neighbors {
@@ -15,8 +16,8 @@ export class NeighborHeap {
   size = 0;
   readonly #limit: number;
   readonly #radius: number;
-  #docs = new Uint32Array(INITIAL_CAPACITY);
-  #distances = new Float64Array(INITIAL_CAPACITY);
+  #docs = slabArray(Uint32Array, INITIAL_CAPACITY);
+  #distances = slabArray(Float64Array, INITIAL_CAPACITY);
 
   constructor(limit: number, radius: number) {
     this.#limit = limit;
@@ -84,9 +85,11 @@ export class NeighborHeap {
   }
 
   #grow(): void {
-    this.#docs = new Uint32Array(this.#docs.buffer.transfer(this.#docs.byteLength * 2));
-    this.#distances = new Float64Array(
-      this.#distances.buffer.transfer(this.#distances.byteLength * 2),
-    );
+    const docs = slabArray(Uint32Array, this.size * 2);
+    const distances = slabArray(Float64Array, this.size * 2);
+    docs.set(this.#docs);
+    distances.set(this.#distances);
+    this.#docs = docs;
+    this.#distances = distances;
   }
 }

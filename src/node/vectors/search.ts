@@ -216,8 +216,8 @@ export class Search {
     if (options.storesVectors || !memory.isQuantized)
       return memory.kernel.distanceToNode(address, docs.nodeOf(doc));
     const bytes = this.#scope.read(doc);
-    if (bytes === null || bytes.length !== memory.inputBytes.length) return Number.NaN;
-    memory.inputBytes.set(bytes);
+    if (bytes === null || bytes.length !== this.#query.byteLength) return Number.NaN;
+    memory.setInputBytes(bytes);
     return memory.kernel.distanceToInput(address);
   }
 }

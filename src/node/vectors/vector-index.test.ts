@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { complete } from '#base/steps.ts';
+import { SAMPLE_SIZE } from './center.ts';
 import { METRICS } from './options.ts';
 import { VectorStore } from './store.ts';
 import { Fixture } from './testing/fixture.ts';
@@ -41,6 +42,33 @@ describe.each(METRICS)('%s', (metric) => {
     const fixture = new Fixture({ metric });
     fixture.transform = SHAPES[shape];
     expect(fixture.fill(1500).recall()).toBeGreaterThan(0.95);
+  });
+
+  test('codes exclude most documents although the first vectors are unlike the others', () => {
+    for (const shape of [SHAPES['offset'], SHAPES['huge']]) {
+      const fixture = new Fixture({ algorithm: 'FLAT', metric });
+      for (let i = 0; i < SAMPLE_SIZE; i++) fixture.set(1000 + i, shape(fixture.vector()));
+      const scope = fixture.fill(1000).scope();
+      let reads = 0;
+      const read = (doc: number): Uint8Array | null => {
+        reads++;
+        return scope.read(doc);
+      };
+      complete(fixture.index.nearest(fixture.vector(), 10, 1, { ...scope, read }));
+      expect(reads).toBeLessThan(150);
+    }
+  });
+
+  test('a range includes its boundary if the vectors are parallel to the center', () => {
+    const fixture = new Fixture({ algorithm: 'FLAT', metric });
+    const query = fixture.vector().fill(7);
+    for (let doc = 0; doc < 50; doc++) fixture.set(doc, fixture.vector().fill(doc));
+    for (const [doc, vector] of fixture.model) {
+      const radius = fixture.index.distance(query, vector);
+      expect([...complete(fixture.index.within(query, radius, 0, fixture.scope())).docs]).toContain(
+        doc,
+      );
+    }
   });
 });
 

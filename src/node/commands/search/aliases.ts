@@ -1,4 +1,5 @@
 /** Implements the commands for aliases, which are further names of an index. */
+import { stringOf } from '#node/search/argument.ts';
 import { UNKNOWN_ALIAS } from '#node/search/catalog/changes.ts';
 import { SearchError } from '#node/search/errors.ts';
 import {
@@ -18,7 +19,11 @@ export const ftAliasadd = searchCommand({
   summary: 'Adds an alias to an index.',
   operands: ['alias', 'index'],
   task: (call) =>
-    changeCatalog(call, { kind: 'addAlias', indexId: indexAt(call, 2).id, alias: call.args[1] }),
+    changeCatalog(call, {
+      kind: 'addAlias',
+      indexId: indexAt(call, 2).id,
+      alias: stringOf(call.args[1]),
+    }),
 });
 
 export const ftAliasupdate = searchCommand({
@@ -28,7 +33,7 @@ export const ftAliasupdate = searchCommand({
   summary: 'Adds an alias to an index, and removes it from any other.',
   operands: ['alias', 'index'],
   task: (call) => {
-    const alias = call.args[1];
+    const alias = stringOf(call.args[1]);
     const previous = call.catalog.find(alias);
     if (previous !== undefined) requireAccess(call, previous.schema);
     return changeCatalog(call, { kind: 'moveAlias', indexId: indexAt(call, 2).id, alias });
@@ -42,7 +47,7 @@ export const ftAliasdel = searchCommand({
   summary: 'Deletes an alias.',
   operands: ['alias'],
   task: (call) => {
-    const alias = call.args[1];
+    const alias = stringOf(call.args[1]);
     if (call.catalog.find(alias) === undefined) throw new SearchError(UNKNOWN_ALIAS);
     return changeCatalog(call, { kind: 'deleteAlias', indexId: indexAt(call, 1).id, alias });
   },

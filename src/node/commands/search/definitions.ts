@@ -1,5 +1,6 @@
 /** Implements the commands that create, extend, drop and list indexes. */
 import { KEY_READ, KEY_READ_WRITE } from '#node/acl/selector.ts';
+import { stringOf } from '#node/search/argument.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { parseSchema } from '#node/search/schema/parse.ts';
 import {
@@ -28,7 +29,7 @@ export const ftCreate = searchCommand({
   flags: [...CHANGES_CATALOG, 'denyoom'],
   operands: ['index'],
   task: (call) => {
-    const [, name, ...args] = call.args;
+    const [, name, ...args] = call.args.map(stringOf);
     requireAccessToDefine(call, args);
     return changeCatalog(call, { kind: 'create', name, args });
   },
@@ -45,7 +46,7 @@ export const ftAlter = searchCommand({
     const index = indexAt(call, 1);
     const reader = new ArgumentReader(call.args, 2);
     if (!reader.accept('SCHEMA') || !reader.accept('ADD')) throw reader.unexpected();
-    const args = call.args.slice(4);
+    const args = call.args.slice(4).map(stringOf);
     requireAccessToDefine(call, [...index.args, ...args]);
     return changeCatalog(call, { kind: 'addFields', indexId: index.id, args });
   },

@@ -7,6 +7,7 @@ import { KEY_READ } from '#node/acl/selector.ts';
 import { answerOrBlock } from '#node/commands/blocked-command.ts';
 import { mayUsePrefixes } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { type Argument, copyArgument, stringOf } from '#node/search/argument.ts';
 import type { Catalog, IndexDefinition } from '#node/search/catalog/catalog.ts';
 import type { CatalogChange } from '#node/search/catalog/changes.ts';
 import type { Coordinator } from '#node/search/distributed/coordinator.ts';
@@ -21,8 +22,8 @@ const MAX_ARGUMENTS = 16_384;
 export type Answer = (context: CommandContext) => void;
 
 export interface SearchCall {
-  /** The whole command, with one character for each byte. */
-  readonly args: readonly string[];
+  /** The whole command. */
+  readonly args: readonly Argument[];
   readonly catalog: Catalog;
   readonly job: Job;
   readonly coordinator: Coordinator;
@@ -73,7 +74,7 @@ export function requireAccess(call: SearchCall, schema: IndexSchema, access = KE
 
 /** Resolves the index name or alias in argument `at`. The user must be allowed to read its keys. */
 export function indexAt(call: SearchCall, at: number): IndexDefinition {
-  const index = call.catalog.require(call.args[at]);
+  const index = call.catalog.require(stringOf(call.args[at]));
   requireAccess(call, index.schema);
   return index;
 }
@@ -100,7 +101,9 @@ function run(context: CommandContext, command: SearchCommand): void {
   }
   const entry = node.commands.find(given);
   invariant(entry !== undefined, 'a running command is in the table');
-  const args = Array.from({ length: given.count }, (_, at) => given.latin1(at));
+  const args: Argument[] = [];
+  for (let at = 0; at < given.count; at++)
+    args.push(copyArgument(given.bytes, given.start(at), given.end(at)));
   const firstArgument = given.count > 1 ? given.text(1) : '';
   const permits = ({ prefixes }: IndexSchema, access = KEY_READ): boolean =>
     mayUsePrefixes(session.user, entry, firstArgument, prefixes, access);

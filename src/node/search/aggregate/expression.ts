@@ -1,4 +1,5 @@
 /** Compiles an APPLY or FILTER expression into a function of a row, by precedence climbing. */
+import { type Argument, stringOf } from '#node/search/argument.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import { sizeOf, type Value } from '#node/search/results/values.ts';
 import { WORD_PATTERN, withoutEscapes } from '#node/search/text/analysis.ts';
@@ -14,7 +15,7 @@ export interface Meter {
 export type Expression = (row: readonly Value[], meter: Meter) => Value;
 
 export interface ExpressionScope {
-  readonly parameters: ReadonlyMap<string, string>;
+  readonly parameters: ReadonlyMap<string, Argument>;
   /** Returns the position of a property in a row. Throws if there is none. */
   columnOf(name: string): number;
 }
@@ -124,7 +125,7 @@ class ExpressionParser {
   #parameter(name: string): Expression {
     const value = this.#scope.parameters.get(name);
     if (value === undefined) throw new SearchError(`ERR No such parameter ${quoted(name)}`);
-    return constant(value);
+    return constant(stringOf(value));
   }
 
   #function(name: string): Expression {

@@ -2,9 +2,10 @@
  * Runs a search command across the cluster, on the member that received it. The owner of slot 0 orders all changes of
  * the catalog. A change is acknowledged after the owners of all slots have committed the new version.
  */
-import { latin1, text } from '#base/bytes.ts';
+import { text } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
 import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
+import { type Argument, stringOf } from '#node/search/argument.ts';
 import { Catalog, EMPTY_CATALOG, type IndexDefinition } from '#node/search/catalog/catalog.ts';
 import type { CatalogChange } from '#node/search/catalog/changes.ts';
 import { SearchError } from '#node/search/errors.ts';
@@ -12,7 +13,7 @@ import type { IndexStatistics } from '#node/search/index/search-index.ts';
 import type { Request } from '#node/search/request.ts';
 import type { WriteReply } from '#node/search/results/replies.ts';
 import { CatalogMismatchError, FanOut, RETRY_MS } from './fan-out.ts';
-import type { SearchHost } from './host.ts';
+import { type SearchHost, serves } from './host.ts';
 import { type Job, type Task, WAIT } from './job.ts';
 import type { LocalIndexes } from './local-indexes.ts';
 import type { Operation, ShardRequest } from './messages.ts';
@@ -61,7 +62,7 @@ export class Coordinator {
     job: Job,
     { id, schema }: IndexDefinition,
     request: Request,
-    args: readonly string[],
+    args: readonly Argument[],
   ): Task<WriteReply> {
     if (schema.fields.some(({ type }) => type === 'VECTOR') && !this.#host.vectors.isAvailable) {
       throw new SearchError('ERR vector search is unavailable, because vectors.wasm was not built');
@@ -74,7 +75,7 @@ export class Coordinator {
     }
     job.timeoutHint = SLOW_SHARD;
     const payloads = yield* this.#fanOut(
-      { kind: 'query', name: args[1], indexId: id },
+      { kind: 'query', name: stringOf(args[1]), indexId: id },
       { args, acceptsReplica: job.acceptsReplica },
       request.allowsMissingShards,
     );
@@ -114,7 +115,7 @@ export class Coordinator {
       { kind: 'changeCatalog', change, changeId },
       { slots: CATALOG_SLOT },
     );
-    yield* this.#fanOut({ kind: 'installCatalog' }, { args: [latin1(next)] });
+    yield* this.#fanOut({ kind: 'installCatalog' }, { args: [next] });
   }
 
   /**
@@ -125,7 +126,7 @@ export class Coordinator {
     const { version, stored } = yield* this.#committedCatalog(job);
     const isForAll = this.hasSeenMismatch || this.#host.ownedSlots.at(0)?.[0] === 0;
     this.hasSeenMismatch = false;
-    const args = [latin1(encodeLibraries(stored))];
+    const args = [encodeLibraries(stored)];
     yield* this.#fanOut(
       { kind: 'installCatalog' },
       { args, slots: isForAll ? ALL_SLOTS : CATALOG_SLOT },
@@ -139,7 +140,7 @@ export class Coordinator {
     // A transaction or script cannot wait for the commit, so its reply does.
     if (job.isAtomic) keyspace.indexCatalog.read();
     const isCommitted = job.isAtomic || keyspace.indexCatalog.uncommittedBatch === 0;
-    if (isCommitted && ownedSlots.length > 0 && this.#guard.serves(job)) return own;
+    if (isCommitted && ownedSlots.length > 0 && serves(this.#host, job)) return own;
     const slot = ownedSlots.at(0)?.[0] ?? 0;
     const known = isCommitted ? own : EMPTY_CATALOG;
     const [newer] = yield* this.#fanOut(

@@ -3,7 +3,7 @@
  * each response names the slots that it covers. Gossip only suggests where to send a request.
  */
 import { SearchError } from '#node/search/errors.ts';
-import type { SearchHost } from './host.ts';
+import { type SearchHost, serves } from './host.ts';
 import { type Task, WAIT } from './job.ts';
 import { decodeResponse, encodeRequest, type ShardRequest } from './messages.ts';
 import { difference, intersection, type SlotSet } from './slot-set.ts';
@@ -55,10 +55,9 @@ export class FanOut {
   }
 
   #requestUnassigned(): void {
-    const { memberId: self, leaderId, role, ownedSlots, primaries } = this.#host;
+    const { memberId: self, leaderId, ownedSlots, primaries } = this.#host;
     let unassigned = [...this.#open.values()].reduce(difference, this.#uncovered);
-    const servesOwn = role === 'primary' || (role === 'replica' && this.#request.acceptsReplica);
-    const ownShard = [servesOwn ? self : leaderId, ownedSlots] as const;
+    const ownShard = [serves(this.#host, this.#request) ? self : leaderId, ownedSlots] as const;
     for (const [memberId, owned] of [ownShard, ...primaries]) {
       const slots = intersection(unassigned, owned);
       if (slots.length === 0 || memberId === '') continue;

@@ -35,3 +35,11 @@ export interface SearchHost extends SearchLimits {
   /** Schedules another event-loop iteration. */
   wake(): void;
 }
+
+/** Returns true if the member's role allows it to serve a job or a request. */
+export function serves(
+  { role }: SearchHost,
+  reader: { readonly acceptsReplica: boolean },
+): boolean {
+  return role === 'primary' || (role === 'replica' && reader.acceptsReplica);
+}

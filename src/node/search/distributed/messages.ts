@@ -1,5 +1,6 @@
 /** Defines and encodes what a coordinator requests from a shard, and the shard's response. */
-import { ByteReader, ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
+import { ByteReader, ByteWriter } from '#base/bytes.ts';
+import { type Argument, bytesOf, copyArgument } from '#node/search/argument.ts';
 import type { CatalogChange } from '#node/search/catalog/changes.ts';
 import type { SlotSet } from './slot-set.ts';
 
@@ -20,8 +21,8 @@ export interface ShardRequest {
   readonly operation: Operation;
   readonly slots: SlotSet;
   readonly acceptsReplica: boolean;
-  /** Byte strings: the arguments of a query, or the catalog to install. */
-  readonly args: readonly string[];
+  /** The arguments of a query, or the catalog to install. */
+  readonly args: readonly Argument[];
 }
 
 export interface ShardResponse {
@@ -36,15 +37,15 @@ export interface ShardResponse {
 export function encodeRequest({ args, ...header }: ShardRequest): Uint8Array {
   const writer = new ByteWriter(512);
   writer.string(JSON.stringify(header));
-  for (const arg of args) writer.block(fromLatin1(arg));
+  for (const arg of args) writer.block(bytesOf(arg));
   return writer.written;
 }
 
 export function decodeRequest(bytes: Uint8Array): ShardRequest {
   const reader = new ByteReader(bytes);
   const header = JSON.parse(reader.string()) as Omit<ShardRequest, 'args'>;
-  const args: string[] = [];
-  while (reader.left > 0) args.push(latin1(reader.block()));
+  const args: Argument[] = [];
+  while (reader.left > 0) args.push(copyArgument(reader.block()));
   return { ...header, args };
 }
 

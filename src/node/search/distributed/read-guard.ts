@@ -6,7 +6,7 @@
  */
 import type { Steps } from '#base/steps.ts';
 import { SearchError } from '#node/search/errors.ts';
-import type { SearchHost } from './host.ts';
+import { type SearchHost, serves } from './host.ts';
 import { type Job, type Task, WAIT } from './job.ts';
 import { RunLimiter } from './run-limiter.ts';
 import { difference, intersection, type SlotSet } from './slot-set.ts';
@@ -40,11 +40,6 @@ export class ReadGuard {
     return this.#restarted.size > 0;
   }
 
-  serves(job: Job): boolean {
-    const { role } = this.#host;
-    return role === 'primary' || (role === 'replica' && job.acceptsReplica);
-  }
-
   /** Runs `work` on the slots in `wanted` that this shard owns. Returns null if this member can serve none of them. */
   *run<Result>(job: Job, wanted: SlotSet, work: Work<Result>): Task<Covered<Result> | null> {
     const host = this.#host;
@@ -52,7 +47,7 @@ export class ReadGuard {
       for (;;) {
         const { role, epoch } = host;
         const slots = intersection(wanted, host.ownedSlots);
-        if (slots.length === 0 || !this.serves(job)) return null;
+        if (slots.length === 0 || !serves(host, job)) return null;
         const isValid = (): boolean => host.role === role && host.epoch === epoch;
         const result = yield* this.#attempt(job, slots, work, isValid);
         this.#restarted.delete(job);

@@ -1,8 +1,9 @@
 /** Performs this shard's part of each operation that a coordinator can request. */
-import { fromLatin1, utf8 } from '#base/bytes.ts';
+import { utf8 } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
 import { installCatalog } from '#node/keyspace/index-catalog.ts';
 import { decodeLibraries, encodeLibraries, type LibraryMap } from '#node/keyspace/libraries.ts';
+import { type Argument, bytesOf } from '#node/search/argument.ts';
 import { applyChange } from '#node/search/catalog/changes.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { parseRequest } from '#node/search/request.ts';
@@ -53,7 +54,7 @@ export class ShardOperations {
           ? encodeLibraries(catalog.stored)
           : NO_BYTES;
       case 'installCatalog':
-        this.#install(decodeLibraries(fromLatin1(args[0])));
+        this.#install(decodeLibraries(bytesOf(args[0])));
         return NO_BYTES;
       case 'changeCatalog': {
         const next = applyChange(
@@ -76,7 +77,7 @@ export class ShardOperations {
 
   *#useIndex(
     { kind, name, indexId }: IndexOperation,
-    args: readonly string[],
+    args: readonly Argument[],
     slots: Uint8Array | null,
   ): Steps<Uint8Array | null> {
     const definition = this.#indexes.currentCatalog().find(name);

@@ -1,4 +1,5 @@
 /** Parses the options that FT.SEARCH and FT.AGGREGATE share. */
+import type { Argument } from '#node/search/argument.ts';
 import type { ArgumentReader } from '#node/search/argument-reader.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import type { TextField } from '#node/search/schema/schema.ts';
@@ -9,7 +10,7 @@ const MAX_PARAMETER_ARGUMENTS = 8192;
 const IGNORED = ['CONSISTENT', 'INCONSISTENT', 'WITHCOUNT', 'WITHOUTCOUNT'];
 
 export class CommonOptions implements QueryOptions {
-  readonly parameters = new Map<string, string>();
+  readonly parameters = new Map<string, Argument>();
   isVerbatim = false;
   textFields: readonly TextField[] | null = null;
   timeoutMs = 0;
@@ -17,8 +18,7 @@ export class CommonOptions implements QueryOptions {
 
   /** Reads one option. Throws if it is not a shared one. */
   read(reader: ArgumentReader): void {
-    if (reader.accept('PARAMS'))
-      this.#addParameters(reader.list('PARAMS', MAX_PARAMETER_ARGUMENTS));
+    if (reader.accept('PARAMS')) this.#readParameters(reader);
     else if (reader.accept('DIALECT')) reader.integer('DIALECT', 1, 4);
     else if (reader.accept('TIMEOUT'))
       this.timeoutMs = reader.integer('TIMEOUT', 0, Number.MAX_SAFE_INTEGER);
@@ -31,13 +31,14 @@ export class CommonOptions implements QueryOptions {
     else if (!IGNORED.some((option) => reader.accept(option))) throw reader.unexpected();
   }
 
-  #addParameters(pairs: readonly string[]): void {
-    if (pairs.length % 2 !== 0)
-      throw new SearchError('ERR PARAMS needs pairs of a name and a value');
-    for (let i = 0; i < pairs.length; i += 2) {
-      if (this.parameters.has(pairs[i]))
-        throw new SearchError(`ERR Duplicate parameter ${quoted(pairs[i])}`);
-      this.parameters.set(pairs[i], pairs[i + 1]);
+  #readParameters(reader: ArgumentReader): void {
+    const count = reader.integer('the count of PARAMS', 0, MAX_PARAMETER_ARGUMENTS);
+    if (count % 2 !== 0) throw new SearchError('ERR PARAMS needs pairs of a name and a value');
+    for (let i = 0; i < count; i += 2) {
+      const name = reader.string('PARAMS');
+      if (this.parameters.has(name))
+        throw new SearchError(`ERR Duplicate parameter ${quoted(name)}`);
+      this.parameters.set(name, reader.argument('PARAMS'));
     }
   }
 }

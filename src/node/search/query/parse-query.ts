@@ -9,6 +9,7 @@
  *
  * A rule returns null if its text consists of stop words.
  */
+import type { Argument } from '#node/search/argument.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import type { IndexSchema, TextField } from '#node/search/schema/schema.ts';
@@ -26,7 +27,7 @@ const SEPARATORS = /(?:[\t\n\r ,.!?#&+/^`]|(?<=\w)'(?=\w))+/y;
 const MATCH_ALL = /\*(?![\w\x80-\xff\\$"])/y;
 
 export interface QueryOptions {
-  readonly parameters: ReadonlyMap<string, string>;
+  readonly parameters: ReadonlyMap<string, Argument>;
   readonly isVerbatim: boolean;
   /** The fields that words without a field name search; null for all TEXT fields. */
   readonly textFields: readonly TextField[] | null;

@@ -1,4 +1,5 @@
 /** Extends the scanner with the fields, parameters and size limits of a query. */
+import { type Argument, stringOf } from '#node/search/argument.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import type { Field, IndexSchema } from '#node/search/schema/schema.ts';
 import { WORD_PATTERN, withoutEscapes } from '#node/search/text/analysis.ts';
@@ -39,10 +40,10 @@ export function requireFlag(field: Field, flag: string): void {
 export class QueryScanner extends Scanner {
   termCount = 0;
   readonly #schema: IndexSchema;
-  readonly #parameters: ReadonlyMap<string, string>;
+  readonly #parameters: ReadonlyMap<string, Argument>;
   #bytes = 0;
 
-  constructor(text: string, schema: IndexSchema, parameters: ReadonlyMap<string, string>) {
+  constructor(text: string, schema: IndexSchema, parameters: ReadonlyMap<string, Argument>) {
     super(text);
     this.#schema = schema;
     this.#parameters = parameters;
@@ -58,13 +59,18 @@ export class QueryScanner extends Scanner {
   }
 
   /** Consumes `$name` and returns the parameter's value, or returns null if no parameter is next. */
-  parameter(): string | null {
+  rawParameter(): Argument | null {
     const match = this.match(PARAMETER);
     if (match === null) return null;
     const value = this.#parameters.get(match[1]);
     if (value === undefined) throw new SearchError(`ERR No such parameter ${quoted(match[1])}`);
     this.#countBytes(value.length);
     return value;
+  }
+
+  parameter(): string | null {
+    const value = this.rawParameter();
+    return value === null ? null : stringOf(value);
   }
 
   /** Reads a parameter or a literal, such as a number. */

@@ -1,5 +1,5 @@
 /** Parses KNN and VECTOR_RANGE clauses and their options. */
-import { fromLatin1 } from '#base/bytes.ts';
+import { bytesOf } from '#node/search/argument.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { isFiniteVector } from '#node/search/documents/document-reader.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
@@ -19,7 +19,7 @@ const IGNORED_OPTIONS = [
 ];
 
 function readVector(scanner: QueryScanner, field: VectorField): Float32Array {
-  const bytes = scanner.parameter();
+  const bytes = scanner.rawParameter();
   if (bytes === null) throw scanner.error('expected a parameter that holds the vector');
   const expected = field.dimensions * Float32Array.BYTES_PER_ELEMENT;
   if (bytes.length !== expected) {
@@ -27,7 +27,8 @@ function readVector(scanner: QueryScanner, field: VectorField): Float32Array {
       `ERR query vector has ${bytes.length} bytes, but field ${quoted(field.name)} needs ${expected}`,
     );
   }
-  const vector = new Float32Array(fromLatin1(bytes).buffer);
+  const { buffer, byteOffset } = bytesOf(bytes);
+  const vector = new Float32Array(buffer, byteOffset, field.dimensions);
   if (!isFiniteVector(vector)) throw new SearchError('ERR query vector contains NaN or infinity');
   return vector;
 }

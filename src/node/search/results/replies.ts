@@ -23,14 +23,19 @@ export function resultsReply(total: number, rows: readonly ReplyRow[]): WriteRep
   return (reply, dialect) => (usesMaps(reply, dialect) ? writeMap : writeArray)(reply, total, rows);
 }
 
-function membersOf({ key, score, sortKey, fields }: ReplyRow): Cell[] {
-  return [key, score, sortKey, fields].filter((member) => member !== undefined);
+function memberCountOf({ key, score, sortKey, fields }: ReplyRow): number {
+  return [key, score, sortKey, fields].filter((member) => member !== undefined).length;
 }
 
 function writeArray(reply: ReplyWriter, total: number, rows: readonly ReplyRow[]): void {
-  reply.array(rows.length === 0 ? 1 : 1 + rows.length * membersOf(rows[0]).length);
+  reply.array(rows.length === 0 ? 1 : 1 + rows.length * memberCountOf(rows[0]));
   reply.integer(total);
-  for (const row of rows) for (const member of membersOf(row)) writeCell(reply, member);
+  for (const { key, score, sortKey, fields } of rows) {
+    if (key !== undefined) reply.bulkLatin1(key);
+    if (score !== undefined) writeCell(reply, score);
+    if (sortKey !== undefined) writeCell(reply, sortKey);
+    if (fields !== undefined) writeCell(reply, fields);
+  }
 }
 
 function writeMap(reply: ReplyWriter, total: number, rows: readonly ReplyRow[]): void {
@@ -49,7 +54,7 @@ function writeMap(reply: ReplyWriter, total: number, rows: readonly ReplyRow[]):
 }
 
 function writeRowMap(reply: ReplyWriter, row: ReplyRow): void {
-  reply.map(membersOf(row).length + 1);
+  reply.map(memberCountOf(row) + 1);
   if (row.key !== undefined) {
     reply.simple('id');
     reply.bulkLatin1(row.key);
