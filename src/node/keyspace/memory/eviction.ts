@@ -102,6 +102,13 @@ export class Eviction {
     return this.#policy === 'noeviction';
   }
 
+  /** True if the policy permits evicting some key. */
+  get hasCandidates(): boolean {
+    const { index } = this.#store;
+    const keyCount = index.size - index.counts[DATABASE_MAP_TABLE];
+    return !this.isOff && (this.#onlyVolatile ? index.expiringCount : keyCount) > 0;
+  }
+
   set rules({ policy, samples, logFactor, decayMinutes }: EvictionRules) {
     const { accessTimes } = this.#store;
     accessTimes.logFactor = logFactor;
@@ -132,12 +139,8 @@ export class Eviction {
 
   /** Locates and returns the record to evict; 0 if there is none. */
   #choose(): number {
-    const { index } = this.#store;
-    const keyCount = index.size - index.counts[DATABASE_MAP_TABLE];
-    if ((this.#onlyVolatile ? index.expiringCount : keyCount) === 0) return 0;
+    if (!this.hasCandidates) return 0;
     switch (this.#policy) {
-      case 'noeviction':
-        return 0;
       case 'volatile-ttl':
         return this.#goToFirstDue();
       case 'allkeys-random':

@@ -60,6 +60,12 @@ export class SearchService {
     return this.#scheduler.size > 0 || this.isBacklogged;
   }
 
+  /** Some index has not finished its first backfill, so its final size is unknown. */
+  get isBuildingIndexes(): boolean {
+    this.#indexes.currentCatalog();
+    return this.#indexes.all?.isBuilding ?? false;
+  }
+
   /** See {@link ReadGuard.holdsSlots}. */
   get holdsSlots(): boolean {
     return this.#guard.holdsSlots;

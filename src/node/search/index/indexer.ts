@@ -59,7 +59,7 @@ export class Indexer {
     const target = backfill.completedPasses + backfill.pendingPasses;
     while (backfill.completedPasses < target) {
       backfill.step();
-      if (backfill.isPaused) {
+      if (backfill.isPaused && !this.#keyspace.eviction.hasCandidates) {
         throw new SearchError(
           'OOM the index is incomplete because its backfill reached maxmemory; free memory or raise the limit',
         );

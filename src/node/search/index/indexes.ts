@@ -37,6 +37,10 @@ export class Indexes implements KeyObserver {
     return this.#indexes.some((index) => index.isBacklogged);
   }
 
+  get isBuilding(): boolean {
+    return this.#indexes.some((index) => index.isInFirstBackfill);
+  }
+
   /** True if a write to this stored name should wait for a backlogged index. */
   throttles(key: Uint8Array, start: number, end: number): boolean {
     return this.#indexes.some((index) => index.covers(key, start, end) && index.isBacklogged);
@@ -78,7 +82,7 @@ export class Indexes implements KeyObserver {
   #rebuildIfSparse(): boolean {
     const indexes = this.#indexes;
     const { maxmemoryBytes } = this.#environment.limits;
-    if (maxmemoryBytes === 0 || indexes.some((index) => index.isInFirstBackfill)) return false;
+    if (maxmemoryBytes === 0 || this.isBuilding) return false;
     const { memoryBytes } = this.#environment.keyspace;
     const heldBytes = indexes.reduce((sum, index) => sum + index.unusedBytes, memoryBytes);
     if (heldBytes <= maxmemoryBytes * MAX_HELD_RATIO || !fitsBackfill(memoryBytes, maxmemoryBytes))

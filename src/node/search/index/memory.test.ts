@@ -102,6 +102,19 @@ test('eviction removes about one document for each new one', () => {
   expect(keyspace.size).toBeGreaterThan(COUNT * 0.9);
 });
 
+test('a query waits for a paused backfill if eviction can free memory', () => {
+  const harness = paused();
+  const { keyspace, limits, indexes } = harness;
+  keyspace.eviction.rules = { policy: 'allkeys-random', samples: 1, logFactor: 1, decayMinutes: 1 };
+  harness.betweenSteps = () => {
+    keyspace.eviction.slice(limits.maxmemoryBytes, 10);
+    indexes.work();
+  };
+  expect(indexes.isBuilding).toBe(true);
+  expect(harness.keys('*').length).toBeGreaterThan(COUNT / 4);
+  expect(indexes.isBuilding).toBe(false);
+});
+
 test('the deleted nodes of a saved graph do not count toward maxmemory', () => {
   const harness = full();
   deleteMost(harness);
