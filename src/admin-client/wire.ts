@@ -63,6 +63,8 @@ export interface MemberStatus {
   /** The number of these keys that are in databases other than 0. */
   readonly furtherKeys?: number;
   readonly memoryBytes: number;
+  /** Search indexes are being built, as after a restart, so {@link memoryBytes} will still grow. */
+  readonly isBuildingIndexes?: boolean;
   readonly maxmemoryBytes: number;
   /** The host name advertised to clients; '' if the member is not advertised. */
   readonly clientHost?: string;

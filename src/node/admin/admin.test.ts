@@ -44,6 +44,7 @@ const STATUS: MemberStatus = {
   furtherKeys: 0,
   keys: 0,
   memoryBytes: 0,
+  isBuildingIndexes: false,
   maxmemoryBytes: 0,
   clientHost: 'shop-0001-001',
   external: { listenPort: 0, error: '', certifiedNames: [], address: null },

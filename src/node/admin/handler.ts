@@ -66,6 +66,8 @@ export interface MemberStatus {
   /** How many of {@link keys} are in databases other than 0. */
   readonly furtherKeys: number;
   readonly memoryBytes: number;
+  /** Search indexes are being built, as after a restart, so {@link memoryBytes} will still grow. */
+  readonly isBuildingIndexes: boolean;
   readonly maxmemoryBytes: number;
   /** The host that is advertised to clients for this member; '' if the member is not advertised. */
   readonly clientHost: string;

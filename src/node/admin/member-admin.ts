@@ -137,6 +137,7 @@ export class MemberAdmin implements AdminHandler {
       keys: member?.keyspace.size ?? 0,
       furtherKeys: member === null ? 0 : member.keyspace.size - member.keyspace.sizeOf(0),
       memoryBytes: member?.keyspace.memoryBytes ?? 0,
+      isBuildingIndexes: member?.host.search.isBuildingIndexes ?? false,
       maxmemoryBytes: node.maxmemoryBytes,
       clientHost: node.clientHost,
       external: node.external,

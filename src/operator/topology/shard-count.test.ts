@@ -62,6 +62,12 @@ test('while a primary is missing, no change starts, but a started change continu
   expect(decided(3, begun)).toEqual(['0001', '0002', '0003']);
 });
 
+test('shards can be added but not removed while search indexes are being built', () => {
+  const building = formed(2, { isBuildingIndexes: true });
+  expect(JSON.stringify(decided(1, building))).toContain('until the search indexes are built');
+  expect(decided(3, building)).toEqual(decided(3, formed(2)));
+});
+
 test('shards are not removed if the data would not fit', () => {
   const full = formed(2, { memoryBytes: 60 * MIB, maxmemoryBytes: 100 * MIB });
   expect(decided(1, full)).toEqual([

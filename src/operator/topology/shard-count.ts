@@ -74,7 +74,10 @@ function evaluate(
   const silent = shards.find(({ primary }) => primary === undefined);
   if (silent !== undefined) return waits(`shard ${silent.name} has no primary now`);
   const primaries = shards.flatMap(({ primary }) => primary?.status ?? []);
-  const message = numShards < shards.length ? whyTooFew(primaries, numShards) : '';
+  if (numShards >= shards.length) return null;
+  const message = whyTooFew(primaries, numShards);
+  if (message === '' && primaries.some(({ isBuildingIndexes }) => isBuildingIndexes === true))
+    return waits('the data size is unknown until the search indexes are built');
   return message === '' ? null : { reason: 'DataTooLarge', message };
 }
 

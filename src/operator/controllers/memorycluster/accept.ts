@@ -302,11 +302,15 @@ function whyMemoryCannotShrink(
   if (policy.startsWith('allkeys-')) return '';
   const stays = `limits.memory stays ${before}, not ${limits.memory}`;
   const statuses = [...observed.members.values()].flatMap(({ status }) => status ?? []);
-  const unreachable = [...observed.records.keys()].filter(
-    (shard) => !statuses.some((status) => status.shard === shard && status.kind === 'data'),
+  const unmeasured = [...observed.records.keys()].filter(
+    (shard) =>
+      !statuses.some(
+        (status) =>
+          status.shard === shard && status.kind === 'data' && status.isBuildingIndexes !== true,
+      ),
   );
-  if (unreachable.length > 0)
-    return `${stays}: the data size of shard ${truncatedList(unreachable)} is currently unknown`;
+  if (unmeasured.length > 0)
+    return `${stays}: the data size of shard ${truncatedList(unmeasured)} is currently unknown`;
   const [is, was] = [limits.memory, before].map(
     (limit) => planMemory(bytesOf(limit), smallestStorageBytes(spec)).maxmemoryBytes,
   );
