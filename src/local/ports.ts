@@ -52,7 +52,9 @@ export async function choosePorts(
   for (let attempt = 1; ; attempt++) {
     const base = ANY_BASE.from + Math.floor(random() * ANY_BASE.count);
     try {
-      return await portsFrom(kinds, base);
+      const chosen = await portsFrom(kinds, base);
+      for (const port of portsOf(chosen)) if (!(await claimPort(port))) throw await taken(port, 1);
+      return chosen;
     } catch (error) {
       if (!(error instanceof PortError) || attempt === 100) throw error;
     }
@@ -204,8 +206,8 @@ export function isFree(port: number): Promise<boolean> {
 const claimedPorts = new Set<number>();
 
 /**
- * Keeps {@link addPorts} in other processes from choosing a port whose member is not listening yet. The claim is a UDP
- * socket with the same number, and lasts until this process exits. Resolves to false if another process has the claim.
+ * Keeps other processes from choosing a port whose member is not listening yet. The claim is a UDP socket with the same
+ * number, and lasts until this process exits. Resolves to false if another process has the claim.
  */
 export function claimPort(port: number): Promise<boolean> {
   if (port > HIGHEST_PORT) return Promise.resolve(false);

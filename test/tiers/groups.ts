@@ -25,6 +25,15 @@ const SLOW_UNIT_TESTS = 'src/**/*.slow.test.ts';
 /** Evaluates the alert rules with promtool, in simulated time. */
 const ALERT_RULES = 'test/metrics/alerts.test.ts';
 
+/** Tests of real clusters that wait for each result, so that a second cluster on the machine only slows them down. */
+const LOAD_TOLERANT = [
+  ...SOURCES_WITH_CLUSTERS,
+  ...testsIn('test/aws', 'test/metrics', 'test/released'),
+  'test/crash/{damage,full-disk,recovery}.test.ts',
+  'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
+  'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',
+];
+
 /** The groups that need no Kubernetes. */
 export const LOCAL_GROUPS: readonly Group[] = [
   {
@@ -47,23 +56,29 @@ export const LOCAL_GROUPS: readonly Group[] = [
     phase: 3,
     workers: 'serial',
     include: [
-      ...SOURCES_WITH_CLUSTERS,
       ...testsIn('bench', 'test/allocations', 'test/conformance', 'test/crash', 'test/docs'),
-      ...testsIn('test/aws', 'test/metrics', 'test/released', 'test/wire'),
+      ...testsIn('test/wire'),
     ],
+    exclude: LOAD_TOLERANT,
+  },
+  {
+    name: 'system:clusters',
+    phase: 4,
+    workers: 'parallel',
+    include: LOAD_TOLERANT,
     exclude: [ALERT_RULES],
   },
   {
     // Vitest starts the groups of a phase in alphabetical order, so the longest file, the installation, starts first.
     name: 'system:parallel-install',
-    phase: 4,
+    phase: 5,
     workers: 'parallel',
     include: testsIn('test/package'),
     exclude: [],
   },
   {
     name: 'system:parallel-logic',
-    phase: 4,
+    phase: 5,
     workers: 'parallel',
     include: [SLOW_UNIT_TESTS, ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
     exclude: [],
