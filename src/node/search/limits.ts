@@ -75,5 +75,7 @@ export class MemoryBudget {
 }
 
 export function resultTooLarge(): SearchError {
-  return new SearchError('ERR search result is too large; request fewer rows, groups or fields');
+  return new SearchError(
+    'ERR search result is too large; request fewer rows, groups or fields, or a lower offset',
+  );
 }

@@ -21,7 +21,7 @@ const ABANDONED_MS = 3000;
 const BUFFERED_RESULTS = 3;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_MEMORY =
-  'OOM search results exceed the memory limit of the member; request fewer results or fields';
+  'OOM search results exceed the memory limit of the member; request fewer results or fields, or a lower offset';
 
 export interface Call {
   readonly id: number;
