@@ -15,7 +15,7 @@ const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--excl
   cwd: root,
   encoding: 'utf8',
 }).split('\n');
-const sources = tracked.filter((file) => /^(?:src|test|bench|tools)\/.*\.ts$/.test(file));
+const sources = tracked.filter((file) => /^(?:src|test|bench|tools)\/.*\.tsx?$/.test(file));
 
 function read(file: string): string {
   return readFileSync(join(root, file), 'utf8');

@@ -279,8 +279,27 @@ const MODULES: Record<string, Module> = {
     ],
   },
   'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
-  'src/management': { pure: false, may: ['#base', '#api', '#kube', 'node:timers'] },
+  'src/management': { pure: false, may: ['#base', '#api', '#kube', 'node:stream', 'node:timers'] },
   'src/management/model': { pure: true, may: ['#base', '#api', '#kube/object.ts'] },
+  'src/console/protocol': { pure: true, may: ['#api', '#kube/object.ts', '#management/model'] },
+  'src/console/ui': {
+    pure: false,
+    may: [
+      '#base',
+      '#api',
+      '#kube/object.ts',
+      '#management/model',
+      '#console/protocol',
+      '@mantine',
+      '@radix-ui/react-icons',
+      '@tanstack/react-query',
+      'get-nonce',
+      'react',
+      'react-dom',
+      'uplot',
+      'wouter',
+    ],
+  },
   'src/monitoring/alerts': { pure: true, may: [] },
   'src/monitoring/dashboards': { pure: true, may: ['#base'] },
   'src/operator/main.ts': {
@@ -388,7 +407,7 @@ function sources(): string[] {
     for (const name of readdirSync(folder)) {
       const path = join(folder, name);
       if (statSync(path).isDirectory()) visit(path);
-      else if (name.endsWith('.ts')) files.push(relative(root, path));
+      else if (/\.tsx?$/.test(name)) files.push(relative(root, path));
     }
   };
   visit(join(root, 'src'));
