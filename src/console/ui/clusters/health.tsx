@@ -1,0 +1,72 @@
+/** Shows the health of a cluster, with the cause and the remedy of each problem. */
+import { Alert, Badge, Code, Loader, Text } from '@mantine/core';
+import { ExclamationTriangleIcon, InfoCircledIcon } from '@radix-ui/react-icons';
+import type { ReactNode } from 'react';
+import type { ClusterView, Finding } from '#management/model/cluster.ts';
+
+type Health = Omit<ClusterView, 'shards' | 'events'>;
+
+/** The phases in which a cluster is not expected to serve clients. */
+const INACTIVE_PHASES: Readonly<Record<string, string>> = {
+  '': 'Pending',
+  creating: 'Creating',
+  deleting: 'Deleting',
+};
+
+export function HealthBadge({ cluster }: { cluster: Health }): ReactNode {
+  if (cluster.phase in INACTIVE_PHASES) return <Badge>{INACTIVE_PHASES[cluster.phase]}</Badge>;
+  if (!cluster.healthy) return <Badge color="red">Needs attention</Badge>;
+  return cluster.underWay.length > 0 ? (
+    <Badge>Updating</Badge>
+  ) : (
+    <Badge color="teal">Healthy</Badge>
+  );
+}
+
+export function Findings({ cluster }: { cluster: Health }): ReactNode {
+  const { healthy, problems, underWay, advice, name, summary } = cluster;
+  const color = cluster.phase in INACTIVE_PHASES ? 'yellow' : 'red';
+  return (
+    <>
+      {!healthy && problems.length === 0 && (
+        <Alert color={color} p="sm">
+          {name} {summary}
+        </Alert>
+      )}
+      {problems.map((finding, at) => (
+        <FindingAlert key={at} finding={finding} color={color} />
+      ))}
+      {underWay.map((line, at) => (
+        <Alert key={at} role="status" p="sm" icon={<Loader size={14} />} className="user-text">
+          {line}
+        </Alert>
+      ))}
+      {advice.map((finding, at) => (
+        <FindingAlert key={at} finding={finding} color="yellow" />
+      ))}
+    </>
+  );
+}
+
+function FindingAlert({
+  finding,
+  color,
+}: {
+  finding: Finding;
+  color: 'red' | 'yellow';
+}): ReactNode {
+  const icon = color === 'red' ? <ExclamationTriangleIcon /> : <InfoCircledIcon />;
+  return (
+    <Alert color={color} icon={icon} p="sm" title={finding.reason} className="user-text">
+      <Text size="sm">{finding.message}</Text>
+      {finding.remedy !== '' && (
+        <Text size="sm" mt={4}>
+          <b>Remedy: </b>
+          {finding.remedy
+            .split('`')
+            .map((part, at) => (at % 2 === 0 ? part : <Code key={at}>{part}</Code>))}
+        </Text>
+      )}
+    </Alert>
+  );
+}
