@@ -95,6 +95,11 @@ export type UserStatus = ValueOf<typeof userStatus>;
 const SECRET_TOKEN = '(^|[ (])([><#!]|(nopass|resetpass|reset)($|[ )]))';
 const SECRET_TOKEN_MATCHER = new RegExp(SECRET_TOKEN, 'i');
 
+/** Returns whether the access string adds or removes a password. */
+export function setsPassword(accessString: string): boolean {
+  return SECRET_TOKEN_MATCHER.test(accessString);
+}
+
 export const userRootRules: readonly Rule<Named>[] = [nameRule('U1')];
 
 export const userRules: readonly Rule<UserSpec>[] = [
@@ -107,7 +112,7 @@ export const userRules: readonly Rule<UserSpec>[] = [
     message:
       'accessString must not set passwords: remove nopass, resetpass, reset and rules that start with > < # or !, ' +
       'and use authenticationMode',
-    check: (self) => !SECRET_TOKEN_MATCHER.test(self.accessString),
+    check: (self) => !setsPassword(self.accessString),
   }),
   rule({
     id: 'U3',

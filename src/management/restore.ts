@@ -9,7 +9,7 @@ import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { inheritance } from '#management/model/inheritance.ts';
 import { whyNotRestorable } from '#management/model/progress.ts';
 import { ManagementError } from './errors.ts';
-import { findCluster, type Kube, listClusters, nameTaken, tryRead } from './kube.ts';
+import { findCluster, listClusters, nameTaken, type Objects, tryRead } from './kube.ts';
 
 const MAX_SUGGESTIONS = 10;
 
@@ -33,7 +33,7 @@ export interface RestorePlan {
 }
 
 /** Validates the request and builds the MemoryCluster. It writes nothing. */
-export async function planRestore(kube: Kube, request: RestoreRequest): Promise<RestorePlan> {
+export async function planRestore(kube: Objects, request: RestoreRequest): Promise<RestorePlan> {
   const { snapshotName, name, expiry, like: _, ...overrides } = request;
   // The operator would treat an empty name as the open default.
   if (request.aclName === '')
@@ -56,7 +56,7 @@ export async function planRestore(kube: Kube, request: RestoreRequest): Promise<
   return { cluster, note };
 }
 
-async function findSnapshot({ client, namespace }: Kube, name: string): Promise<KubeObject> {
+async function findSnapshot({ client, namespace }: Objects, name: string): Promise<KubeObject> {
   const { items } = await client.list('Snapshot', namespace);
   const found = items.find(({ metadata }) => metadata.name === name);
   if (found === undefined) {
@@ -80,7 +80,7 @@ async function findSnapshot({ client, namespace }: Kube, name: string): Promise<
 
 /** Returns the spec that the overrides are applied to, and a phrase that describes its origin. */
 async function baseSpec(
-  kube: Kube,
+  kube: Objects,
   snapshot: KubeObject,
   clusters: readonly KubeObject[],
   { like, aclName }: RestoreRequest,
@@ -113,12 +113,13 @@ async function baseSpec(
 }
 
 /** A cluster never starts on another cluster's claims. If they cannot be listed here, the operator reports them. */
-async function refuseOldClaims({ client, namespace }: Kube, name: string): Promise<void> {
-  const labelSelector = `${LABELS.cluster}=${name},!${LABELS.retired}`;
+async function refuseOldClaims({ client, namespace }: Objects, name: string): Promise<void> {
   const claims = await tryRead('claims', [], () =>
-    client.list('PersistentVolumeClaim', namespace, { labelSelector }),
+    client.list('PersistentVolumeClaim', namespace),
   );
-  if (claims === null || claims.items.length === 0) return;
+  const isOld = ({ metadata: { labels = {} } }: KubeObject): boolean =>
+    labels[LABELS.cluster] === name && !(LABELS.retired in labels);
+  if (claims === null || !claims.items.some(isOld)) return;
   throw new ManagementError(
     'already-exists',
     `volumes of a previous cluster ${name} still exist and may hold newer data than the backup: choose another name. ` +

@@ -8,11 +8,11 @@ import { useRead } from '#console/ui/api/hooks.ts';
 import { Findings, HealthBadge } from '#console/ui/clusters/health.tsx';
 import { Page } from '#console/ui/components/page.tsx';
 import { Loaded } from '#console/ui/components/states.tsx';
+import { BackupsTab, ClusterActions, ConfigurationTab, UsersTab } from '#console/ui/resources/cluster-parts.tsx';
 import { objectPath } from '#console/ui/shell/paths.ts';
 import { ConnectTab } from './connect-tab.tsx';
 import { EventsTab } from './events-tab.tsx';
 import { LogsTab } from './logs-tab.tsx';
-import { RestartAction } from './operations.tsx';
 import { OverviewTab } from './overview-tab.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -23,6 +23,9 @@ const TABS: readonly { path: string; title: string; Content: (props: TabProps) =
   { path: 'events', title: 'Events', Content: EventsTab },
   { path: 'logs', title: 'Logs', Content: LogsTab },
   { path: 'connect', title: 'Connect', Content: ConnectTab },
+  { path: 'users', title: 'Users', Content: UsersTab },
+  { path: 'backups', title: 'Backups', Content: BackupsTab },
+  { path: 'configuration', title: 'Configuration', Content: ConfigurationTab },
 ];
 
 export function ClusterPage({ id, tab }: { id: ObjectName; tab: string | undefined }): ReactNode {
@@ -35,7 +38,7 @@ export function ClusterPage({ id, tab }: { id: ObjectName; tab: string | undefin
       title={id.name}
       badge={current && <HealthBadge cluster={current} />}
       description={current?.endpoint}
-      actions={current && <RestartAction id={id} />}
+      actions={current && <ClusterActions id={id} />}
     >
       <Loaded query={query}>
         {(cluster) => (

@@ -48,7 +48,7 @@ export function Findings({ cluster }: { cluster: Health }): ReactNode {
   );
 }
 
-function FindingAlert({
+export function FindingAlert({
   finding,
   color,
 }: {

@@ -1,0 +1,48 @@
+/** Derives the label and the help text of a field from its path and its schema. */
+import type { Node } from '#api/schema/schema.ts';
+
+const LABELS: Readonly<Record<string, string>> = {
+  numShards: 'Shards',
+  numReplicasPerShard: 'Replicas per shard',
+  'resources.limits.memory': 'Memory per member',
+  'storage.size': 'Disk per member',
+  aclName: 'ACL',
+  tlsEnabled: 'TLS',
+  parameterGroupName: 'Parameter group',
+  subnetGroupName: 'Subnet group',
+  asyncLossBoundMs: 'Async loss bound (ms)',
+  backups: 'Backup location',
+  snapshotName: 'Snapshot to restore',
+  clusterName: 'Cluster',
+  rdb: 'Export as RDB',
+  accessString: 'Permissions',
+  'authenticationMode.type': 'Login',
+  'authenticationMode.passwords': 'Secret references',
+  userNames: 'Users',
+  subnetIds: 'Zones or subnets',
+};
+
+/** Replaces descriptions that are unclear outside their parent field. */
+const HELP: Readonly<Record<string, string>> = {
+  'resources.limits.memory':
+    'The memory limit of each data member, such as 2Gi. If unset, the node type or the default applies.',
+};
+
+const ACRONYMS = /\b(?:ca|cpu|dns|gcs|id|ip|kms|tls)(?=s?\b)/g;
+
+export function labelOf(path: string): string {
+  const words = path
+    .slice(path.lastIndexOf('.') + 1)
+    .replace(/[A-Z]+/g, (letters) => ` ${letters.toLowerCase()}`)
+    .replace(ACRONYMS, (word) => word.toUpperCase());
+  return LABELS[path] ?? capitalized(words);
+}
+
+export function helpOf(path: string, { description, schema }: Node): string {
+  const hasRange = schema.type === 'integer' && schema.minimum !== undefined && schema.maximum !== undefined;
+  return HELP[path] ?? (hasRange ? `${description} From ${schema.minimum} to ${schema.maximum}.` : description);
+}
+
+function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,0 +1,46 @@
+/** Declares a requested change to a custom resource, and the result of its review. */
+import type { Kind } from '#api/kinds.ts';
+import type { Spec } from './spec.ts';
+
+export interface ObjectId {
+  readonly kind: Kind;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** Identifies one version of a spec. Unlike the resourceVersion, it does not change with the status. */
+export interface SpecVersion {
+  readonly uid: string;
+  readonly generation: number;
+}
+
+export type Operation =
+  /** The password of a new User is stored in a new Secret. */
+  | { readonly type: 'create'; readonly password?: string }
+  | { readonly type: 'update'; readonly version: SpecVersion }
+  | { readonly type: 'restore'; readonly snapshotName: string };
+
+export interface Change extends ObjectId {
+  readonly operation: Operation;
+  /** The whole spec. For a restore, only the ACL, the numbers of shards and replicas, and the expiry mode. */
+  readonly spec: Spec;
+}
+
+export interface InputError {
+  /** A path such as `spec.numShards`, `password`, or '' if the error concerns no single field. */
+  readonly field: string;
+  readonly message: string;
+}
+
+export interface Preview {
+  /** The redacted YAML of the current object, or '' for a new one. */
+  readonly before: string;
+  readonly after: string;
+  readonly notes: readonly string[];
+  /** If there are any, the caller must confirm the change with the object's name. */
+  readonly risks: readonly string[];
+  /** The reason that the caller cannot apply the change, or null. */
+  readonly denial: string | null;
+}
+
+export type Review = { readonly errors: readonly InputError[] } | Preview;
