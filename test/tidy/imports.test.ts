@@ -306,6 +306,10 @@ const MODULES: Record<string, Module> = {
       'yaml',
     ],
   },
+  'src/management/data': {
+    pure: false,
+    may: ['#base', '#api', '#kube', '#management', '#node/resp', 'node:'],
+  },
   'src/monitoring/alerts': { pure: true, may: [] },
   'src/monitoring/dashboards': { pure: true, may: ['#base'] },
   'src/operator/main.ts': {

@@ -15,8 +15,13 @@ import {
   type Subcommand,
   UsageError,
 } from '#cli/subcommand.ts';
-import { ApiError, isNotFound } from '#kube/errors.ts';
-import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { fieldAt, type KubeObject, numberAt, stringAt } from '#kube/object.ts';
+import {
+  aclNameOf,
+  admittedUsers,
+  isOpenAccess,
+  storedPassword,
+} from '#management/data/credentials.ts';
 import { findCluster, type Kube } from '#management/kube.ts';
 import { listMemberPods, mayRespond } from '#management/members.ts';
 import { podView } from '#management/model/pods.ts';
@@ -104,32 +109,23 @@ async function loginOf(
   cluster: KubeObject,
   asked: ParsedFlags[string],
 ): Promise<Login> {
-  const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
-  if (aclName === 'open-access') return { user: String(asked ?? ''), password: null, asks: false };
   let user = String(asked ?? '');
-  try {
-    if (user === '') {
-      const names = listAt(await client.get('ACL', namespace, aclName), 'spec', 'userNames');
-      const existing = (await client.list('User', namespace)).items.map((one) => one.metadata.name);
-      const admitted = names.map(String).filter((one) => existing.includes(one));
-      user = admitted.find((one) => one === 'default') ?? admitted[0] ?? '';
-      if (user === '')
-        throw new CommandError(`ACL ${aclName} has no existing users: add a User to it`);
+  if (isOpenAccess(cluster)) return { user, password: null, asks: false };
+  if (user === '') {
+    const admitted = await admittedUsers(client, cluster);
+    if (admitted === null) return { user, password: null, asks: true };
+    if (admitted.length === 0) {
+      throw new CommandError(`ACL ${aclNameOf(cluster)} has no existing users: add a User to it`);
     }
-    const object = await client.get('User', namespace, user);
-    const [reference] = listAt(object, 'spec', 'authenticationMode', 'passwords');
-    if (reference === undefined) return { user, password: null, asks: false };
-    const secret = await client.get('Secret', namespace, stringAt(reference, 'name'));
-    const encoded = stringAt(secret, 'data', stringAt(reference, 'key'));
-    const password = Buffer.from(encoded, 'base64').toString('utf8');
-    // The password is passed as one line, so redis-cli prompts for one that is empty or contains a line feed.
-    return /^[^\n]+$/.test(password)
-      ? { user, password, asks: false }
-      : { user, password: null, asks: true };
-  } catch (error) {
-    if (!(error instanceof ApiError) || (error.status !== 403 && !isNotFound(error))) throw error;
-    return { user, password: null, asks: true };
+    [user] = admitted;
   }
+  const stored = await storedPassword(client, namespace, user);
+  if (typeof stored === 'string') return { user, password: null, asks: stored !== 'none' };
+  const password = Buffer.from(stored).toString('utf8');
+  // The password is passed as one line, so redis-cli prompts for one that contains a line feed.
+  return password.includes('\n')
+    ? { user, password: null, asks: true }
+    : { user, password, asks: false };
 }
 
 function kubectl(

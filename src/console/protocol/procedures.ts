@@ -3,9 +3,10 @@
  * The response is the output, or a {@link Failure} with an error status. The API is not a public interface.
  */
 import type { ClusterProcedures } from './clusters.ts';
+import type { DataProcedures } from './data.ts';
 import type { ObjectProcedures } from './objects.ts';
 
-export interface Procedures extends ClusterProcedures, ObjectProcedures {}
+export interface Procedures extends ClusterProcedures, DataProcedures, ObjectProcedures {}
 
 export type ProcedureName = keyof Procedures;
 export type InputOf<Name extends ProcedureName> = Parameters<Procedures[Name]>[0];

@@ -17,3 +17,15 @@ export function ago(time: string, nowMs: number): string {
   if (seconds < 48 * 3600) return `${Math.floor(seconds / 3600)}h`;
   return `${Math.floor(seconds / 86_400)}d`;
 }
+
+/** Formats whole seconds, such as `2d 3h 5s`. */
+export function duration(seconds: number): string {
+  const parts = {
+    d: Math.floor(seconds / 86_400),
+    h: Math.floor(seconds / 3600) % 24,
+    m: Math.floor(seconds / 60) % 60,
+    s: seconds % 60,
+  };
+  const used = Object.entries(parts).filter(([, count]) => count > 0);
+  return used.map(([unit, count]) => `${count}${unit}`).join(' ') || '0s';
+}

@@ -8,7 +8,16 @@ import { useRead } from '#console/ui/api/hooks.ts';
 import { Findings, HealthBadge } from '#console/ui/clusters/health.tsx';
 import { Page } from '#console/ui/components/page.tsx';
 import { Loaded } from '#console/ui/components/states.tsx';
-import { BackupsTab, ClusterActions, ConfigurationTab, UsersTab } from '#console/ui/resources/cluster-parts.tsx';
+import { IndexesTab } from '#console/ui/data/indexes-tab.tsx';
+import { KeysTab } from '#console/ui/data/keys-tab.tsx';
+import { PromptTab } from '#console/ui/data/prompt-tab.tsx';
+import { SlowLogTab } from '#console/ui/data/slow-log-tab.tsx';
+import {
+  BackupsTab,
+  ClusterActions,
+  ConfigurationTab,
+  UsersTab,
+} from '#console/ui/resources/cluster-parts.tsx';
 import { objectPath } from '#console/ui/shell/paths.ts';
 import { ConnectTab } from './connect-tab.tsx';
 import { EventsTab } from './events-tab.tsx';
@@ -20,6 +29,10 @@ const POLL_MS = 1000;
 
 const TABS: readonly { path: string; title: string; Content: (props: TabProps) => ReactNode }[] = [
   { path: 'overview', title: 'Overview', Content: OverviewTab },
+  { path: 'keys', title: 'Keys', Content: KeysTab },
+  { path: 'indexes', title: 'Indexes', Content: IndexesTab },
+  { path: 'prompt', title: 'Prompt', Content: PromptTab },
+  { path: 'slow-log', title: 'Slow log', Content: SlowLogTab },
   { path: 'events', title: 'Events', Content: EventsTab },
   { path: 'logs', title: 'Logs', Content: LogsTab },
   { path: 'connect', title: 'Connect', Content: ConnectTab },

@@ -43,13 +43,13 @@ export function ConfirmAction(props: Props): ReactNode {
   );
 }
 
-function Confirmation({
+export function Confirmation({
   verb,
   name,
   run,
   children,
   close,
-}: Props & { close: () => void }): ReactNode {
+}: Omit<Props, 'title' | 'denial'> & { close: () => void }): ReactNode {
   const [typed, setTyped] = useState('');
   const action = useMutation({
     mutationFn: run,

@@ -1,0 +1,111 @@
+/**
+ * Parses RESP2 replies from a stream in bounded memory. Client libraries buffer a whole reply, which can be gigabytes,
+ * and do not distinguish a status from a string. This reader keeps only the start of a long string or array.
+ */
+import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { escapeBytes } from './escapes.ts';
+import type { Reply } from './reply.ts';
+
+export interface ReplyLimits {
+  /** The number of bytes to keep of each string. */
+  readonly stringBytes: number;
+  /** Reading stops after this number of values. */
+  readonly values: number;
+  /** Reading stops after this number of kept bytes. */
+  readonly keptBytes: number;
+  /** Reading stops instead of discarding more than this number of bytes. */
+  readonly skippedBytes: number;
+}
+
+const LINE_FEED = 0x0a;
+const CRLF_BYTES = 2;
+const MAX_LINE_BYTES = 4096;
+const MAX_DEPTH = 32;
+const LINE_KINDS = { '+': 'status', '-': 'error', ':': 'integer' } as const;
+
+export class ReplyReader {
+  /** True if a reply was abandoned at a limit. The stream is then unusable. */
+  isAbandoned = false;
+  readonly #chunks: AsyncIterator<Uint8Array>;
+  #chunk: Uint8Array = new Uint8Array();
+  #left = { stringBytes: 0, values: 0, keptBytes: 0, skippedBytes: 0 };
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#chunks = chunks[Symbol.asyncIterator]();
+  }
+
+  /** Rejects if the stream ends or is malformed. Calls must not overlap. */
+  read(limits: ReplyLimits): Promise<Reply> {
+    this.#left = { ...limits };
+    return this.#value(0);
+  }
+
+  async #value(depth: number): Promise<Reply> {
+    const line = await this.#line();
+    const [marker, rest] = [line[0], line.slice(1)];
+    this.#left.values--;
+    this.#left.keptBytes -= line.length;
+    if (marker === '+' || marker === '-' || marker === ':') {
+      return { kind: LINE_KINDS[marker], text: escapeBytes(fromLatin1(rest)) };
+    }
+    if (!/^[$*](?:-1|\d{1,15})$/.test(line)) throw new Error('the reply is not valid RESP2');
+    if (rest === '-1') return { kind: 'nil' };
+    return marker === '$' ? this.#bulk(Number(rest)) : this.#array(Number(rest), depth);
+  }
+
+  async #array(length: number, depth: number): Promise<Reply> {
+    const items: Reply[] = [];
+    while (items.length < length) {
+      this.isAbandoned ||=
+        this.#left.values <= 0 || this.#left.keptBytes <= 0 || depth >= MAX_DEPTH;
+      if (this.isAbandoned) break;
+      items.push(await this.#value(depth + 1));
+    }
+    return { kind: 'array', items, length };
+  }
+
+  async #bulk(length: number): Promise<Reply> {
+    const bytes = new Uint8Array(Math.min(length, this.#left.stringBytes));
+    for (let at = 0; at < bytes.length; ) {
+      const part = await this.#take(bytes.length - at);
+      bytes.set(part, at);
+      at += part.length;
+    }
+    this.#left.keptBytes -= bytes.length;
+    this.#left.skippedBytes -= length - bytes.length;
+    if (this.#left.skippedBytes < 0) this.isAbandoned = true;
+    else await this.#skip(length - bytes.length + CRLF_BYTES);
+    return { kind: 'bulk', bytes, length };
+  }
+
+  async #line(): Promise<string> {
+    let line = '';
+    for (let end = 0; end === 0; ) {
+      await this.#fill();
+      end = this.#chunk.indexOf(LINE_FEED) + 1;
+      const part = await this.#take(end || Infinity);
+      line += latin1(part.subarray(0, MAX_LINE_BYTES - line.length));
+    }
+    return line.endsWith('\r\n') ? line.slice(0, -CRLF_BYTES) : `${line}... (truncated)`;
+  }
+
+  async #skip(count: number): Promise<void> {
+    for (let left = count; left > 0; ) left -= (await this.#take(left)).length;
+  }
+
+  /** Consumes at least one byte. */
+  async #take(maxBytes: number): Promise<Uint8Array> {
+    await this.#fill();
+    const part = this.#chunk.subarray(0, maxBytes);
+    this.#chunk = this.#chunk.subarray(part.length);
+    return part;
+  }
+
+  async #fill(): Promise<void> {
+    while (this.#chunk.length === 0) {
+      const next = await this.#chunks.next();
+      if (next.done === true) throw new Error('the connection closed');
+      this.#chunk = next.value;
+    }
+  }
+}
