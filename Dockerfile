@@ -16,7 +16,8 @@ RUN npm ci --no-audit --no-fund
 COPY rolldown.config.ts tsconfig.json ./
 COPY tools ./tools
 COPY src ./src
-RUN npm run build
+# No pod serves the console, so its page is not built.
+RUN npm run build:programs
 
 FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \

@@ -67,6 +67,7 @@ const PACKAGE = {
   type: 'module',
   imports: {
     '#backup/*.ts': './backup/*.js',
+    '#console/static/*': './console/static/*',
     '#local/*.ts': './local/*.js',
     '#node/*.ts': './node/*.js',
     '#node/*.wasm': './node/*.wasm',

@@ -1,4 +1,4 @@
-/** Builds the console's page into static files, which its server reads from `src/console/static`. */
+/** Builds the console's page into static files for a checkout. `npm run build` overrides the folder. */
 import { join } from 'node:path';
 import { defineConfig } from 'vite';
 

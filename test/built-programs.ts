@@ -2,7 +2,7 @@
  * Builds the programs before a run that starts members. Built programs, which the image also contains, start in a third
  * of the time of the sources. A run that names only files in `src` skips the build.
  */
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
 import { buildsInto } from '../rolldown.config.ts';
@@ -21,6 +21,8 @@ export async function setup(): Promise<(() => void) | undefined> {
   cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
   const programs = join(folder, 'dist');
   for (const options of buildsInto(programs)) await build(options);
+  const page = join(ROOT, 'src/console/static');
+  if (existsSync(page)) cpSync(page, join(programs, 'console/static'), { recursive: true });
   process.env['HOLDFAST_PROGRAMS'] = programs;
   process.env['NODE_COMPILE_CACHE'] = join(folder, 'compiled');
   return () => rmSync(folder, { recursive: true, force: true });

@@ -3,6 +3,7 @@ import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
 import { applyNow } from '#cli/commands/apply-now.ts';
 import { backup } from '#cli/commands/backup.ts';
 import { connect } from '#cli/commands/connect.ts';
+import { webConsole } from '#cli/commands/console.ts';
 import { failover } from '#cli/commands/failover.ts';
 import { local } from '#cli/commands/local.ts';
 import { backups, exportRdb } from '#cli/commands/local-backups.ts';
@@ -32,6 +33,7 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['quickstart', quickstart],
   ['local', local],
   ['recover', recover],
+  ['console', webConsole],
   ['status', status],
   ['connect', connect],
   ['users', users],
@@ -41,11 +43,11 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['failover', failover],
   ['restart', restart],
   ['rebuild', rebuild],
-  ['apply-now', applyNow],
   ['backup', backup],
   ['backups', backups],
   ['restore', restore],
   ['export', exportRdb],
+  ['apply-now', applyNow],
   ['rotate-ca', rotateCa],
   ['token', token],
   ['completion', completion],

@@ -3,6 +3,7 @@
  * large, so it is loaded on demand.
  */
 import type { KubeClient } from '#kube/client.ts';
+import type { ChosenCluster } from '#kube/kubeconfig.ts';
 import { ManagementError, type ManagementErrorCode } from '#management/errors.ts';
 import { describeKubeError, type Kube } from '#management/kube.ts';
 import {
@@ -46,7 +47,7 @@ export const KUBE_OPTIONS = {
 /** Runs `work` with a client, and converts its errors to messages and exit codes. */
 export async function withKube(
   options: ParsedFlags,
-  work: (kube: Kube) => Promise<void>,
+  work: (kube: Kube, chosen: ChosenCluster) => Promise<void>,
 ): Promise<void> {
   const { chooseCluster, KubeConfigError } = await import('#kube/kubeconfig.ts');
   const { KubeClient } = await import('#kube/client.ts');
@@ -57,11 +58,11 @@ export async function withKube(
     const chosen = chooseCluster({ kubeconfig: String(kubeconfig), context: String(context) });
     ({ server } = chosen);
     client = new KubeClient({ config: chosen.config, userAgent: 'holdfast-cli' });
-    await work({
-      client,
+    const scope = {
       fieldManager: 'holdfast-cli',
       namespace: String(namespace ?? chosen.namespace),
-    });
+    };
+    await work({ client, ...scope }, chosen);
   } catch (error) {
     if (error instanceof CommandError || error instanceof UsageError) throw error;
     if (error instanceof ManagementError) throw toCommandError(error);

@@ -64,6 +64,8 @@ test.each([
     ['local', '--test-commands', '--plain', '--shards', '2'],
     '--plain cannot be used with --shards',
   ],
+  [['console', '--port', '70000'], 'invalid --port 70000'],
+  [['local', '--console-port', '0'], '--console-port requires --console'],
   [['quickstart', 'x.yaml'], 'quickstart accepts no arguments'],
   [['--data', 'x', 'quickstart'], 'quickstart does not accept --data'],
   [['local', '--fast'], "Unknown option '--fast'"],

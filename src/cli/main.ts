@@ -6,6 +6,7 @@ import { DamagedFileError } from '#local/files.ts';
 import { FolderLockedError } from '#local/lock.ts';
 import { ManifestError } from '#local/manifest/manifest.ts';
 import { PortError } from '#local/ports.ts';
+import { ManagementError } from '#management/errors.ts';
 import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
 import { BackupError } from './commands/local-backups.ts';
 import { complete, parsePartial } from './complete.ts';
@@ -36,6 +37,7 @@ function isExpected(error: unknown): error is Error {
     error instanceof DamagedFileError ||
     error instanceof LocalClusterError ||
     error instanceof BackupError ||
+    error instanceof ManagementError ||
     // A file system error, such as an unwritable folder. Its message includes the path.
     (error instanceof Error && 'syscall' in error && 'path' in error)
   );

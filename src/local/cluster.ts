@@ -390,6 +390,15 @@ export class LocalCluster {
     return this.#member(name).process.kill(signal);
   }
 
+  /** Stops a member gracefully and starts it again, without waiting until it is ready. */
+  restart(name: string): Promise<void> {
+    return this.#serialized(async () => {
+      const { process } = this.#member(name);
+      await process.stop();
+      if (!this.#stopping) process.start();
+    });
+  }
+
   /** Returns the number of times a member has been restarted. */
   restartsOf(name: string): number {
     return this.#member(name).process.restarts;

@@ -131,7 +131,10 @@ async function portsFor(
   const kept = known.filter((ports) => ports !== undefined);
   const first = known[0]?.client;
   if (first === undefined && freePortsFrom !== undefined) {
-    return await addPorts(kinds, [], ofOthers, freePortsFrom);
+    const free = await addPorts(kinds, [], ofOthers, freePortsFrom);
+    // A range without gaps gets the usual layout, in which the client ports come first.
+    const isRange = portsOf(free).every((port, at) => port === freePortsFrom + at);
+    return isRange ? await choosePorts(kinds, freePortsFrom) : free;
   }
   if (first === undefined || portsOf(kept).some((port) => taken.includes(port))) {
     return await choosePorts(kinds, basePort ?? next);

@@ -19,7 +19,7 @@ export type Objects = Kube<ObjectStore>;
 
 /** Error codes of node:net, node:tls and node:dns that mean the connection failed. */
 const CONNECTION_ERRORS =
-  /^(?:E(?:CONN|HOST|NET|TIMEDOUT|NOTFOUND|AI_AGAIN|PROTO|PIPE)|CERT_|ERR_TLS|ERR_SSL|UNABLE_TO|SELF_SIGNED|DEPTH_ZERO)/;
+  /^(?:E(?:CONN|HOST|NET|TIMEDOUT|NOTFOUND|AI_AGAIN|PROTO|PIPE)|CERT_|ERR_TLS|ERR_SSL|UNABLE_TO|SELF_SIGNED|DEPTH_ZERO|StaleSocket)/;
 
 /** Describes a failed Kubernetes request. Returns null for any other error. */
 export function describeKubeError(error: unknown, server: string): string | null {

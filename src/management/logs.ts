@@ -50,7 +50,7 @@ export async function readLogs(
   return { lines: merged(found), hidden };
 }
 
-function linesIn(text: string, member: string): readonly LogLine[] {
+export function linesIn(text: string, member: string): readonly LogLine[] {
   const lines: LogLine[] = [];
   for (const line of text.split('\n')) {
     if (line !== '') lines.push(logLine(line, member, lines.at(-1)?.time ?? ''));

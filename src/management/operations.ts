@@ -55,6 +55,20 @@ export async function requestFailover(
   return await annotate(kube, cluster, 'failover', target);
 }
 
+/** Requests a failover and waits until it has succeeded. Returns the previous primary. */
+export async function failOver(
+  kube: Objects,
+  cluster: KubeObject,
+  target: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const primary = checkFailover(cluster, target);
+  const request = await requestFailover(kube, cluster, target);
+  const result = stringAt(await waitForOperation(kube, request, undefined, signal), 'result');
+  if (result !== 'Done') throw new ManagementError('failed', `the failover failed: ${result}`);
+  return primary;
+}
+
 /** Requests a restart of `members`, or of all members if it is empty. */
 export async function requestRestart(
   kube: Objects,
@@ -221,12 +235,14 @@ export async function waitForOperation(
   kube: Objects,
   { cluster, name, token }: OperationRequest,
   onProgress?: (left: readonly string[]) => void,
+  signal?: AbortSignal,
 ): Promise<unknown> {
   const isRequested = (one: unknown): boolean =>
     stringAt(one, 'name') === name && stringAt(one, 'token') === token;
   let untilMs = performance.now() + RESULT_TIMEOUT_MS;
   let leftCount = 0;
   while (performance.now() < untilMs) {
+    signal?.throwIfAborted();
     const object = await findCluster(kube, cluster);
     const run = listAt(object, 'status', 'commands').find(isRequested);
     if (run !== undefined) return run;

@@ -6,6 +6,7 @@ import type { KubeObject } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
 import type { ObservedCluster } from '#management/model/cluster.ts';
 import type { Denials, NamedObject } from '#management/model/permissions.ts';
+import type { Objects } from './kube.ts';
 
 /** The access to clusters that data operations need. */
 export interface DataPlatform {
@@ -42,4 +43,8 @@ export interface Platform extends DataPlatform {
   log(cluster: KubeObject, member: string, lines: number): Promise<string>;
   /** Returns the path at which clients find the cluster's CA certificate. */
   caFile(cluster: KubeObject): string;
+}
+
+export function objectsIn({ store, fieldManager }: Platform, namespace: string): Objects {
+  return { client: store, namespace, fieldManager };
 }

@@ -48,7 +48,7 @@ export async function collectReport(
     (await tryRead(kind, hidden, () => client.list(kind, namespace, { labelSelector })))?.items ??
     [];
   const secrets = await list('Secret');
-  const redactor = new Redactor(secrets.flatMap((secret) => valuesOf(secret, name)));
+  const redactor = redactorFor(secrets, name);
   const files: ArchivedFile[] = [];
   const add = (path: string, text: string): void => {
     files.push({ path: `${name}-report/${path}`, text: redactor.text(text) });
@@ -86,6 +86,11 @@ export async function collectReport(
   }
   if (hidden.length > 0) add('not-there.txt', `${hidden.join('\n')}\n`);
   return { files, hidden };
+}
+
+/** Returns a redactor for the texts of a cluster, given the Secrets of its namespace. */
+export function redactorFor(secrets: readonly KubeObject[], cluster: string): Redactor {
+  return new Redactor(secrets.flatMap((secret) => valuesOf(secret, cluster)));
 }
 
 /** Returns the values of a Secret to redact. Connection details and certificates are public, so they are excluded. */

@@ -77,6 +77,7 @@ test('the package contains the files that users need, and no tests', () => {
   expect([...tops].sort()).toEqual(
     ['LICENSE', 'README.md', 'bin', 'crds', 'dist', 'docs', 'examples', 'package.json'].sort(),
   );
+  expect(packed.files.map(({ path }) => path)).toContain('dist/console/static/index.html');
   // Manual pages may be about tests or benchmarks.
   const files = packed.files.filter(({ path }) => !/^docs\/.*\.md$/.test(path));
   expect(files.filter(({ path }) => /test|bench/i.test(path))).toEqual([]);

@@ -200,6 +200,7 @@ const MODULES: Record<string, Module> = {
       '#kube/kinds.ts',
       '#kube/object.ts',
       '#kube/store.ts',
+      '#management',
       'node:',
       'yaml',
     ],
@@ -253,6 +254,7 @@ const MODULES: Record<string, Module> = {
       '#node/acl',
       '#api',
       '#kube',
+      '#console/server',
       '#gateway',
       '#local',
       '#management',
@@ -279,7 +281,10 @@ const MODULES: Record<string, Module> = {
     ],
   },
   'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
-  'src/management': { pure: false, may: ['#base', '#api', '#kube', 'node:stream', 'node:timers'] },
+  'src/management': {
+    pure: false,
+    may: ['#base', '#api', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],
+  },
   'src/management/model': { pure: true, may: ['#base', '#api', '#kube/object.ts'] },
   'src/management/objects': {
     pure: false,
@@ -309,6 +314,20 @@ const MODULES: Record<string, Module> = {
   'src/management/data': {
     pure: false,
     may: ['#base', '#api', '#kube', '#management', '#node/resp', 'node:'],
+  },
+  'src/console/server': {
+    pure: false,
+    may: [
+      '#base',
+      '#api',
+      '#kube',
+      '#management',
+      '#console/protocol',
+      'node:',
+      'hono',
+      '@hono/node-server',
+      'valibot',
+    ],
   },
   'src/monitoring/alerts': { pure: true, may: [] },
   'src/monitoring/dashboards': { pure: true, may: ['#base'] },

@@ -1,5 +1,6 @@
 /** `holdfast local`: runs the clusters in Kubernetes manifests as processes on this machine until interrupted. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readPort } from '#cli/port-flag.ts';
 import {
   type Flag,
   type Flags,
@@ -49,15 +50,30 @@ const DEFAULT_AWS_PORT = 6378;
 export const local: Subcommand = {
   group: 'local',
   summary: 'Run the clusters in Kubernetes manifests as local processes',
-  synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--aws]',
+  synopsis: 'local MANIFEST… [--data DIR] [--console] [--aws]',
   description: [
     'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, changes to shards, replicas, log copies, users and parameters are applied to the running cluster.',
     '`MANIFEST` is a YAML or JSON file, a folder of such files, or `-` for standard input.',
-    'With `--aws`, manifests are optional. The command prints the environment variables with which the AWS CLI, the AWS SDKs and Terraform create and manage local clusters.',
+    'With `--console` or `--aws`, manifests are optional. With `--aws`, the command prints the environment variables with which the AWS CLI, the AWS SDKs and Terraform create and manage local clusters.',
   ],
-  examples: ['local examples/quickstart.yaml', 'local --aws', 'local --test-commands --shards 3'],
+  examples: [
+    'local examples/quickstart.yaml',
+    'local --console',
+    'local --aws',
+    'local --test-commands --shards 3',
+  ],
   options: {
     ...RUN_OPTIONS,
+    console: {
+      type: 'boolean',
+      help: 'Serve the web console on 127.0.0.1, and run the clusters that are created in it.',
+    },
+    'console-port': {
+      type: 'string',
+      value: 'N',
+      help: 'The port of the web console, with `--console`.',
+      fallback: 'any free port',
+    },
     aws: {
       type: 'boolean',
       help: 'Serve the MemoryDB API on 127.0.0.1, and run the clusters that are created through it.',
@@ -86,11 +102,13 @@ export const local: Subcommand = {
   async run(options, manifests) {
     const { data = '.data', once = false, 'test-commands': testCommands = false } = options;
     const basePort = readBasePort(options);
-    const port = readAwsPort(options);
-    if (port !== null) {
+    const awsPort = readServicePort(options, 'aws', DEFAULT_AWS_PORT);
+    const consolePort = readServicePort(options, 'console', 0);
+    if (awsPort !== null || consolePort !== null) {
       // Loaded on demand, so that other subcommands start faster.
-      const { runWithGateway } = await import('#cli/local-gateway.ts');
-      return await runWithGateway({ directory: String(data), basePort, port, paths: manifests });
+      const { runWithServices } = await import('#cli/local-services.ts');
+      const directory = String(data);
+      return await runWithServices({ directory, basePort, awsPort, consolePort, paths: manifests });
     }
     const definitions = defineClusters(manifestsOf(options, manifests));
     if (testCommands === true) {
@@ -155,19 +173,19 @@ function manifestsOf(
   return parseManifests('--test-commands', JSON.stringify(object));
 }
 
-/** Returns null if `--aws` is not set. */
-function readAwsPort(options: ParsedFlags): number | null {
-  const { aws, 'aws-port': given } = options;
-  if (aws !== true) {
-    if (given !== undefined) throw new UsageError('--aws-port requires --aws');
+/** Returns null if the service is not requested. */
+function readServicePort(options: ParsedFlags, service: string, fallback: number): number | null {
+  const portFlag = `${service}-port`;
+  if (options[service] !== true) {
+    if (options[portFlag] !== undefined)
+      throw new UsageError(`--${portFlag} requires --${service}`);
     return null;
   }
   for (const flag of ['once', 'test-commands', 'shards', 'plain']) {
-    if (options[flag] !== undefined) throw new UsageError(`--${flag} cannot be used with --aws`);
+    if (options[flag] !== undefined)
+      throw new UsageError(`--${flag} cannot be used with --${service}`);
   }
-  if (given === undefined) return DEFAULT_AWS_PORT;
-  if (/^\d+$/.test(String(given)) && Number(given) <= HIGHEST_PORT) return Number(given);
-  throw new UsageError(`invalid --aws-port ${String(given)}: expected 0 to ${HIGHEST_PORT}`);
+  return readPort(options, portFlag, fallback);
 }
 
 /** Returns null if `--base-port` is not set. */

@@ -1,6 +1,7 @@
 /**
  * `holdfast quickstart`: starts a local cluster and demonstrates durability. It writes a key, kills the primary with
- * SIGKILL and reads the key back. The cluster runs until Ctrl-C, unless `--once` is set, and is then deleted.
+ * SIGKILL and reads the key back. Unless `--once` is set, the cluster and its console run until Ctrl-C. The data is then
+ * deleted.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,10 +10,11 @@ import { styleText } from 'node:util';
 import type { Cluster, Redis } from 'ioredis';
 import { PACKAGE_ROOT } from '#cli/package-root.ts';
 import { redisCli } from '#cli/redis-cli.ts';
-import { type Subcommand, UsageError } from '#cli/subcommand.ts';
+import { CommandError, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { memberLines, seconds, untilInterrupted } from '#cli/terminal.ts';
-import { LocalCluster } from '#local/cluster.ts';
-import { defineClusters } from '#local/definition.ts';
+import { errorMessage } from '#kube/errors.ts';
+import type { LocalCluster } from '#local/cluster.ts';
+import type { LocalControlPlane } from '#local/control-plane/control-plane.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { choosePorts, LOOPBACK, PortError } from '#local/ports.ts';
 
@@ -21,7 +23,7 @@ export const quickstart: Subcommand = {
   summary: 'Start a demo cluster and show that it survives a crash',
   synopsis: 'quickstart [--plain] [--once]',
   description: [
-    'Start a cluster on this machine, write a key, kill the primary and read the key back. The cluster then runs until you press Ctrl-C. Its data is deleted when it stops.',
+    'Start a cluster on this machine, write a key, kill the primary and read the key back. The cluster then runs, with a web console, until you press Ctrl-C. Its data is deleted when it stops.',
   ],
   examples: ['quickstart', 'quickstart --plain --once'],
   options: {
@@ -65,20 +67,40 @@ async function firstFreeBase(): Promise<number> {
   return 0;
 }
 
-async function makeCluster(directory: string, manifest: string): Promise<LocalCluster> {
-  const [definition] = defineClusters(loadManifests([join(EXAMPLES, manifest)]));
-  return new LocalCluster({ definition, directory, basePort: await firstFreeBase() });
+interface Demo {
+  readonly plane: LocalControlPlane;
+  /** Resolves when the first cluster serves. */
+  readonly ready: Promise<LocalCluster>;
 }
 
-async function start(cluster: LocalCluster, manifest: string): Promise<void> {
+async function openDemo(directory: string): Promise<Demo> {
+  // Loaded on demand, so that other subcommands start faster.
+  const { LocalControlPlane } = await import('#local/control-plane/control-plane.ts');
+  const { promise: ready, resolve, reject } = Promise.withResolvers<LocalCluster>();
+  const plane = await LocalControlPlane.open({
+    directory,
+    basePort: await firstFreeBase(),
+    onEvent: (_subject, event) => {
+      if (event.type === 'ready') resolve(event.cluster);
+      if (event.type === 'start-failed') reject(new CommandError(event.message));
+    },
+  });
+  return { plane, ready };
+}
+
+/** Stores a copy of the manifest's cluster, so that the console can change it. */
+async function start({ plane, ready }: Demo, manifest: string): Promise<LocalCluster> {
   const startedAtMs = performance.now();
   print(
     `Starting ${bold(`examples/${manifest}`)}: a primary, a replica and a log member, with TLS.`,
   );
-  await cluster.start();
+  const [object] = loadManifests([join(EXAMPLES, manifest)]).clusters.values();
+  plane.store.add({ ...object, spec: { ...object.spec, backups: plane.backups } });
+  const cluster = await ready;
   print(`${green('Ready')} after ${seconds(performance.now() - startedAtMs)}.`);
   print();
   for (const line of await memberLines(cluster)) print(`  ${line}`);
+  return cluster;
 }
 
 function explainConnecting(cluster: LocalCluster): void {
@@ -178,14 +200,29 @@ async function demonstrate(cluster: LocalCluster): Promise<void> {
   }
 }
 
+/** The cluster stays usable if the console cannot start. */
+async function keepRunning({ plane }: Demo, interrupted: Promise<unknown>): Promise<void> {
+  const { serveConsole } = await import('#cli/local-services.ts');
+  print();
+  const server = await serveConsole(plane, 0).catch((error: unknown) => {
+    print(`The console is unavailable: ${errorMessage(error)}`);
+    return null;
+  });
+  if (server !== null) print(`${bold('Console:')} ${server.url}`);
+  print();
+  print(`The cluster keeps running until you press ${bold('Ctrl-C')}.`);
+  await interrupted;
+  await server?.close();
+}
+
 async function runDemo(manifest: string, once: boolean): Promise<void> {
   const interrupted = untilInterrupted();
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-quickstart-'));
-  const cluster = await makeCluster(directory, manifest);
+  const demo = await openDemo(directory);
   try {
     print();
     const show = (async () => {
-      await start(cluster, manifest);
+      const cluster = await start(demo, manifest);
       explainConnecting(cluster);
       await demonstrate(cluster);
     })();
@@ -194,13 +231,10 @@ async function runDemo(manifest: string, once: boolean): Promise<void> {
       show.catch(() => {});
       return;
     }
-    if (once) return;
-    print();
-    print(`The cluster keeps running until you press ${bold('Ctrl-C')}.`);
-    await interrupted;
+    if (!once) await keepRunning(demo, interrupted);
   } finally {
     print();
-    await cluster.stop();
+    await demo.plane.stop();
     rmSync(directory, { recursive: true, force: true });
     print('Stopped the cluster and deleted its data.');
   }

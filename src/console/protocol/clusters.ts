@@ -1,6 +1,7 @@
 /** Declares the procedures that observe and operate clusters. */
 import type { ChartPoint } from '#management/model/chart-point.ts';
-import type { ClusterView, EventView } from '#management/model/cluster.ts';
+import type { EventView } from '#management/model/cluster.ts';
+import type { LiveView } from '#management/model/live/view.ts';
 import type { LogLine } from '#management/model/log.ts';
 import type { ObjectName, Scope } from './objects.ts';
 
@@ -13,15 +14,12 @@ export interface Environment {
   readonly namespaces: readonly string[];
 }
 
-export interface ClusterSummary extends Omit<ClusterView, 'shards' | 'events'> {
+export interface ClusterSummary extends Omit<LiveView, 'shards'> {
   readonly shardCount: number;
   readonly memberCount: number;
 }
 
-export interface ClusterDetail extends ClusterView {
-  /** Null unless slots are migrating. */
-  readonly reshardingPercent: number | null;
-}
+export type ClusterDetail = LiveView;
 
 export interface Snippet {
   readonly client: string;
@@ -33,7 +31,7 @@ export interface ClusterProcedures {
   /** Lists unhealthy clusters first. The namespace '' means all namespaces. */
   clusters(input: Scope): readonly ClusterSummary[];
   cluster(input: ObjectName): ClusterDetail;
-  /** Returns the points of at most the last hour, oldest first. `hidden` lists the data that could not be read. */
+  /** Returns the points of at most the last 15 minutes, oldest first. `hidden` lists the data that could not be read. */
   charts(input: ObjectName): { points: readonly ChartPoint[]; hidden: readonly string[] };
   /** Returns the newest event first. */
   events(input: ObjectName): readonly EventView[];

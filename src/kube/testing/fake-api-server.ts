@@ -6,6 +6,7 @@
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { KubeConfig } from '@kubernetes/client-node';
 import { mergeDifference } from '#kube/apply.ts';
 import { fieldAt, isRecord } from '#kube/object.ts';
@@ -63,6 +64,11 @@ export class FakeApiServer {
       { name: 'fake' },
     );
     return config;
+  }
+
+  /** Handles WebSocket requests, such as port-forwards. */
+  onUpgrade(listener: (request: IncomingMessage, socket: Duplex, head: Buffer) => void): void {
+    this.#server.on('upgrade', listener);
   }
 
   /** The number of open watches. */

@@ -1,9 +1,10 @@
 /** Validates objects and applies patches for the file store, as the API server does before it stores an object. */
 import { isKind, type Kind, type ResourceOf } from '#api/kinds.ts';
+import { COMMANDS } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { invariant } from '#base/invariant.ts';
 import { ApiError } from '#kube/errors.ts';
-import { isRecord, type KubeObject } from '#kube/object.ts';
+import { fieldAt, isRecord, type KubeObject } from '#kube/object.ts';
 
 const OBJECT_NAME = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 const MAX_NAME_LENGTH = 253;
@@ -51,6 +52,16 @@ export function mergePatch(target: unknown, patch: unknown): unknown {
     else if (value !== undefined) fields.set(name, mergePatch(fields.get(name), value));
   }
   return Object.fromEntries(fields);
+}
+
+/** Returns the annotations of an object or a patch that request operations, such as a failover. */
+export function requestedOperations(object: object): Record<string, string> {
+  return Object.fromEntries(
+    COMMANDS.map((name) => `holdfast.dev/${name}`).flatMap((key) => {
+      const value = fieldAt(object, 'metadata', 'annotations', key);
+      return typeof value === 'string' ? [[key, value]] : [];
+    }),
+  );
 }
 
 function isTextMap(value: unknown): value is Record<string, string> {

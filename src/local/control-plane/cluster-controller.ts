@@ -26,6 +26,7 @@ import { announce, type PlaneContext } from './context.ts';
 import { deletionBlocker } from './deletion.ts';
 import { type Desired, desiredOf, needsRestart } from './desired.ts';
 import type { EventNote } from './file-store.ts';
+import { ShardEvents } from './shard-events.ts';
 
 /** The delay after a failed start doubles between these bounds. */
 const FIRST_RETRY_MS = 1000;
@@ -41,6 +42,8 @@ export class ClusterController {
   #retryAtMs = 0;
   #retryDelayMs = FIRST_RETRY_MS;
   #runningBackups = 0;
+  #isRestarting = false;
+  readonly #shardEvents = new ShardEvents();
   #confirmedUsers: readonly UserSetting[] = [];
   /** The last note for each Event reason, so that a lasting state is announced once. */
   readonly #announced = new Map<string, string>();
@@ -69,7 +72,7 @@ export class ClusterController {
     const observation = this.#run?.observationOf(this.#wanted) ?? null;
     const source =
       observation !== null && isSteady(observation) && this.#run?.cluster?.backupSource;
-    if (!source) return null;
+    if (!source || this.#isRestarting) return null;
     this.#runningBackups++;
     try {
       return await job(source);
@@ -94,10 +97,16 @@ export class ClusterController {
       this.#announce(object, 'Normal', 'DeletionWaits', `the deletion waits: ${blocker}`);
       if (!object.spec.deletionProtection) status = { ...status, phase: 'snapshotting' };
     }
+    const isSettled = status.phase === 'available';
+    // A restart does not advance during a deletion, so it must not block the final snapshot.
+    this.#isRestarting =
+      (status.runningCommands ?? []).length > 0 && status.phase !== 'snapshotting';
+    if (isSettled && this.#isRestarting) status = { ...status, phase: 'updating' };
     store.writeStatus(object, status);
+    for (const event of this.#shardEvents.next(status.shards)) store.recordEvent(object, event);
     this.#announceStatus(object, status);
     if (definition !== null) await this.#converge(object, definition);
-    if (status.phase === 'available') await this.#runCommands(object, status);
+    if (isSettled) await this.#runCommands(object, status);
   }
 
   /** Stops the members and keeps their data. */
@@ -124,6 +133,7 @@ export class ClusterController {
         this.#run = new ClusterRun(this.#context, object, wanted);
     } else if (run.failure !== '') {
       this.#failure = run.failure;
+      this.#context.onEvent?.(wanted.name, { type: 'start-failed', message: run.failure });
       this.#retryAtMs = performance.now() + this.#retryDelayMs;
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, LONGEST_RETRY_MS);
       await this.stop();
@@ -152,13 +162,19 @@ export class ClusterController {
 
   async #runCommands(object: MemoryCluster, status: MemoryClusterStatus): Promise<void> {
     const cluster = this.#run?.cluster ?? null;
-    const ended = cluster === null ? [] : await runCommands(object, cluster);
-    if (ended.length === 0) return;
+    if (cluster === null || (this.#isRestarting && this.#runningBackups > 0)) return;
+    const { ended, running: runningCommands } = await runCommands(object, cluster);
+    if (ended.length + runningCommands.length === 0 && !this.#isRestarting) return;
     const commands = lastCommands([...status.commands, ...ended]);
     // The shards in this status predate the operations.
-    this.#context.store.writeStatus(object, { ...status, phase: 'updating', commands });
+    this.#context.store.writeStatus(object, {
+      ...status,
+      phase: 'updating',
+      commands,
+      runningCommands,
+    });
     for (const event of commandEvents([], ended)) announce(this.#context, object, event);
-    await cluster?.refresh();
+    await cluster.refresh();
   }
 
   async #delete(object: MemoryCluster, status: MemoryClusterStatus): Promise<void> {

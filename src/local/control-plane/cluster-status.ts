@@ -141,10 +141,13 @@ function effective(
 }
 
 function pendingUpdates({ object, run }: Findings): Pick<MemoryClusterStatus, 'pendingUpdates'> {
-  if (run === null || run.slotsToGo === 0) return {};
+  const members = object.status?.runningCommands?.at(0)?.members.map(({ name }) => name) ?? [];
+  if (run === null || run.slotsToGo === 0) {
+    return members.length === 0 ? {} : { pendingUpdates: { members } };
+  }
   const slots = Math.max(run.slotsToGo, object.status?.pendingUpdates?.resharding?.slots ?? 0);
   const progressPercentage = Math.floor(100 * (1 - run.slotsToGo / slots));
-  return { pendingUpdates: { resharding: { progressPercentage, slots }, members: [] } };
+  return { pendingUpdates: { resharding: { progressPercentage, slots }, members } };
 }
 
 function accepted({ desired: { refusals } }: Findings, current: Observation | null): Intent {

@@ -15,6 +15,8 @@ import type { EventNote, FileStore, ObjectReference } from './file-store.ts';
 export type PlaneEvent =
   | ClusterEvent
   | { readonly type: 'ready'; readonly cluster: LocalCluster; readonly afterMs: number }
+  /** The start of a cluster failed and will be retried. A `note` reports each new reason. */
+  | { readonly type: 'start-failed'; readonly message: string }
   | { readonly type: 'note'; readonly message: string };
 
 export interface PlaneContext {

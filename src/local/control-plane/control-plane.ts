@@ -11,7 +11,7 @@ import type { Endpoint } from '#local/cluster.ts';
 import { sharedFiles } from '#local/files.ts';
 import { lockFolder } from '#local/lock.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
-import { LOOPBACK } from '#local/ports.ts';
+import { LOOPBACK, type MemberPorts } from '#local/ports.ts';
 import { TokenIssuer } from '#local/tokens.ts';
 import { reconcileAccess, removeReplacedSecrets } from './access.ts';
 import { asResource } from './admission.ts';
@@ -81,10 +81,18 @@ export class LocalControlPlane {
     mirrorManifests(this.store, manifests);
   }
 
+  get directory(): string {
+    return this.#context.directory;
+  }
+
   /** Returns null if the member is not running. */
+  portsOf(cluster: string, member: string): MemberPorts | null {
+    return this.#clusters.get(cluster)?.members.find(({ name }) => name === member)?.ports ?? null;
+  }
+
   metricsAddress(cluster: string, member: string): Endpoint | null {
-    const found = this.#clusters.get(cluster)?.members.find(({ name }) => name === member);
-    return found === undefined ? null : { host: LOOPBACK, port: found.ports.metrics };
+    const ports = this.portsOf(cluster, member);
+    return ports && { host: LOOPBACK, port: ports.metrics };
   }
 
   /** Returns the subject of a valid token from `holdfast token`, and otherwise null. */

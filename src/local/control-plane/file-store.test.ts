@@ -92,6 +92,20 @@ test('objects from manifests are read-only, are not stored, and replace no store
   expect(() => mirror(SHOP, STAFF)).toThrow('ACL/staff was already created');
 });
 
+test('a cluster from a manifest accepts only requests of operations, which survive a save', async () => {
+  mirror(SHOP);
+  const annotations = { 'holdfast.dev/restart': '@1' };
+  for (const refused of [
+    { metadata: { annotations }, spec: { numShards: 2 } },
+    { metadata: { annotations: { ...annotations, 'holdfast.dev/managed-by': 'gateway' } } },
+  ]) {
+    await expect(patch(refused)).rejects.toMatchObject({ status: 403 });
+  }
+  await patch({ metadata: { annotations } });
+  mirror(SHOP);
+  expect(store.find('MemoryCluster', 'shop')?.metadata.annotations).toEqual(annotations);
+});
+
 test('a saved manifest changes its cluster, but cannot open or remove it', () => {
   const closed = (spec: object) => ({ ...SHOP, spec: { aclName: 'staff', ...spec } });
   mirror(STAFF, closed({}));

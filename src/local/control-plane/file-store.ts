@@ -5,7 +5,7 @@
  * Invariants:
  * - A change is on disk before it is visible. Only one process uses the folder.
  * - Stored objects are replaced and never modified, so callers may keep them.
- * - Objects from manifest files are read-only and are not written to the folder.
+ * - Objects from manifest files are not written to the folder. They are read-only, except for requests of operations.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { KINDS, type KindName } from '#kube/kinds.ts';
 import { type KubeObject, type ObjectMeta, stringAt } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
 import { DamagedFileError, readJson, removeFile, writeFile } from '#local/files.ts';
-import { admit, asResource, mergePatch } from './admission.ts';
+import { admit, asResource, mergePatch, requestedOperations } from './admission.ts';
 
 /** The only namespace that local mode reconciles. */
 export const NAMESPACE = 'default';
@@ -73,14 +73,30 @@ export class FileStore implements ObjectStore {
   }
 
   async merge(kind: KindName, namespace: string, name: string, patch: object): Promise<KubeObject> {
-    const previous = this.#requireWritable({ kind, metadata: { namespace, name } });
+    const previous = this.#require({ kind, metadata: { namespace, name } });
+    const next = this.#replace(previous, this.admitPatch(previous, patch));
+    this.onPatched(previous, next);
+    return next;
+  }
+
+  /** Validates a patch and returns its result, without storing it. */
+  admitPatch(previous: KubeObject, patch: object): KubeObject {
+    const request = { metadata: { annotations: requestedOperations(patch) } };
+    if (!isDeepStrictEqual(patch, request)) this.#requireWritable(previous);
     const merged = mergePatch(previous, patch) as KubeObject;
     for (const field of ['name', 'namespace', 'uid', 'resourceVersion'] as const) {
       if (stringAt(merged, 'metadata', field) !== previous.metadata[field]) throw stale(previous);
     }
-    const next = this.#replace(previous, admit({ ...merged, kind }, previous));
-    this.onPatched(previous, next);
-    return next;
+    return admit({ ...merged, kind: previous.kind }, previous);
+  }
+
+  /** Validates a new object and returns it with its defaults, without storing it. */
+  admitNew(object: KubeObject): KubeObject {
+    const admitted = admit(object);
+    if (this.#objects.has(keyOf(admitted))) {
+      throw new ApiError(409, 'AlreadyExists', `${describe(admitted)} already exists`);
+    }
+    return withIdentity(admitted);
   }
 
   async delete(kind: KindName, namespace: string, name: string, uid = ''): Promise<void> {
@@ -112,11 +128,7 @@ export class FileStore implements ObjectStore {
 
   /** The synchronous form of {@link create}. */
   add(object: KubeObject): KubeObject {
-    const admitted = admit(object);
-    if (this.#objects.has(keyOf(admitted))) {
-      throw new ApiError(409, 'AlreadyExists', `${describe(admitted)} already exists`);
-    }
-    const created = this.#put(withIdentity(admitted));
+    const created = this.#put(this.admitNew(object));
     this.#removeOrphans();
     return created;
   }
@@ -175,7 +187,10 @@ export class FileStore implements ObjectStore {
       const previous = this.#objects.get(keyOf(object));
       this.#mirrored.add(keyOf(object));
       if (previous === undefined) this.#put(withIdentity(object));
-      else this.#replace(previous, object);
+      else {
+        const annotations = { ...object.metadata.annotations, ...requestedOperations(previous) };
+        this.#replace(previous, { ...object, metadata: { ...object.metadata, annotations } });
+      }
     }
   }
 

@@ -21,7 +21,7 @@ export function mirrorManifests(store: FileStore, manifests: Manifests): void {
     .filter((object) => store.isStored(object))
     .map(
       ({ kind, metadata }) =>
-        `${kind}/${metadata.name} was already created through the AWS API: delete it, or choose another name`,
+        `${kind}/${metadata.name} was already created through the console or the AWS API: delete it, or choose another name`,
     );
   problems.push(...refusedChanges(store, manifests));
   if (problems.length > 0) throw new ManifestError(problems);

@@ -3,7 +3,7 @@
  * view is the JSON output of `holdfast status`, so its property names must not change.
  */
 import { CLUSTER_CONDITIONS, type ConditionInfo } from '#api/conditions/conditions.ts';
-import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { connectionSecretName } from '#api/names.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
@@ -146,8 +146,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
   const { object, events, hidden, operator } = observed;
   const { metadata, status = {} } = object;
   const { conditions = [] } = status;
-  const isSuspended = conditions.some(({ reason }) => reason === 'Suspended');
-  const shown = isSuspended ? { ...observed, pods: null } : observed;
+  const shown = isSuspended(object) ? { ...observed, pods: null } : observed;
   const shards = (status.shards ?? []).map((shard) => shardView(shard, shown));
   const members = shards.flatMap((shard) => shard.members);
   const outage = conditions.filter(({ type }) => type === 'NodesDown').map(findingOf);
@@ -180,6 +179,18 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     events,
     hidden,
   };
+}
+
+export function isSuspended({ status }: ClusterObject): boolean {
+  return status?.conditions?.some(({ reason }) => reason === 'Suspended') ?? false;
+}
+
+export function shardsOf({ status }: ClusterObject): readonly ShardStatus[] {
+  return status?.shards ?? [];
+}
+
+export function membersOf(cluster: ClusterObject): readonly MemberStatus[] {
+  return shardsOf(cluster).flatMap(({ members }) => members);
 }
 
 function addressOf(endpoint: MemoryClusterStatus['endpoint']): string {

@@ -11,12 +11,20 @@ export function latestEvents(
   cluster: string,
   nowMs: number,
 ): readonly EventView[] {
+  return clusterEvents(events, cluster)
+    .filter(({ time }) => nowMs - Date.parse(time) < RECENT_MS)
+    .slice(0, SHOWN);
+}
+
+/** Like {@link latestEvents}, without limits. */
+export function clusterEvents(
+  events: readonly KubeObject[],
+  cluster: string,
+): readonly EventView[] {
   return events
     .filter((event) => concerns(event, cluster))
     .map(eventView)
-    .filter(({ time }) => nowMs - Date.parse(time) < RECENT_MS)
-    .toSorted((one, other) => Date.parse(other.time) - Date.parse(one.time))
-    .slice(0, SHOWN);
+    .toSorted((one, other) => Date.parse(other.time) - Date.parse(one.time));
 }
 
 /** Returns true if the event is about the cluster. Its resources are named `<cluster>-<shard number>…`. */

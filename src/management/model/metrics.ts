@@ -8,6 +8,8 @@ export interface Sample {
 
 const LINE = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)/;
 const LABEL = /([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"/g;
+/** Histogram buckets are most of a member's samples, and no view uses them. */
+const BUCKET = /^\w+_bucket\{.*\n/gm;
 
 /** Parses the samples whose names start with `holdfast_`. */
 export function parseSamples(text: string): readonly Sample[] {
@@ -25,12 +27,18 @@ export function parseSamples(text: string): readonly Sample[] {
 /** The metrics that the cluster and load views use. */
 export interface MemberMetrics {
   readonly role: string;
+  readonly term: number;
   readonly memoryBytes: number;
   /** 0 means no limit. */
   readonly maxmemoryBytes: number;
   readonly keys: number;
   readonly connections: number;
   readonly commandsTotal: number;
+  /** The number of sampled commands and commits, and their total durations. */
+  readonly timedCommands: number;
+  readonly commandSeconds: number;
+  readonly commits: number;
+  readonly commitSeconds: number;
   /** The replication lag of each peer in log entries, by name. Only the primary reports it. */
   readonly lag: Readonly<Record<string, number>>;
   /** The fraction of the disk that is free for writes, from 0 to 1. It is 1 if the member has no log yet. */
@@ -43,18 +51,22 @@ export interface MemberMetrics {
 }
 
 export function parseMemberMetrics(text: string): MemberMetrics {
-  const samples = parseSamples(text);
-  const named = (name: string): readonly Sample[] =>
-    samples.filter((sample) => sample.name === `holdfast_${name}`);
+  const samples = Map.groupBy(parseSamples(text.replace(BUCKET, '')), ({ name }) => name);
+  const named = (name: string): readonly Sample[] => samples.get(`holdfast_${name}`) ?? [];
   const sum = (name: string): number => named(name).reduce((total, { value }) => total + value, 0);
   const diskBytes = sum('log_disk_size_bytes');
   return {
     role: named('role').find(({ value }) => value === 1)?.labels['role'] ?? '',
+    term: sum('raft_term'),
     memoryBytes: sum('memory_used_bytes'),
     maxmemoryBytes: sum('maxmemory_bytes'),
     keys: sum('keys'),
     connections: sum('connections'),
     commandsTotal: sum('commands_total'),
+    timedCommands: sum('command_duration_seconds_count'),
+    commandSeconds: sum('command_duration_seconds_sum'),
+    commits: sum('commit_duration_seconds_count'),
+    commitSeconds: sum('commit_duration_seconds_sum'),
     lag: Object.fromEntries(
       named('replication_lag_entries').map(({ labels, value }) => [labels['peer'] ?? '', value]),
     ),

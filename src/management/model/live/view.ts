@@ -1,0 +1,52 @@
+/** Builds the view of a cluster from observations of different ages. A shard never has two primaries in it. */
+import type { ShardStatus } from '#api/memorycluster-status.ts';
+import {
+  clusterView,
+  type ClusterView,
+  isSuspended,
+  type MemberView,
+  type ObservedCluster,
+} from '#management/model/cluster.ts';
+
+export interface LiveView extends Omit<ClusterView, 'events'> {
+  /** True if no member runs because of `spec.suspend`. Such a cluster is not `healthy`. */
+  readonly suspended: boolean;
+  /** Null unless slots are migrating. */
+  readonly reshardingPercent: number | null;
+}
+
+export function liveView(observed: Omit<ObservedCluster, 'events'>): LiveView {
+  const { object } = observed;
+  const { shards = [], pendingUpdates } = object.status ?? {};
+  const primaries = new Set(shards.map((shard) => latestPrimary(shard, observed.metrics)));
+  const metrics = new Map(
+    [...observed.metrics].map(([name, one]) => [
+      name,
+      primaries.has(name) ? one : { ...one, lag: {} },
+    ]),
+  );
+  const withRole = (member: MemberView): MemberView => {
+    if (primaries.has(member.name)) return { ...member, role: 'primary' };
+    return member.role === 'primary' ? { ...member, role: 'replica' } : member;
+  };
+  const { events: _, ...view } = clusterView({ ...observed, metrics, events: [] });
+  return {
+    ...view,
+    shards: view.shards.map((shard) => ({ ...shard, members: shard.members.map(withRole) })),
+    suspended: isSuspended(object),
+    reshardingPercent: pendingUpdates?.resharding?.progressPercentage ?? null,
+  };
+}
+
+/** Returns the primary of the highest Raft term that the status or any member reports, if that term has one. */
+function latestPrimary(
+  shard: ShardStatus,
+  metrics: ObservedCluster['metrics'],
+): string | undefined {
+  const reports = [
+    { name: shard.primary, role: shard.primary && 'primary', term: shard.term ?? 0 },
+    ...shard.members.map(({ name }) => ({ name, role: '', term: 0, ...metrics.get(name) })),
+  ];
+  const latest = Math.max(...reports.map(({ term }) => term));
+  return reports.find(({ role, term }) => role === 'primary' && term === latest)?.name;
+}
