@@ -85,8 +85,8 @@ async function main(): Promise<void> {
   mkdirSync(FOLDER, { recursive: true });
   packageChart(repository, FOLDER);
   writeFileSync(join(FOLDER, 'install.yaml'), renderInstallFile(repository, version));
-  writeFileSync(join(FOLDER, 'sbom.cdx.json'), renderSbom());
   buildPackage(version);
+  writeFileSync(join(FOLDER, 'sbom.cdx.json'), renderSbom());
   buildKrewFiles(version, url);
   buildImage(version, platforms);
   await writeChecksums();

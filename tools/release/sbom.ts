@@ -16,6 +16,7 @@ const LUA = {
   licenses: [{ license: { id: 'MIT' } }],
 };
 
+/** Requires the built package. */
 export function renderSbom(): string {
   const options = [
     '--sbom-format=cyclonedx',
@@ -34,12 +35,19 @@ export function renderSbom(): string {
     'utf8',
   );
   const { version, license } = JSON.parse(manifest) as { version: string; license: string };
-  sbom.components.push(LUA, {
-    type: 'library',
-    name: INCLUDED_PACKAGE,
-    version,
-    purl: `pkg:npm/${INCLUDED_PACKAGE.replace('@', '%40')}@${version}`,
-    licenses: [{ license: { id: license } }],
-  });
+  sbom.components.push(LUA, npmComponent(INCLUDED_PACKAGE, version, license), ...pageComponents());
   return `${JSON.stringify(sbom, null, 2)}\n`;
+}
+
+/** Returns the packages in the console's page, from the headings of the license file that Vite writes. */
+function pageComponents(): object[] {
+  const text = readFileSync(join(ROOT, 'dist/console/static/LICENSES.txt'), 'utf8');
+  return [...text.matchAll(/^## (\S+) - (\S+) \((.+)\)$/gm)].map(([, name, version, license]) =>
+    npmComponent(name, version, license),
+  );
+}
+
+function npmComponent(name: string, version: string, license: string): object {
+  const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
+  return { type: 'library', name, version, purl, licenses: [{ license: { id: license } }] };
 }
