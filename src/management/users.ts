@@ -2,9 +2,9 @@
 import { isNotFound } from '#kube/errors.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
 import { type Access, accessOf } from '#management/model/access.ts';
-import type { Kube } from './kube.ts';
+import type { Objects } from './kube.ts';
 
-export async function readAccess(kube: Kube, cluster: KubeObject): Promise<Access> {
+export async function readAccess(kube: Objects, cluster: KubeObject): Promise<Access> {
   const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
   const isOpen = aclName === 'open-access';
   return accessOf({
@@ -15,7 +15,7 @@ export async function readAccess(kube: Kube, cluster: KubeObject): Promise<Acces
   });
 }
 
-async function aclOf({ client, namespace }: Kube, name: string): Promise<KubeObject | null> {
+async function aclOf({ client, namespace }: Objects, name: string): Promise<KubeObject | null> {
   try {
     return await client.get('ACL', namespace, name);
   } catch (error) {

@@ -33,7 +33,7 @@ let handlers: ReturnType<typeof objectHandlers>;
 
 beforeEach(async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-objects-'));
-  const plane = await LocalControlPlane.open({ directory });
+  const plane = await LocalControlPlane.open({ directory, basePort: 0 });
   await plane.stop();
   store = plane.store;
   handlers = objectHandlers(new LocalPlatform(plane));

@@ -6,11 +6,10 @@ import { findCluster } from '#management/kube.ts';
 import { redactAccessString } from '#management/model/objects/redaction.ts';
 import { applyChange, reviewChange } from '#management/objects/change.ts';
 import { deleteObject } from '#management/objects/delete.ts';
-import { objectsIn } from '#management/objects/plan.ts';
 import { listObjects, readObject } from '#management/objects/read.ts';
-import type { Platform } from '#management/platform.ts';
+import { objectsIn, type Platform } from '#management/platform.ts';
 import { readAccess } from '#management/users.ts';
-import { type Handlers, OBJECT_NAME, requireConfirmation, SCOPE } from './handler.ts';
+import { type Handlers, NAME, OBJECT_NAME, requireConfirmation, SCOPE } from './handler.ts';
 
 const KIND = v.picklist(Object.keys(KINDS) as Kind[]);
 const OBJECT_ID = { ...OBJECT_NAME, kind: KIND };
@@ -21,7 +20,7 @@ const CHANGE = {
   operation: v.variant('type', [
     v.object({ type: v.literal('create'), password: v.exactOptional(v.string()) }),
     v.object({ type: v.literal('update'), version: VERSION }),
-    v.object({ type: v.literal('restore'), snapshotName: OBJECT_NAME.name }),
+    v.object({ type: v.literal('restore'), snapshotName: NAME }),
   ]),
 };
 
@@ -29,7 +28,7 @@ export function objectHandlers(platform: Platform): Handlers<Omit<ObjectProcedur
   const { store } = platform;
   return {
     objects: {
-      input: v.object({ ...SCOPE, kind: KIND, cluster: v.exactOptional(OBJECT_NAME.name) }),
+      input: v.object({ ...SCOPE, kind: KIND, cluster: v.exactOptional(NAME) }),
       run: ({ kind, namespace, cluster }) => listObjects(store, kind, namespace, cluster),
     },
     object: { input: v.object(OBJECT_ID), run: (id) => readObject(store, id) },
@@ -46,7 +45,7 @@ export function objectHandlers(platform: Platform): Handlers<Omit<ObjectProcedur
       // The review reports an invalid name for a new object as an error of that field.
       input: v.pipe(
         v.object({ ...CHANGE, name: v.pipe(v.string(), v.maxLength(253)) }),
-        v.check(({ operation, name }) => operation.type !== 'update' || v.is(OBJECT_NAME.name, name)),
+        v.check(({ operation, name }) => operation.type !== 'update' || v.is(NAME, name)),
       ),
       run: (change) => reviewChange(platform, change),
     },

@@ -11,9 +11,9 @@ import type { Change, InputError, Review } from '#management/model/objects/chang
 import { redactText } from '#management/model/objects/redaction.ts';
 import { compactSpec, patchBetween, type Spec } from '#management/model/objects/spec.ts';
 import { rejectionError } from '#management/model/objects/validation.ts';
-import type { Platform } from '#management/platform.ts';
+import { objectsIn, type Platform } from '#management/platform.ts';
 import { dryRunPassword, storePassword } from './password.ts';
-import { objectsIn, type Plan, planChange } from './plan.ts';
+import { type Plan, planChange } from './plan.ts';
 import { redactedYaml } from './read.ts';
 
 /** A status update between the read and the patch causes a conflict, so the patch is retried. */

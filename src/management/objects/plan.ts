@@ -4,13 +4,13 @@ import { API_VERSION } from '#api/kinds.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { checkBackup } from '#management/backup.ts';
 import { ManagementError } from '#management/errors.ts';
-import { findCluster, type Objects } from '#management/kube.ts';
+import { findCluster } from '#management/kube.ts';
 import type { Change, InputError, SpecVersion } from '#management/model/objects/change.ts';
 import { type Manifest, redactedManifest, unredact } from '#management/model/objects/redaction.ts';
 import { OPEN_ACCESS_RISK, risksOf } from '#management/model/objects/risks.ts';
 import { compactSpec, type Spec, valueOrDefault, withValue } from '#management/model/objects/spec.ts';
 import { inputErrors } from '#management/model/objects/validation.ts';
-import type { Platform } from '#management/platform.ts';
+import { objectsIn, type Platform } from '#management/platform.ts';
 import { planRestore, type RestoreRequest } from '#management/restore.ts';
 import { passwordErrors, passwordReference } from './password.ts';
 import { readUnchanged } from './version.ts';
@@ -99,8 +99,4 @@ function newObject({ defaultBackups: backups }: Platform, { kind, namespace, nam
   const defaults = kind === 'MemoryCluster' && backups !== null ? compactSpec(kind, { backups }) : {};
   const spec = { ...defaults, ...compactSpec(kind, given) };
   return { apiVersion: API_VERSION, kind, metadata: { name, namespace }, spec };
-}
-
-export function objectsIn({ store, fieldManager }: Platform, namespace: string): Objects {
-  return { client: store, namespace, fieldManager };
 }
