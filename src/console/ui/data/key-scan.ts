@@ -40,7 +40,7 @@ export function useKeyScan(scope: DataScope, { pattern, type, serial }: Search):
   const continues =
     hasNextPage && !isStopped && error === null && data?.pages.at(-1)?.keys.length === 0;
   useEffect(() => {
-    if (continues) void fetchNextPage({ cancelRefetch: false });
+    if (continues && data !== undefined) void fetchNextPage({ cancelRefetch: false });
   }, [continues, data, fetchNextPage]);
 
   let state: KeyScan['state'] = 'complete';

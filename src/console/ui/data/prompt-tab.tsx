@@ -94,7 +94,7 @@ function Prompt({ scope, shards }: { scope: DataScope; shards: readonly string[]
 function Transcript({ results }: { results: readonly PromptResult[] }): ReactNode {
   const log = useRef<HTMLDivElement>(null);
   useEffect(() => {
-    log.current?.scrollTo({ top: log.current.scrollHeight });
+    if (results.length > 0) log.current?.scrollTo({ top: log.current.scrollHeight });
   }, [results]);
   return (
     <Stack
