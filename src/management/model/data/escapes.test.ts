@@ -4,7 +4,11 @@ import { utf8 } from '#base/bytes.ts';
 import { escapeBytes, hexDump, unescapeBytes, unescapePattern } from './escapes.ts';
 
 test('escaped text preserves every byte and has no control or format character', () => {
-  const inputs = fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }).map(utf8));
+  const character = fc.nat(0x1ffff).map((point) => String.fromCodePoint(point));
+  const inputs = fc.oneof(
+    fc.uint8Array(),
+    fc.array(character).map((all) => utf8(all.join(''))),
+  );
   fc.assert(
     fc.property(inputs, (bytes) => {
       expect(unescapeBytes(escapeBytes(bytes))).toEqual(bytes);
