@@ -31,3 +31,53 @@ export function merged(logs: readonly (readonly LogLine[])[]): readonly LogLine[
 function compare(one: string, other: string): number {
   return one < other ? -1 : one > other ? 1 : 0;
 }
+
+const LEVELS: Readonly<Record<number, string>> = {
+  10: 'trace',
+  20: 'debug',
+  30: 'info',
+  40: 'warn',
+  50: 'error',
+  60: 'fatal',
+};
+/** Fields that are shown separately or are the same on every line. */
+const KNOWN = new Set([
+  'level',
+  'time',
+  'msg',
+  'cluster',
+  'shard',
+  'member',
+  'pid',
+  'hostname',
+  'stack',
+]);
+
+/** The parts of a JSON log line, as text. */
+export interface LogParts {
+  readonly level: string;
+  readonly severity: 'good' | 'warn' | 'bad';
+  readonly message: string;
+  readonly details: readonly (readonly [name: string, value: string])[];
+  /** '' if there is no stack trace. */
+  readonly stack: string;
+}
+
+export function partsOf(fields: NonNullable<LogLine['fields']>): LogParts {
+  const { level, msg = '', stack } = fields;
+  return {
+    level: LEVELS[Number(level)] ?? String(level),
+    severity: Number(level) >= 50 ? 'bad' : Number(level) >= 40 ? 'warn' : 'good',
+    message: valueText(msg, false),
+    details: Object.entries(fields)
+      .filter(([name, value]) => !KNOWN.has(name) && value !== undefined && value !== null)
+      .map(([name, value]) => [name, valueText(value)]),
+    stack: typeof stack === 'string' ? stack : '',
+  };
+}
+
+function valueText(value: unknown, quoted = true): string {
+  if (typeof value === 'string')
+    return quoted && /[\s"=]/.test(value) ? JSON.stringify(value) : value;
+  return JSON.stringify(value);
+}

@@ -1,23 +1,17 @@
 /** Shows the latest log lines of a shard or a member, newest first. */
-import { Badge, Group, NativeSelect, Switch, Text, TextInput } from '@mantine/core';
+import { Badge, Group, NativeSelect, Paper, Switch, Text, TextInput } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import type { ObjectName } from '#console/protocol/objects.ts';
 import { useRead } from '#console/ui/api/hooks.ts';
-import { DataTable } from '#console/ui/components/data-table.tsx';
+import { Paged } from '#console/ui/components/paged.tsx';
 import { Empty, Loaded } from '#console/ui/components/states.tsx';
-import { stringAt } from '#kube/object.ts';
-import type { LogLine } from '#management/model/log.ts';
+import { type LogLine, type LogParts, partsOf } from '#management/model/log.ts';
 import { useClusterDenial } from './operations.tsx';
 import type { TabProps } from './tab.ts';
 
 const POLL_MS = 3000;
-/** Fields that have their own column, or that are the same in every line. */
-const OMITTED_FIELDS = new Set(['time', 'level', 'msg', 'member', 'shard', 'cluster']);
-const LEVEL_COLORS = new Map([
-  ['warn', 'yellow'],
-  ['error', 'red'],
-  ['fatal', 'red'],
-]);
+const PAGE_LINES = 30;
+const COLORS = { good: 'gray', warn: 'yellow', bad: 'red' };
 
 export function LogsTab({ id, cluster }: TabProps): ReactNode {
   const denial = useClusterDenial('logs', id);
@@ -59,41 +53,39 @@ function Logs({
         <Switch label="Follow" mb={8} checked={follows} onChange={() => setFollows(!follows)} />
       </Group>
       <Loaded query={query}>
-        {(lines) => <LogTable lines={lines.filter(matches).reverse()} />}
+        {(lines) => <LogLines lines={lines.filter(matches).reverse()} />}
       </Loaded>
     </>
   );
 }
 
-function detailsOf({ fields }: LogLine): string {
-  return Object.entries(fields ?? {})
-    .filter(([name]) => !OMITTED_FIELDS.has(name))
-    .map(([name, value]) => ` ${name}=${JSON.stringify(value)}`)
-    .join('');
-}
-
-function LogTable({ lines }: { lines: readonly LogLine[] }): ReactNode {
+function LogLines({ lines }: { lines: readonly LogLine[] }): ReactNode {
   if (lines.length === 0) return <Empty title="No matching log lines" />;
   return (
-    <DataTable
-      label="Log lines"
-      rows={lines}
-      columns={{
-        Time: ({ time }) => time && <time title={time}>{new Date(time).toLocaleString()}</time>,
-        Member: ({ member }) => member,
-        Level: ({ fields }) => {
-          const level = stringAt(fields, 'level');
-          return level && <Badge color={LEVEL_COLORS.get(level) ?? 'gray'}>{level}</Badge>;
-        },
-        Message: (line) => (
-          <Text className="user-text" size="sm" miw={300}>
-            {line.fields === null ? line.raw : stringAt(line.fields, 'msg')}
-            <Text span c="dimmed" ff="monospace" size="xs">
-              {detailsOf(line)}
+    <Paged items={lines} pageSize={PAGE_LINES}>
+      {(page) => (
+        <Paper px="md" py="xs">
+          {page.map(({ time, member, raw, fields }, at) => (
+            <Text key={at} className="user-text" ff="monospace" size="xs" py={3}>
+              <Text span inherit c="dimmed">{`${time} ${member} `}</Text>
+              {fields === null ? raw : <Message {...partsOf(fields)} />}
             </Text>
-          </Text>
-        ),
-      }}
-    />
+          ))}
+        </Paper>
+      )}
+    </Paged>
+  );
+}
+
+function Message({ level, severity, message, details, stack }: LogParts): ReactNode {
+  return (
+    <>
+      <Badge component="span" color={COLORS[severity]}>
+        {level}
+      </Badge>{' '}
+      <b>{message}</b>
+      {details.map(([name, value]) => ` ${name}=${value}`).join('')}
+      {stack && `\n${stack}`}
+    </>
   );
 }

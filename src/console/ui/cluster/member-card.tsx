@@ -47,7 +47,7 @@ export function MemberCard({ member }: { member: MemberView }): ReactNode {
         </Badge>
       </Group>
       <Group justify="space-between" gap={4} c="dimmed" fz="xs">
-        <span className={classes.ownZone}>{zone}</span>
+        {zone !== '' && <span className={classes.ownZone}>{zone}</span>}
         <span>{memoryText(member)}</span>
         <span>{lagText(member)}</span>
       </Group>

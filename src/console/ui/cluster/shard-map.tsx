@@ -52,12 +52,14 @@ export function ShardMap({ id, cluster }: TabProps): ReactNode {
           )}
         </Group>
         <SlotBar shards={shards} />
-        <div className={classes.zoneNames} aria-hidden>
-          <span>Zone</span>
-          {zones.map((zone) => (
-            <span key={zone}>{zone || 'No zone'}</span>
-          ))}
-        </div>
+        {zones.some(Boolean) && (
+          <div className={classes.zoneNames} aria-hidden>
+            <span>Zone</span>
+            {zones.map((zone) => (
+              <span key={zone}>{zone || 'No zone'}</span>
+            ))}
+          </div>
+        )}
         {listed.length === 0 && <Text size="sm">No shard has this number.</Text>}
         <Paged items={listed} pageSize={PAGE_SHARDS}>
           {(page) =>

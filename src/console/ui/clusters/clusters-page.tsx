@@ -1,15 +1,15 @@
 /** Lists the clusters, with the unhealthy ones first. */
 import { Anchor, Group, Paper, Stack, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
-import { Link, useLocation } from 'wouter';
+import { Link } from 'wouter';
 import type { ClusterSummary } from '#console/protocol/clusters.ts';
-import { useDenial, useRead } from '#console/ui/api/hooks.ts';
-import { ActionButton } from '#console/ui/components/action-button.tsx';
+import { useRead } from '#console/ui/api/hooks.ts';
 import { countOf } from '#console/ui/components/format.tsx';
 import { Page } from '#console/ui/components/page.tsx';
 import { Paged } from '#console/ui/components/paged.tsx';
 import { Empty, Loaded } from '#console/ui/components/states.tsx';
-import { createPath, objectPath } from '#console/ui/shell/paths.ts';
+import { CreateAction } from '#console/ui/resources/actions.tsx';
+import { objectPath } from '#console/ui/shell/paths.ts';
 import { Findings, HealthBadge } from './health.tsx';
 
 const PAGE_CLUSTERS = 25;
@@ -22,23 +22,13 @@ export function ClustersPage({
   createIn: string;
 }): ReactNode {
   const query = useRead('clusters', { namespace });
-  const denial = useDenial('create MemoryCluster', { namespace: createIn });
-  const [, navigate] = useLocation();
   const all = query.isSuccess ? query.data : [];
   const healthy = all.filter((cluster) => cluster.healthy).length;
   return (
     <Page
       title="Clusters"
       description={all.length > 0 && `${healthy} of ${all.length} healthy`}
-      actions={
-        <ActionButton
-          variant="filled"
-          denial={denial}
-          onClick={() => navigate(createPath('MemoryCluster', createIn))}
-        >
-          Create cluster
-        </ActionButton>
-      }
+      actions={<CreateAction kind="MemoryCluster" namespace={createIn} />}
     >
       <Loaded query={query}>
         {(clusters) =>

@@ -2,9 +2,10 @@
 import { Alert, Badge, Code, Loader, Text } from '@mantine/core';
 import { ExclamationTriangleIcon, InfoCircledIcon } from '@radix-ui/react-icons';
 import type { ReactNode } from 'react';
-import type { ClusterView, Finding } from '#management/model/cluster.ts';
+import type { ClusterSummary } from '#console/protocol/clusters.ts';
+import type { Finding } from '#management/model/cluster.ts';
 
-type Health = Omit<ClusterView, 'shards' | 'events'>;
+type Health = Omit<ClusterSummary, 'shardCount' | 'memberCount'>;
 
 /** The phases in which a cluster is not expected to serve clients. */
 const INACTIVE_PHASES: Readonly<Record<string, string>> = {
@@ -14,6 +15,7 @@ const INACTIVE_PHASES: Readonly<Record<string, string>> = {
 };
 
 export function HealthBadge({ cluster }: { cluster: Health }): ReactNode {
+  if (cluster.suspended) return <Badge color="gray">Suspended</Badge>;
   if (cluster.phase in INACTIVE_PHASES) return <Badge>{INACTIVE_PHASES[cluster.phase]}</Badge>;
   if (!cluster.healthy) return <Badge color="red">Needs attention</Badge>;
   return cluster.underWay.length > 0 ? (
@@ -25,7 +27,7 @@ export function HealthBadge({ cluster }: { cluster: Health }): ReactNode {
 
 export function Findings({ cluster }: { cluster: Health }): ReactNode {
   const { healthy, problems, underWay, advice, name, summary } = cluster;
-  const color = cluster.phase in INACTIVE_PHASES ? 'yellow' : 'red';
+  const color = cluster.suspended || cluster.phase in INACTIVE_PHASES ? 'yellow' : 'red';
   return (
     <>
       {!healthy && problems.length === 0 && (

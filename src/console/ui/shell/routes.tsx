@@ -21,9 +21,11 @@ export function Routes({ namespace, defaultNamespace }: Props): ReactNode {
   const { section, name, page } = parameters ?? {};
   const kind = SECTION_KINDS.find((one) => SECTIONS[one].path === section);
   const createIn = namespace || defaultNamespace;
-  if (kind === undefined) return <Page title="Page not found">Choose a page in the navigation.</Page>;
+  if (kind === undefined)
+    return <Page title="Page not found">Choose a page in the navigation.</Page>;
   if (name === '_new') return <CreatePage key={kind} kind={kind} namespace={createIn} />;
-  if (name !== undefined) return <ObjectRoutes key={`${kind}/${name}`} id={{ kind, namespace, name }} page={page} />;
+  if (name !== undefined)
+    return <ObjectRoutes key={`${kind}/${name}`} id={{ kind, namespace, name }} page={page} />;
   if (kind === 'MemoryCluster') return <ClustersPage namespace={namespace} createIn={createIn} />;
   return <ListPage key={kind} kind={kind} namespace={namespace} createIn={createIn} />;
 }

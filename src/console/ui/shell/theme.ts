@@ -34,6 +34,7 @@ export const accessibleColors: CSSVariablesResolver = () => ({
     '--mantine-color-dimmed': '#5c636b',
     '--mantine-color-placeholder': '#6c737b',
     '--mantine-color-error': '#b02020',
+    '--mantine-color-indigo-light-color': '#2b3fa3',
     '--mantine-color-red-light-color': '#a61e1e',
     '--mantine-color-teal-light-color': '#06644a',
     '--mantine-color-yellow-light-color': '#7a4b00',
