@@ -291,6 +291,7 @@ const MODULES: Record<string, Module> = {
     may: ['#api', '#kube', '#management', '#operator/resources/password.ts', 'yaml'],
   },
   'src/console/protocol': { pure: true, may: ['#api', '#kube/object.ts', '#management/model'] },
+  'src/console/testing': { pure: false, may: [] },
   'src/console/ui': {
     pure: false,
     may: [

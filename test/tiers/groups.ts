@@ -93,6 +93,7 @@ const E2E_IN_OWN_NAMESPACE = [
   'backup',
   'bad-manifests',
   'connecting',
+  'console',
   'deletion',
   'external',
   'how-to',
