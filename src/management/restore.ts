@@ -114,9 +114,7 @@ async function baseSpec(
 
 /** A cluster never starts on another cluster's claims. If they cannot be listed here, the operator reports them. */
 async function refuseOldClaims({ client, namespace }: Objects, name: string): Promise<void> {
-  const claims = await tryRead('claims', [], () =>
-    client.list('PersistentVolumeClaim', namespace),
-  );
+  const claims = await tryRead('claims', [], () => client.list('PersistentVolumeClaim', namespace));
   const isOld = ({ metadata: { labels = {} } }: KubeObject): boolean =>
     labels[LABELS.cluster] === name && !(LABELS.retired in labels);
   if (claims === null || !claims.items.some(isOld)) return;

@@ -88,7 +88,8 @@ test('a risky change needs the name', async () => {
 test('a deletion needs the name, current policies and no protection', async () => {
   const { version } = await handlers.object.run(SHOP);
   const request = { ...SHOP, version, confirmation: 'shop' };
-  const remove = async (fields: object): Promise<object> => handlers.deleteObject.run({ ...request, ...fields });
+  const remove = async (fields: object): Promise<object> =>
+    handlers.deleteObject.run({ ...request, ...fields });
   await expect(remove({ confirmation: '' })).rejects.toThrow('type shop to confirm');
   await apply(await edit('deletionProtection', true));
   await expect(remove({})).rejects.toThrow('has changed');
@@ -127,19 +128,37 @@ test('a typed password is stored only in a Secret that the User owns', async () 
 });
 
 test('an existing Secret is neither overwritten nor used', async () => {
-  const secret = store.add({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'app-password' } });
+  const secret = store.add({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'app-password' },
+  });
   expect(await invalidFields(NEW_USER)).toEqual(['metadata.name']);
   await expect(apply(NEW_USER)).rejects.toThrow('Secret app-password already exists');
   expect([...store.objects('Secret'), ...store.objects('User')]).toEqual([secret]);
 });
 
 test('a restore copies the spec of its source, and never defaults to open access', async () => {
-  const snapshot = store.add({ apiVersion: API_VERSION, kind: 'Snapshot', metadata: { name: 'monday' }, spec: { clusterName: 'shop' } });
+  const snapshot = store.add({
+    apiVersion: API_VERSION,
+    kind: 'Snapshot',
+    metadata: { name: 'monday' },
+    spec: { clusterName: 'shop' },
+  });
   store.writeStatus(snapshot, { completedAt: '2026-01-01T00:00:00Z', manifest: 'shop/id/m' });
-  const change: Change = { ...SHOP, name: 'copy', spec: { numShards: 3 }, operation: { type: 'restore', snapshotName: 'monday' } };
+  const change: Change = {
+    ...SHOP,
+    name: 'copy',
+    spec: { numShards: 3 },
+    operation: { type: 'restore', snapshotName: 'monday' },
+  };
   expect(await invalidFields(change)).toEqual(['spec.aclName']);
   store.writeStatus(SHOP_OBJECT, { clusterId: 'id' });
   await expect(apply({ ...change, spec: { aclName: 'open-access' } })).rejects.toThrow('type copy');
   await apply(change);
-  expect(storedSpec('copy')).toMatchObject({ ...SHOP_OBJECT.spec, numShards: 3, restoreFrom: { snapshotName: 'monday' } });
+  expect(storedSpec('copy')).toMatchObject({
+    ...SHOP_OBJECT.spec,
+    numShards: 3,
+    restoreFrom: { snapshotName: 'monday' },
+  });
 });

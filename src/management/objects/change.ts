@@ -37,7 +37,11 @@ export async function reviewChange(platform: Platform, change: Change): Promise<
 }
 
 /** @param confirm is called before a change with risks is written, and throws to prevent it. */
-export async function applyChange(platform: Platform, change: Change, confirm: () => void): Promise<void> {
+export async function applyChange(
+  platform: Platform,
+  change: Change,
+  confirm: () => void,
+): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     const plan = await planChange(platform, change);
     if (plan.errors.length > 0) {
@@ -58,7 +62,10 @@ async function write(platform: Platform, change: Change, plan: Plan): Promise<vo
   const { object, stored, password } = plan;
   if (stored !== undefined) {
     const metadata = { resourceVersion: stored.metadata.resourceVersion };
-    await platform.store.merge(kind, namespace, name, { metadata, spec: specPatch(change, stored, plan) });
+    await platform.store.merge(kind, namespace, name, {
+      metadata,
+      spec: specPatch(change, stored, plan),
+    });
     return;
   }
   if (password !== undefined) await dryRunCreation(platform, plan);
@@ -102,6 +109,7 @@ function asInputError(error: unknown): InputError | null {
   if (!(error instanceof ManagementError)) return null;
   const { code, message } = error;
   if (code === 'already-exists') return { field: 'metadata.name', message };
-  if (code === 'acl-required') return { field: 'spec.aclName', message: `${message}: choose an ACL` };
+  if (code === 'acl-required')
+    return { field: 'spec.aclName', message: `${message}: choose an ACL` };
   return code === 'invalid-spec' ? rejectionError(message) : null;
 }

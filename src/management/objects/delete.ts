@@ -5,7 +5,11 @@ import type { ObjectId, SpecVersion } from '#management/model/objects/change.ts'
 import { deletionOf } from '#management/model/objects/deletion.ts';
 import { readUnchanged } from './version.ts';
 
-export async function deleteObject(store: ObjectStore, id: ObjectId, version: SpecVersion): Promise<void> {
+export async function deleteObject(
+  store: ObjectStore,
+  id: ObjectId,
+  version: SpecVersion,
+): Promise<void> {
   const { blocker } = deletionOf(id.kind, await readUnchanged(store, id, version));
   if (blocker !== null) throw new ManagementError('invalid-state', blocker);
   await store.delete(id.kind, id.namespace, id.name, version.uid);

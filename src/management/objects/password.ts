@@ -31,19 +31,29 @@ export async function dryRunPassword(platform: Platform, user: KubeObject): Prom
 }
 
 /** If the Secret cannot be created, the User is deleted, so that it cannot use another Secret with that name. */
-export async function storePassword({ store, fieldManager }: Platform, user: KubeObject, password: string): Promise<void> {
+export async function storePassword(
+  { store, fieldManager }: Platform,
+  user: KubeObject,
+  password: string,
+): Promise<void> {
   const { name, namespace = '', uid = '' } = user.metadata;
   const secret = secretOf(user.metadata, password);
   const ownerReferences = [{ apiVersion: user.apiVersion, kind: user.kind, name, uid }];
   try {
-    await store.create({ ...secret, metadata: { ...secret.metadata, ownerReferences } }, fieldManager);
+    await store.create(
+      { ...secret, metadata: { ...secret.metadata, ownerReferences } },
+      fieldManager,
+    );
   } catch (error) {
     const outcome = await store.delete('User', namespace, name, uid).then(
       () => 'was not created',
       () => 'is incomplete and must be deleted',
     );
     const cause = new Redactor([password]).text(errorMessage(error));
-    throw new ManagementError('failed', `User ${name} ${outcome}, because its Secret was not created: ${cause}`);
+    throw new ManagementError(
+      'failed',
+      `User ${name} ${outcome}, because its Secret was not created: ${cause}`,
+    );
   }
 }
 

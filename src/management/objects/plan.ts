@@ -8,7 +8,12 @@ import { findCluster } from '#management/kube.ts';
 import type { Change, InputError, SpecVersion } from '#management/model/objects/change.ts';
 import { type Manifest, redactedManifest, unredact } from '#management/model/objects/redaction.ts';
 import { OPEN_ACCESS_RISK, risksOf } from '#management/model/objects/risks.ts';
-import { compactSpec, type Spec, valueOrDefault, withValue } from '#management/model/objects/spec.ts';
+import {
+  compactSpec,
+  type Spec,
+  valueOrDefault,
+  withValue,
+} from '#management/model/objects/spec.ts';
 import { inputErrors } from '#management/model/objects/validation.ts';
 import { objectsIn, type Platform } from '#management/platform.ts';
 import { planRestore, type RestoreRequest } from '#management/restore.ts';
@@ -34,7 +39,11 @@ export async function planChange(platform: Platform, change: Change): Promise<Pl
     : planUserWithPassword(platform, change, operation.password);
 }
 
-async function planUpdate({ store }: Platform, change: Change, version: SpecVersion): Promise<Plan> {
+async function planUpdate(
+  { store }: Platform,
+  change: Change,
+  version: SpecVersion,
+): Promise<Plan> {
   const { kind } = change;
   const stored = await readUnchanged(store, change, version);
   const before = compactSpec(kind, stored['spec']);
@@ -62,24 +71,40 @@ async function planCreation(platform: Platform, change: Change): Promise<Plan> {
 }
 
 function startsWithData(spec: Spec): boolean {
-  return 'snapshotName' in spec || 'restoreFrom' in spec || stringAt(spec, 'storage', 'adoptClusterId') !== '';
+  return (
+    'snapshotName' in spec ||
+    'restoreFrom' in spec ||
+    stringAt(spec, 'storage', 'adoptClusterId') !== ''
+  );
 }
 
-async function planUserWithPassword(platform: Platform, change: Change, password: string): Promise<Plan> {
-  if (change.kind !== 'User') throw new ManagementError('invalid-argument', 'only a User can have a password');
+async function planUserWithPassword(
+  platform: Platform,
+  change: Change,
+  password: string,
+): Promise<Plan> {
+  if (change.kind !== 'User')
+    throw new ManagementError('invalid-argument', 'only a User can have a password');
   const reference = passwordReference(change.name);
   const passwords = [reference, ...listAt(change.spec, 'authenticationMode', 'passwords')];
   const spec = withValue(change.spec, 'authenticationMode.passwords', passwords);
   const plan = await planCreation(platform, { ...change, spec });
   // The reference is invalid only if the user's name is, which has its own error.
   const errors = plan.errors.filter(({ field }) => !field.endsWith('passwords[0].name'));
-  const notes = [`The password is stored in the new Secret ${reference.name}, which is not part of the YAML.`];
+  const notes = [
+    `The password is stored in the new Secret ${reference.name}, which is not part of the YAML.`,
+  ];
   return { ...plan, password, notes, errors: [...errors, ...passwordErrors(password)] };
 }
 
-async function planRestored(platform: Platform, change: Change, snapshotName: string): Promise<Plan> {
+async function planRestored(
+  platform: Platform,
+  change: Change,
+  snapshotName: string,
+): Promise<Plan> {
   const { kind, namespace, name } = change;
-  if (kind !== 'MemoryCluster') throw new ManagementError('invalid-argument', 'only a MemoryCluster can be restored');
+  if (kind !== 'MemoryCluster')
+    throw new ManagementError('invalid-argument', 'only a MemoryCluster can be restored');
   const { restoreFrom, ...overrides } = change.spec;
   const requested = newObject(platform, change, overrides);
   const errors = inputErrors(kind, requested, null);
@@ -95,8 +120,13 @@ async function planRestored(platform: Platform, change: Change, snapshotName: st
   };
 }
 
-function newObject({ defaultBackups: backups }: Platform, { kind, namespace, name }: Change, given: unknown): Manifest {
-  const defaults = kind === 'MemoryCluster' && backups !== null ? compactSpec(kind, { backups }) : {};
+function newObject(
+  { defaultBackups: backups }: Platform,
+  { kind, namespace, name }: Change,
+  given: unknown,
+): Manifest {
+  const defaults =
+    kind === 'MemoryCluster' && backups !== null ? compactSpec(kind, { backups }) : {};
   const spec = { ...defaults, ...compactSpec(kind, given) };
   return { apiVersion: API_VERSION, kind, metadata: { name, namespace }, spec };
 }

@@ -6,11 +6,21 @@ import type { ObjectStore } from '#kube/store.ts';
 import type { ObjectId } from '#management/model/objects/change.ts';
 import { deletionOf } from '#management/model/objects/deletion.ts';
 import { redactedManifest } from '#management/model/objects/redaction.ts';
-import { type ObjectDetail, type ObjectSummary, sourceClusterOf, summaryOf } from '#management/model/objects/summary.ts';
+import {
+  type ObjectDetail,
+  type ObjectSummary,
+  sourceClusterOf,
+  summaryOf,
+} from '#management/model/objects/summary.ts';
 import { versionOf } from './version.ts';
 
 /** Lists Snapshots newest first, and other kinds by name. `cluster` selects the Snapshots of one cluster. */
-export async function listObjects(store: ObjectStore, kind: Kind, namespace: string, cluster?: string): Promise<ObjectSummary[]> {
+export async function listObjects(
+  store: ObjectStore,
+  kind: Kind,
+  namespace: string,
+  cluster?: string,
+): Promise<ObjectSummary[]> {
   const { items } = await store.list(kind, namespace);
   const summaries = items
     .filter((object) => cluster === undefined || sourceClusterOf(object) === cluster)
@@ -19,7 +29,10 @@ export async function listObjects(store: ObjectStore, kind: Kind, namespace: str
   return summaries.sort((one, other) => other.createdAt.localeCompare(one.createdAt));
 }
 
-export async function readObject(store: ObjectStore, { kind, namespace, name }: ObjectId): Promise<ObjectDetail> {
+export async function readObject(
+  store: ObjectStore,
+  { kind, namespace, name }: ObjectId,
+): Promise<ObjectDetail> {
   const object = await store.get(kind, namespace, name);
   return {
     ...summaryOf(kind, object),

@@ -9,7 +9,11 @@ export function versionOf({ metadata: { uid = '', generation = 1 } }: KubeObject
 }
 
 /** Returns the object, or throws if its spec has another version. */
-export async function readUnchanged(store: ObjectStore, { kind, namespace, name }: ObjectId, expected: SpecVersion): Promise<KubeObject> {
+export async function readUnchanged(
+  store: ObjectStore,
+  { kind, namespace, name }: ObjectId,
+  expected: SpecVersion,
+): Promise<KubeObject> {
   const object = await store.get(kind, namespace, name);
   const { uid, generation } = versionOf(object);
   if (uid === expected.uid && generation === expected.generation) return object;

@@ -27,7 +27,8 @@ export function ChangeForm({ initial, layout, cancelPath }: Props): ReactNode {
   const [password, setPassword] = useState('');
   const review = useMutation({ mutationFn: (one: Change) => call('reviewChange', one) });
   const errors = review.isSuccess && 'errors' in review.data ? review.data.errors : [];
-  const set: FormState['set'] = (path, value) => setChange((old) => ({ ...old, spec: withValue(old.spec, path, value) }));
+  const set: FormState['set'] = (path, value) =>
+    setChange((old) => ({ ...old, spec: withValue(old.spec, path, value) }));
   const form = { change, layout, errors, set };
   return (
     <>
@@ -44,23 +45,35 @@ export function ChangeForm({ initial, layout, cancelPath }: Props): ReactNode {
           <ErrorSummary errors={errors} />
           <Paper p="md">
             <Stack>
-              {change.operation.type !== 'update' && <NameField form={form} onChange={(name) => setChange({ ...change, name })} />}
+              {change.operation.type !== 'update' && (
+                <NameField form={form} onChange={(name) => setChange({ ...change, name })} />
+              )}
               <SchemaFields form={form} paths={layout.essentials} />
-              {takesPassword(change) && <PasswordField form={form} value={password} onChange={setPassword} />}
+              {takesPassword(change) && (
+                <PasswordField form={form} value={password} onChange={setPassword} />
+              )}
             </Stack>
           </Paper>
           <Sections form={form} />
           <Stack gap="xs" className={classes.actions}>
             <ErrorAlert error={review.error} />
             <Group gap="xs">
-              <Button type="submit" aria-busy={review.isPending}>{review.isPending ? 'Checking…' : 'Review'}</Button>
-              <Button variant="default" component={Link} href={cancelPath}>Cancel</Button>
+              <Button type="submit" aria-busy={review.isPending}>
+                {review.isPending ? 'Checking…' : 'Review'}
+              </Button>
+              <Button variant="default" component={Link} href={cancelPath}>
+                Cancel
+              </Button>
             </Group>
           </Stack>
         </Stack>
       </form>
       <ReviewDialog
-        reviewed={review.isSuccess && 'after' in review.data ? { change: review.variables, preview: review.data } : null}
+        reviewed={
+          review.isSuccess && 'after' in review.data
+            ? { change: review.variables, preview: review.data }
+            : null
+        }
         onClose={review.reset}
       />
     </>
@@ -72,7 +85,8 @@ function takesPassword({ operation, spec }: Change): boolean {
 }
 
 function withPassword(change: Change, password: string): Change {
-  const usesOnlySecrets = password === '' && listAt(change.spec, 'authenticationMode', 'passwords').length > 0;
+  const usesOnlySecrets =
+    password === '' && listAt(change.spec, 'authenticationMode', 'passwords').length > 0;
   if (!takesPassword(change) || usesOnlySecrets) return change;
   return { ...change, operation: { type: 'create', password } };
 }
@@ -85,7 +99,14 @@ interface TextFieldProps {
 function NameField({ form, onChange }: TextFieldProps): ReactNode {
   return (
     <div className={classes.grid}>
-      <TextInput label="Name" description="Lower-case letters, digits and hyphens." aria-required value={form.change.name} error={errorAt(form.errors, 'metadata.name')} onChange={({ target }) => onChange(target.value)} />
+      <TextInput
+        label="Name"
+        description="Lower-case letters, digits and hyphens."
+        aria-required
+        value={form.change.name}
+        error={errorAt(form.errors, 'metadata.name')}
+        onChange={({ target }) => onChange(target.value)}
+      />
     </div>
   );
 }
@@ -96,7 +117,9 @@ function PasswordField({ form, value, onChange }: TextFieldProps & { value: stri
     <div className={classes.grid}>
       <PasswordInput
         label="Password"
-        description={denial ?? '16 to 128 bytes. It is stored in a new Secret and never shown again.'}
+        description={
+          denial ?? '16 to 128 bytes. It is stored in a new Secret and never shown again.'
+        }
         disabled={denial !== null}
         autoComplete="new-password"
         value={value}

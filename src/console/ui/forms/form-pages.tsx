@@ -17,7 +17,11 @@ export function CreatePage({ kind, namespace }: { kind: Kind; namespace: string 
   const spec = kind === 'User' ? NEW_USER : {};
   return (
     <Page title={`Create ${NOUNS[kind]}`} description={KINDS[kind].description}>
-      <ChangeForm initial={{ kind, namespace, name: '', spec, operation: { type: 'create' } }} layout={LAYOUTS[kind]} cancelPath={listPath(kind, namespace)} />
+      <ChangeForm
+        initial={{ kind, namespace, name: '', spec, operation: { type: 'create' } }}
+        layout={LAYOUTS[kind]}
+        cancelPath={listPath(kind, namespace)}
+      />
     </Page>
   );
 }
@@ -45,7 +49,13 @@ export function BackUpPage({ cluster }: { cluster: ObjectName }): ReactNode {
   return (
     <Page title={`Back up ${clusterName}`} description={KINDS.Snapshot.description}>
       <ChangeForm
-        initial={{ kind: 'Snapshot', namespace, name: backupName(clusterName), spec: { clusterName }, operation: { type: 'create' } }}
+        initial={{
+          kind: 'Snapshot',
+          namespace,
+          name: backupName(clusterName),
+          spec: { clusterName },
+          operation: { type: 'create' },
+        }}
         layout={LAYOUTS.Snapshot}
         cancelPath={objectPath('MemoryCluster', cluster)}
       />
@@ -56,9 +66,18 @@ export function BackUpPage({ cluster }: { cluster: ObjectName }): ReactNode {
 export function RestorePage({ backup }: { backup: ObjectName }): ReactNode {
   const { namespace, name: snapshotName } = backup;
   return (
-    <Page title={`Restore ${snapshotName}`} description="A restore creates a new cluster. Existing clusters are not modified.">
+    <Page
+      title={`Restore ${snapshotName}`}
+      description="A restore creates a new cluster. Existing clusters are not modified."
+    >
       <ChangeForm
-        initial={{ kind: 'MemoryCluster', namespace, name: '', spec: {}, operation: { type: 'restore', snapshotName } }}
+        initial={{
+          kind: 'MemoryCluster',
+          namespace,
+          name: '',
+          spec: {},
+          operation: { type: 'restore', snapshotName },
+        }}
         layout={RESTORE_LAYOUT}
         cancelPath={objectPath('Snapshot', backup)}
       />

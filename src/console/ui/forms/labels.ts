@@ -39,8 +39,12 @@ export function labelOf(path: string): string {
 }
 
 export function helpOf(path: string, { description, schema }: Node): string {
-  const hasRange = schema.type === 'integer' && schema.minimum !== undefined && schema.maximum !== undefined;
-  return HELP[path] ?? (hasRange ? `${description} From ${schema.minimum} to ${schema.maximum}.` : description);
+  const hasRange =
+    schema.type === 'integer' && schema.minimum !== undefined && schema.maximum !== undefined;
+  return (
+    HELP[path] ??
+    (hasRange ? `${description} From ${schema.minimum} to ${schema.maximum}.` : description)
+  );
 }
 
 function capitalized(text: string): string {

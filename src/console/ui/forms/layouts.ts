@@ -24,12 +24,57 @@ export const RESTORE_LAYOUT: Layout = {
 
 export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
   MemoryCluster: complete('MemoryCluster', [...SIZE, 'aclName', 'tlsEnabled'], {
-    'Engine and parameters': ['engine', 'engineVersion', 'clusterMode', 'parameterGroupName', 'parameters'],
-    'Durability and storage': ['durability', 'reads', 'asyncLossBoundMs', 'transactionLog', 'storage'],
-    Backups: ['snapshotRetentionLimit', 'snapshotWindow', 'snapshotSchedule', 'snapshotTimeZone', 'snapshotVerifyDays', 'finalSnapshotName', 'backups', 'backupCopies', 'backupPods'],
-    'Network and certificates': ['port', 'securityGroupIds', 'tls', 'access', 'service', 'external'],
-    'Pods and placement': ['nodeType', 'subnetGroupName', 'image', 'serviceAccountName', 'resources', 'topology', 'scheduling', 'podMetadata', 'imagePullSecrets'],
-    'Maintenance and protection': ['maintenanceWindow', 'autoMinorVersionUpgrade', 'deletionProtection', 'paused', 'suspend'],
+    'Engine and parameters': [
+      'engine',
+      'engineVersion',
+      'clusterMode',
+      'parameterGroupName',
+      'parameters',
+    ],
+    'Durability and storage': [
+      'durability',
+      'reads',
+      'asyncLossBoundMs',
+      'transactionLog',
+      'storage',
+    ],
+    Backups: [
+      'snapshotRetentionLimit',
+      'snapshotWindow',
+      'snapshotSchedule',
+      'snapshotTimeZone',
+      'snapshotVerifyDays',
+      'finalSnapshotName',
+      'backups',
+      'backupCopies',
+      'backupPods',
+    ],
+    'Network and certificates': [
+      'port',
+      'securityGroupIds',
+      'tls',
+      'access',
+      'service',
+      'external',
+    ],
+    'Pods and placement': [
+      'nodeType',
+      'subnetGroupName',
+      'image',
+      'serviceAccountName',
+      'resources',
+      'topology',
+      'scheduling',
+      'podMetadata',
+      'imagePullSecrets',
+    ],
+    'Maintenance and protection': [
+      'maintenanceWindow',
+      'autoMinorVersionUpgrade',
+      'deletionProtection',
+      'paused',
+      'suspend',
+    ],
   }),
   Snapshot: complete('Snapshot', ['clusterName', 'deletionPolicy', 'verify']),
   User: complete('User', ['accessString', 'authenticationMode.type'], {
@@ -40,8 +85,15 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
   SubnetGroup: complete('SubnetGroup', ['subnetIds', 'description']),
 };
 
-function complete(kind: Kind, essentials: readonly string[], sections: Layout['sections'] = {}): Layout {
+function complete(
+  kind: Kind,
+  essentials: readonly string[],
+  sections: Layout['sections'] = {},
+): Layout {
   const named = new Set([...essentials, ...Object.values(sections).flat()]);
   const rest = Object.keys(fieldsOf(KINDS[kind].spec)).filter((name) => !named.has(name));
-  return { essentials, sections: rest.length === 0 ? sections : { ...sections, 'Other settings': rest } };
+  return {
+    essentials,
+    sections: rest.length === 0 ? sections : { ...sections, 'Other settings': rest },
+  };
 }

@@ -18,12 +18,33 @@ export function MapInput({ value, onChange, error, ...texts }: InputProps): Reac
     <Input.Wrapper {...texts} labelElement="div" error={problem} className={classes.wide}>
       {rows.map(([key, item], at) => (
         <Group key={at} gap="xs" wrap="nowrap">
-          <TextInput flex={1} aria-label={`${texts.label}: key ${at + 1}`} placeholder="Key" value={key} onChange={({ target }) => update(rows.with(at, [target.value, item]))} />
-          <TextInput flex={1} aria-label={`${texts.label}: value ${at + 1}`} placeholder="Value" value={textOf(item)} onChange={({ target }) => update(rows.with(at, [key, target.value]))} />
-          <CloseButton aria-label={`${texts.label}: remove entry ${at + 1}`} onClick={() => update(rows.toSpliced(at, 1))} />
+          <TextInput
+            flex={1}
+            aria-label={`${texts.label}: key ${at + 1}`}
+            placeholder="Key"
+            value={key}
+            onChange={({ target }) => update(rows.with(at, [target.value, item]))}
+          />
+          <TextInput
+            flex={1}
+            aria-label={`${texts.label}: value ${at + 1}`}
+            placeholder="Value"
+            value={textOf(item)}
+            onChange={({ target }) => update(rows.with(at, [key, target.value]))}
+          />
+          <CloseButton
+            aria-label={`${texts.label}: remove entry ${at + 1}`}
+            onClick={() => update(rows.toSpliced(at, 1))}
+          />
         </Group>
       ))}
-      <Button variant="default" size="xs" mr="auto" aria-label={`Add entry to ${texts.label}`} onClick={() => setRows([...rows, ['', '']])}>
+      <Button
+        variant="default"
+        size="xs"
+        mr="auto"
+        aria-label={`Add entry to ${texts.label}`}
+        onClick={() => setRows([...rows, ['', '']])}
+      >
         Add entry
       </Button>
     </Input.Wrapper>

@@ -1,5 +1,11 @@
 /** Inputs that suggest the names of other objects. They accept any name, because the caller may be unable to list. */
-import { Autocomplete, type AutocompleteProps, Radio, TagsInput, type TagsInputProps } from '@mantine/core';
+import {
+  Autocomplete,
+  type AutocompleteProps,
+  Radio,
+  TagsInput,
+  type TagsInputProps,
+} from '@mantine/core';
 import type { ReactNode } from 'react';
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type { Kind } from '#api/kinds.ts';
@@ -32,14 +38,32 @@ export function AccessChoice({ value = OPEN_ACCESS, ...input }: InputProps & Sco
   const isOpen = value === OPEN_ACCESS;
   return (
     <>
-      <Radio.Group label="Access" className={classes.wide} value={isOpen ? OPEN_ACCESS : 'acl'} onChange={() => input.onChange(isOpen ? '' : OPEN_ACCESS)}>
+      <Radio.Group
+        label="Access"
+        className={classes.wide}
+        value={isOpen ? OPEN_ACCESS : 'acl'}
+        onChange={() => input.onChange(isOpen ? '' : OPEN_ACCESS)}
+      >
         <div className={classes.grid}>
-          <Radio value={OPEN_ACCESS} label="Open access" description="Every client that can reach the cluster has full access without a password." />
-          <Radio value="acl" label="Require a login" description="Only the users of an ACL can connect." />
+          <Radio
+            value={OPEN_ACCESS}
+            label="Open access"
+            description="Every client that can reach the cluster has full access without a password."
+          />
+          <Radio
+            value="acl"
+            label="Require a login"
+            description="Only the users of an ACL can connect."
+          />
         </div>
       </Radio.Group>
       {!isOpen && (
-        <NameInput {...input} kind="ACL" value={textOf(value)} description="The ACL that lists the users. You can create one on the ACLs page." />
+        <NameInput
+          {...input}
+          kind="ACL"
+          value={textOf(value)}
+          description="The ACL that lists the users. You can create one on the ACLs page."
+        />
       )}
     </>
   );

@@ -16,15 +16,31 @@ interface Reviewed {
   readonly preview: Preview;
 }
 
-export function ReviewDialog({ reviewed, onClose }: { reviewed: Reviewed | null; onClose: () => void }): ReactNode {
+export function ReviewDialog({
+  reviewed,
+  onClose,
+}: {
+  reviewed: Reviewed | null;
+  onClose: () => void;
+}): ReactNode {
   return (
-    <Modal opened={reviewed !== null} onClose={onClose} title="Review and apply" size="lg" transitionProps={{ exitDuration: 0 }}>
+    <Modal
+      opened={reviewed !== null}
+      onClose={onClose}
+      title="Review and apply"
+      size="lg"
+      transitionProps={{ exitDuration: 0 }}
+    >
       {reviewed && <ReviewedChange {...reviewed} onClose={onClose} />}
     </Modal>
   );
 }
 
-function ReviewedChange({ change, preview, onClose }: Reviewed & { onClose: () => void }): ReactNode {
+function ReviewedChange({
+  change,
+  preview,
+  onClose,
+}: Reviewed & { onClose: () => void }): ReactNode {
   const { notes, risks, denial } = preview;
   const [confirmation, setConfirmation] = useState('');
   const [, navigate] = useLocation();
@@ -33,16 +49,35 @@ function ReviewedChange({ change, preview, onClose }: Reviewed & { onClose: () =
   const onSuccess = (): void => navigate(objectPath(change.kind, change));
   return (
     <Stack gap="sm">
-      {notes.map((note) => <Alert key={note} role="note" p="sm">{note}</Alert>)}
+      {notes.map((note) => (
+        <Alert key={note} role="note" p="sm">
+          {note}
+        </Alert>
+      ))}
       <Manifests {...preview} />
-      {risks.map((risk) => <Alert key={risk} color="red" p="sm">{risk}</Alert>)}
-      {denial !== null && <Alert color="yellow" p="sm" className="user-text">{denial}</Alert>}
+      {risks.map((risk) => (
+        <Alert key={risk} color="red" p="sm">
+          {risk}
+        </Alert>
+      ))}
+      {denial !== null && (
+        <Alert color="yellow" p="sm" className="user-text">
+          {denial}
+        </Alert>
+      )}
       {needsName && (
-        <TextInput label={`Type ${change.name} to confirm`} autoComplete="off" value={confirmation} onChange={({ target }) => setConfirmation(target.value)} />
+        <TextInput
+          label={`Type ${change.name} to confirm`}
+          autoComplete="off"
+          value={confirmation}
+          onChange={({ target }) => setConfirmation(target.value)}
+        />
       )}
       <ErrorAlert error={apply.error} />
       <Group justify="flex-end" gap="xs">
-        <Button variant="default" onClick={onClose}>Back</Button>
+        <Button variant="default" onClick={onClose}>
+          Back
+        </Button>
         <ActionButton
           variant="filled"
           color={needsName ? 'red' : undefined}
@@ -59,7 +94,10 @@ function ReviewedChange({ change, preview, onClose }: Reviewed & { onClose: () =
 
 function Manifests({ before, after }: Preview): ReactNode {
   if (before === '' || before === after) return <ManifestBlock yaml={after} />;
-  const lines = structuredPatch('', '', before, after).hunks.flatMap((hunk) => [' …', ...hunk.lines]);
+  const lines = structuredPatch('', '', before, after).hunks.flatMap((hunk) => [
+    ' …',
+    ...hunk.lines,
+  ]);
   return (
     <Tabs defaultValue="changes">
       <Tabs.List mb="sm">
@@ -68,10 +106,14 @@ function Manifests({ before, after }: Preview): ReactNode {
       </Tabs.List>
       <Tabs.Panel value="changes">
         <Code block tabIndex={0}>
-          {lines.slice(1).map((line, at) => <DiffLine key={at} line={line} />)}
+          {lines.slice(1).map((line, at) => (
+            <DiffLine key={at} line={line} />
+          ))}
         </Code>
       </Tabs.Panel>
-      <Tabs.Panel value="yaml"><ManifestBlock yaml={after} /></Tabs.Panel>
+      <Tabs.Panel value="yaml">
+        <ManifestBlock yaml={after} />
+      </Tabs.Panel>
     </Tabs>
   );
 }

@@ -1,5 +1,15 @@
 /** Generates the inputs for spec fields from their schema. A field stays unset until the user edits it. */
-import { Fieldset, Input, NativeSelect, NumberInput, Stack, Switch, TagsInput, Text, TextInput } from '@mantine/core';
+import {
+  Fieldset,
+  Input,
+  NativeSelect,
+  NumberInput,
+  Stack,
+  Switch,
+  TagsInput,
+  Text,
+  TextInput,
+} from '@mantine/core';
 import type { ReactNode } from 'react';
 import { KINDS, type Kind } from '#api/kinds.ts';
 import type { Node } from '#api/schema/schema.ts';
@@ -31,7 +41,13 @@ interface FieldProps {
   readonly node: Node;
 }
 
-export function SchemaFields({ form, paths }: { form: FormState; paths: readonly string[] }): ReactNode {
+export function SchemaFields({
+  form,
+  paths,
+}: {
+  form: FormState;
+  paths: readonly string[];
+}): ReactNode {
   return (
     <div className={classes.grid}>
       {paths.map((path) => {
@@ -54,11 +70,20 @@ function ObjectField({ form, path, node }: FieldProps): ReactNode {
   return (
     <Stack className={classes.wide} gap="xs">
       {isOptional && (
-        <Switch label={labelOf(path)} description={node.description} checked={isSet} onChange={() => form.set(path, isSet ? undefined : {})} />
+        <Switch
+          label={labelOf(path)}
+          description={node.description}
+          checked={isSet}
+          onChange={() => form.set(path, isSet ? undefined : {})}
+        />
       )}
       {(isSet || !isOptional) && (
         <Fieldset legend={<b>{labelOf(path)}</b>} p="sm" miw={0}>
-          {!isOptional && <Text size="xs" c="dimmed" mb="sm">{node.description}</Text>}
+          {!isOptional && (
+            <Text size="xs" c="dimmed" mb="sm">
+              {node.description}
+            </Text>
+          )}
           {error && <Input.Error mb="sm">{error.message}</Input.Error>}
           <SchemaFields form={form} paths={paths} />
         </Fieldset>
@@ -86,19 +111,37 @@ function ValueField({ form, path, node }: FieldProps): ReactNode {
       placeholder: 'Type a value and press Enter',
       onChange: (items: string[]) => input.onChange(items.length === 0 ? undefined : items),
     };
-    return path in REFERENCES ? <NamesInput {...tags} kind={REFERENCES[path]} namespace={namespace} /> : <TagsInput {...tags} />;
+    return path in REFERENCES ? (
+      <NamesInput {...tags} kind={REFERENCES[path]} namespace={namespace} />
+    ) : (
+      <TagsInput {...tags} />
+    );
   }
-  if (path === 'aclName' && operation.type !== 'restore') return <AccessChoice {...input} namespace={namespace} />;
+  if (path === 'aclName' && operation.type !== 'restore')
+    return <AccessChoice {...input} namespace={namespace} />;
   return <ScalarInput form={form} path={path} node={node} input={input} />;
 }
 
-function ScalarInput({ form: { change }, path, node, input }: FieldProps & { input: InputProps }): ReactNode {
+function ScalarInput({
+  form: { change },
+  path,
+  node,
+  input,
+}: FieldProps & { input: InputProps }): ReactNode {
   const { schema, fallback, presence } = node;
   const { value, onChange, ...texts } = input;
   const shared = { ...texts, disabled: isImmutable(change, path) };
   if (schema.type === 'boolean') {
     const isOn = (value ?? fallback) === true;
-    return <Switch {...shared} aria-label={input.label} className={classes.wide} checked={isOn} onChange={() => onChange(!isOn)} />;
+    return (
+      <Switch
+        {...shared}
+        aria-label={input.label}
+        className={classes.wide}
+        checked={isOn}
+        onChange={() => onChange(!isOn)}
+      />
+    );
   }
   const set = (next: string | number): void => onChange(next === '' ? undefined : next);
   const unset = textOf(fallback) && `${textOf(fallback)} (default)`;
@@ -111,12 +154,24 @@ function ScalarInput({ form: { change }, path, node, input }: FieldProps & { inp
   const placeholder = change.operation.type === 'restore' ? 'Same as the source cluster' : unset;
   const typed = { ...field, placeholder, onChange: set };
   if (schema.type === 'integer' || schema.type === 'number') {
-    return <NumberInput {...typed} value={typeof value === 'number' ? value : field.value} min={schema.minimum} max={schema.maximum} clampBehavior="none" />;
+    return (
+      <NumberInput
+        {...typed}
+        value={typeof value === 'number' ? value : field.value}
+        min={schema.minimum}
+        max={schema.maximum}
+        clampBehavior="none"
+      />
+    );
   }
-  if (path in REFERENCES) return <NameInput {...typed} kind={REFERENCES[path]} namespace={change.namespace} />;
+  if (path in REFERENCES)
+    return <NameInput {...typed} kind={REFERENCES[path]} namespace={change.namespace} />;
   return <TextInput {...typed} onChange={({ target }) => set(target.value)} />;
 }
 
 function isImmutable({ kind, operation }: Change, path: string): boolean {
-  return operation.type === 'update' && KINDS[kind].specRules.some(({ field, name }) => field === path && name.endsWith('Immutable'));
+  return (
+    operation.type === 'update' &&
+    KINDS[kind].specRules.some(({ field, name }) => field === path && name.endsWith('Immutable'))
+  );
 }

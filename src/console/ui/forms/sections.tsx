@@ -5,18 +5,29 @@ import { type FormState, isWithin } from './form-state.ts';
 import { SchemaFields } from './schema-fields.tsx';
 
 export function Sections({ form }: { form: FormState }): ReactNode {
-  return Object.keys(form.layout.sections).map((title) => <Section key={title} form={form} title={title} />);
+  return Object.keys(form.layout.sections).map((title) => (
+    <Section key={title} form={form} title={title} />
+  ));
 }
 
 function Section({ form, title }: { form: FormState; title: string }): ReactNode {
   const [state, setState] = useState<'unopened' | 'open' | 'closed'>('unopened');
   const { essentials, sections } = form.layout;
-  const contains = (paths: readonly string[], field: string): boolean => paths.some((path) => isWithin(field, `spec.${path}`));
-  const hasError = form.errors.some(({ field }) => contains(sections[title], field) && !contains(essentials, field));
+  const contains = (paths: readonly string[], field: string): boolean =>
+    paths.some((path) => isWithin(field, `spec.${path}`));
+  const hasError = form.errors.some(
+    ({ field }) => contains(sections[title], field) && !contains(essentials, field),
+  );
   if (hasError && state !== 'open') setState('open');
   return (
     <Paper style={{ overflow: 'hidden' }}>
-      <Accordion order={2} value={state} onChange={(next) => setState(next === null ? 'closed' : 'open')} transitionDuration={0} keepMounted>
+      <Accordion
+        order={2}
+        value={state}
+        onChange={(next) => setState(next === null ? 'closed' : 'open')}
+        transitionDuration={0}
+        keepMounted
+      >
         <Accordion.Item value="open" bd={0}>
           <Accordion.Control fz="sm">{title}</Accordion.Control>
           <Accordion.Panel>

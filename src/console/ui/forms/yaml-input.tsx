@@ -7,7 +7,14 @@ import { fieldsOf } from '#management/model/objects/spec.ts';
 import classes from './form.module.css';
 import type { InputProps } from './form-state.ts';
 
-export function YamlInput({ value, onChange, item, label, description, error }: InputProps & { item: Node }): ReactNode {
+export function YamlInput({
+  value,
+  onChange,
+  item,
+  label,
+  description,
+  error,
+}: InputProps & { item: Node }): ReactNode {
   const [text, setText] = useState(() => (value === undefined ? '' : stringify(value)));
   const fields = Object.keys(fieldsOf(item)).map((name) => `${name}: …`);
   return (

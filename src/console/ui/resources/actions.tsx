@@ -12,12 +12,18 @@ import type { ObjectId } from '#management/model/objects/change.ts';
 import type { ObjectSummary } from '#management/model/objects/summary.ts';
 import { NOUNS } from './nouns.ts';
 
-function FormButton({ to, ...button }: ButtonProps & { to: string; denial: string | null }): ReactNode {
+function FormButton({
+  to,
+  ...button
+}: ButtonProps & { to: string; denial: string | null }): ReactNode {
   const [, navigate] = useLocation();
   return <ActionButton {...button} onClick={() => navigate(to)} />;
 }
 
-function useObjectDenial(verb: 'patch' | 'delete', { kind, namespace, name }: ObjectId): string | null {
+function useObjectDenial(
+  verb: 'patch' | 'delete',
+  { kind, namespace, name }: ObjectId,
+): string | null {
   return useDenial(`${verb} ${kind}`, { namespace, object: { kind, name } });
 }
 
@@ -28,26 +34,48 @@ export function CreateAction({ kind, namespace }: { kind: Kind; namespace: strin
   const to = createPath(kind, namespace);
   return (
     <>
-      {!isPending && denial !== null && <Button variant="default" component={Link} href={to}>Draft YAML</Button>}
-      <FormButton variant="filled" to={to} denial={denial}>Create {NOUNS[kind]}</FormButton>
+      {!isPending && denial !== null && (
+        <Button variant="default" component={Link} href={to}>
+          Draft YAML
+        </Button>
+      )}
+      <FormButton variant="filled" to={to} denial={denial}>
+        Create {NOUNS[kind]}
+      </FormButton>
     </>
   );
 }
 
 export function UpdateAction({ id, verb }: { id: ObjectId; verb: 'Edit' | 'Scale' }): ReactNode {
   const denial = useObjectDenial('patch', id);
-  return <FormButton to={objectPath(id.kind, id, verb.toLowerCase())} denial={denial}>{verb}</FormButton>;
+  return (
+    <FormButton to={objectPath(id.kind, id, verb.toLowerCase())} denial={denial}>
+      {verb}
+    </FormButton>
+  );
 }
 
 export function BackUpAction({ id }: { id: ObjectName }): ReactNode {
   const denial = useDenial('create Snapshot', { namespace: id.namespace });
-  return <FormButton to={objectPath('MemoryCluster', id, 'back-up')} denial={denial}>Back up</FormButton>;
+  return (
+    <FormButton to={objectPath('MemoryCluster', id, 'back-up')} denial={denial}>
+      Back up
+    </FormButton>
+  );
 }
 
-export function RestoreAction({ backup, ...button }: ButtonProps & { backup: ObjectSummary }): ReactNode {
+export function RestoreAction({
+  backup,
+  ...button
+}: ButtonProps & { backup: ObjectSummary }): ReactNode {
   const denial = useDenial('create MemoryCluster', { namespace: backup.namespace });
   return (
-    <FormButton {...button} to={objectPath('Snapshot', backup, 'restore')} denial={denial ?? backup.restoreBlocker} aria-label={`Restore ${backup.name}`}>
+    <FormButton
+      {...button}
+      to={objectPath('Snapshot', backup, 'restore')}
+      denial={denial ?? backup.restoreBlocker}
+      aria-label={`Restore ${backup.name}`}
+    >
       Restore
     </FormButton>
   );
@@ -66,9 +94,19 @@ export function DeleteAction({ id }: { id: ObjectId }): ReactNode {
   };
   // The key closes the dialog if the policies change after the user has read them.
   return (
-    <ConfirmAction key={`${version.uid}/${version.generation}`} verb="Delete" title={`Delete ${id.name}`} name={id.name} denial={denial ?? deletion.blocker} button={{ variant: 'light', color: 'red' }} run={run}>
+    <ConfirmAction
+      key={`${version.uid}/${version.generation}`}
+      verb="Delete"
+      title={`Delete ${id.name}`}
+      name={id.name}
+      denial={denial ?? deletion.blocker}
+      button={{ variant: 'light', color: 'red' }}
+      run={run}
+    >
       <List size="sm" spacing={4}>
-        {deletion.consequences.map((line) => <List.Item key={line}>{line}</List.Item>)}
+        {deletion.consequences.map((line) => (
+          <List.Item key={line}>{line}</List.Item>
+        ))}
       </List>
     </ConfirmAction>
   );

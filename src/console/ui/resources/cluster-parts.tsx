@@ -30,7 +30,13 @@ export function BackupsTab({ id: { namespace, name } }: TabProps): ReactNode {
   const query = useRead('objects', { kind: 'Snapshot', namespace, cluster: name });
   return (
     <Loaded query={query}>
-      {(backups) => backups.length === 0 ? <Empty title="No backups yet">Choose Back up to create one.</Empty> : <ObjectTable objects={backups} />}
+      {(backups) =>
+        backups.length === 0 ? (
+          <Empty title="No backups yet">Choose Back up to create one.</Empty>
+        ) : (
+          <ObjectTable objects={backups} />
+        )
+      }
     </Loaded>
   );
 }
@@ -42,14 +48,17 @@ export function ConfigurationTab({ id }: TabProps): ReactNode {
 
 export function UsersTab({ id }: TabProps): ReactNode {
   const query = useRead('clusterUsers', id);
-  return <Loaded query={query}>{(access) => <Users access={access} namespace={id.namespace} />}</Loaded>;
+  return (
+    <Loaded query={query}>{(access) => <Users access={access} namespace={id.namespace} />}</Loaded>
+  );
 }
 
 function Users({ access, namespace }: { access: Access; namespace: string }): ReactNode {
   if (access.acl === OPEN_ACCESS) {
     return (
       <Empty title="Open access">
-        Every client that can reach this cluster has full access without a password. To require a login, edit the cluster and select an ACL.
+        Every client that can reach this cluster has full access without a password. To require a
+        login, edit the cluster and select an ACL.
       </Empty>
     );
   }
@@ -58,19 +67,26 @@ function Users({ access, namespace }: { access: Access; namespace: string }): Re
       <Group gap="xs">
         <Text size="sm">ACL</Text>
         <ObjectLink id={{ kind: 'ACL', namespace, name: access.acl }} />
-        {access.inForce ? <Badge color="teal">Applied</Badge> : <Badge color="yellow">Not fully applied</Badge>}
+        {access.inForce ? (
+          <Badge color="teal">Applied</Badge>
+        ) : (
+          <Badge color="yellow">Not fully applied</Badge>
+        )}
       </Group>
       <DataTable
         label="Users of the cluster"
         rows={access.users}
         columns={{
           Name: ({ name }) => <ObjectLink id={{ kind: 'User', namespace, name }} />,
-          Status: ({ ready, message }) => ready ? <ReadinessBadge readiness="Ready" /> : <PropertyText text={message} />,
+          Status: ({ ready, message }) =>
+            ready ? <ReadinessBadge readiness="Ready" /> : <PropertyText text={message} />,
           Permissions: ({ may }) => <PropertyText text={may} />,
           Passwords: ({ passwords }) => passwords,
         }}
       />
-      <Text size="sm" c="dimmed" className="user-text">{access.notes.join('\n')}</Text>
+      <Text size="sm" c="dimmed" className="user-text">
+        {access.notes.join('\n')}
+      </Text>
     </>
   );
 }

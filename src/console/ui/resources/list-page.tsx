@@ -17,12 +17,30 @@ const FIRST_STEPS: Readonly<Partial<Record<Kind, string>>> = {
   SubnetGroup: 'Without a group, a cluster can use all zones.',
 };
 
-export function ListPage({ kind, namespace, createIn }: { kind: Kind; namespace: string; createIn: string }): ReactNode {
+export function ListPage({
+  kind,
+  namespace,
+  createIn,
+}: {
+  kind: Kind;
+  namespace: string;
+  createIn: string;
+}): ReactNode {
   const query = useRead('objects', { kind, namespace });
   return (
-    <Page title={SECTIONS[kind].title} description={KINDS[kind].description} actions={<CreateAction kind={kind} namespace={createIn} />}>
+    <Page
+      title={SECTIONS[kind].title}
+      description={KINDS[kind].description}
+      actions={<CreateAction kind={kind} namespace={createIn} />}
+    >
       <Loaded query={query}>
-        {(objects) => objects.length === 0 ? <Empty title={`No ${NOUNS[kind]}s yet`}>{FIRST_STEPS[kind]}</Empty> : <ObjectTable objects={objects} showsNamespace={namespace === ''} />}
+        {(objects) =>
+          objects.length === 0 ? (
+            <Empty title={`No ${NOUNS[kind]}s yet`}>{FIRST_STEPS[kind]}</Empty>
+          ) : (
+            <ObjectTable objects={objects} showsNamespace={namespace === ''} />
+          )
+        }
       </Loaded>
     </Page>
   );

@@ -9,7 +9,8 @@ export function ManifestBlock({ yaml }: { yaml: string }): ReactNode {
     <Stack gap="sm">
       {yaml.includes(REDACTED) && (
         <Alert color="yellow" role="note" p="sm">
-          Values that may be secret appear as {REDACTED}. The console keeps the real values. If you copy the YAML, fill them in.
+          Values that may be secret appear as {REDACTED}. The console keeps the real values. If you
+          copy the YAML, fill them in.
         </Alert>
       )}
       <CodeBlock title="YAML" code={yaml} />

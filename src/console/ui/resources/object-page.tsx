@@ -24,7 +24,12 @@ export function ObjectPage({ id }: { id: ObjectId }): ReactNode {
     </>
   );
   return (
-    <Page title={id.name} badge={query.isSuccess && <ReadinessBadge readiness={query.data.readiness} />} description={KINDS[id.kind].description} actions={actions}>
+    <Page
+      title={id.name}
+      badge={query.isSuccess && <ReadinessBadge readiness={query.data.readiness} />}
+      description={KINDS[id.kind].description}
+      actions={actions}
+    >
       <Loaded query={query}>{(object) => <Details object={object} />}</Loaded>
     </Page>
   );
@@ -34,12 +39,16 @@ function Details({ object }: { object: ObjectDetail }): ReactNode {
   const color = object.readiness === 'Needs attention' ? 'red' : 'yellow';
   return (
     <>
-      {object.findings.map((finding) => <FindingAlert key={finding.condition} finding={finding} color={color} />)}
+      {object.findings.map((finding) => (
+        <FindingAlert key={finding.condition} finding={finding} color={color} />
+      ))}
       <Paper p="sm">
         <SimpleGrid cols={{ base: 1, sm: 3 }}>
           {Object.entries(object.properties).map(([heading, text]) => (
             <div key={heading}>
-              <Text size="xs" c="dimmed">{heading}</Text>
+              <Text size="xs" c="dimmed">
+                {heading}
+              </Text>
               <PropertyText text={text} />
             </div>
           ))}
@@ -56,7 +65,14 @@ export function Configuration({ object }: { object: ObjectDetail }): ReactNode {
       <ManifestBlock yaml={object.yaml} />
       <Text size="sm" c="dimmed">
         The YAML omits the status and annotations. You can{' '}
-        <Anchor component={Link} href={objectPath(object.kind, object, 'edit')} inherit underline="always">draft a change</Anchor>{' '}
+        <Anchor
+          component={Link}
+          href={objectPath(object.kind, object, 'edit')}
+          inherit
+          underline="always"
+        >
+          draft a change
+        </Anchor>{' '}
         and copy it to Git without write access.
       </Text>
     </>

@@ -9,25 +9,43 @@ import type { ObjectId } from '#management/model/objects/change.ts';
 import type { ObjectSummary, Readiness } from '#management/model/objects/summary.ts';
 import { RestoreAction } from './actions.tsx';
 
-const COLORS: Readonly<Partial<Record<Readiness, string>>> = { Ready: 'teal', 'Needs attention': 'red' };
+const COLORS: Readonly<Partial<Record<Readiness, string>>> = {
+  Ready: 'teal',
+  'Needs attention': 'red',
+};
 
 export function ReadinessBadge({ readiness }: { readiness: Readiness }): ReactNode {
   return <Badge color={COLORS[readiness]}>{readiness}</Badge>;
 }
 
 export function ObjectLink({ id }: { id: ObjectId }): ReactNode {
-  return <Anchor component={Link} href={objectPath(id.kind, id)} size="sm" fw={600}>{id.name}</Anchor>;
+  return (
+    <Anchor component={Link} href={objectPath(id.kind, id)} size="sm" fw={600}>
+      {id.name}
+    </Anchor>
+  );
 }
 
 export function PropertyText({ text }: { text: string }): ReactNode {
-  return <Text size="sm" miw={80} maw={360} className="user-text">{text || '–'}</Text>;
+  return (
+    <Text size="sm" miw={80} maw={360} className="user-text">
+      {text || '–'}
+    </Text>
+  );
 }
 
 /** `objects` must not be empty. */
-export function ObjectTable({ objects, showsNamespace = false }: { objects: readonly ObjectSummary[]; showsNamespace?: boolean }): ReactNode {
+export function ObjectTable({
+  objects,
+  showsNamespace = false,
+}: {
+  objects: readonly ObjectSummary[];
+  showsNamespace?: boolean;
+}): ReactNode {
   const [{ kind, properties }] = objects;
   const propertyColumns = Object.keys(properties).map(
-    (heading) => [heading, (one: ObjectSummary) => <PropertyText text={one.properties[heading]} />] as const,
+    (heading) =>
+      [heading, (one: ObjectSummary) => <PropertyText text={one.properties[heading]} />] as const,
   );
   return (
     <DataTable<ObjectSummary>
@@ -40,7 +58,9 @@ export function ObjectTable({ objects, showsNamespace = false }: { objects: read
         Status: (one) => <Status {...one} />,
         ...Object.fromEntries(propertyColumns),
         Created: (one) => <Age time={one.createdAt} />,
-        ...(kind === 'Snapshot' && { Actions: (one) => <RestoreAction backup={one} size="compact-sm" /> }),
+        ...(kind === 'Snapshot' && {
+          Actions: (one) => <RestoreAction backup={one} size="compact-sm" />,
+        }),
       }}
     />
   );
@@ -53,7 +73,9 @@ function Status({ readiness, findings }: ObjectSummary): ReactNode {
       {findings.map(({ condition, message, remedy }) => (
         <Text key={condition} size="xs" mt={4} miw={200} maw={360} className="user-text">
           {message}
-          <Text span inherit c="dimmed" display="block">{remedy.replaceAll('`', '')}</Text>
+          <Text span inherit c="dimmed" display="block">
+            {remedy.replaceAll('`', '')}
+          </Text>
         </Text>
       ))}
     </>

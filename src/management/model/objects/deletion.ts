@@ -54,5 +54,7 @@ function finalBackup(cluster: KubeObject): string {
 function usage(object: KubeObject): string {
   const clusters = listAt(object, 'status', 'clusters').join(', ');
   const { name } = object.metadata;
-  return clusters === '' ? `No cluster uses ${name}.` : `These clusters still use ${name}: ${clusters}.`;
+  return clusters === ''
+    ? `No cluster uses ${name}.`
+    : `These clusters still use ${name}: ${clusters}.`;
 }

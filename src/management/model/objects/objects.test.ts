@@ -13,7 +13,9 @@ function manifest(spec: Spec, kind: Kind = 'MemoryCluster'): Manifest {
 
 test('a compact spec omits empty defaults, but keeps significant empty values and unknown fields', () => {
   const kept = { aclName: '', access: { from: [{ podSelector: {} }] }, future: {}, numShards: 1 };
-  expect(compactSpec('MemoryCluster', { ...kept, image: '', resources: { limits: {} } })).toEqual(kept);
+  expect(compactSpec('MemoryCluster', { ...kept, image: '', resources: { limits: {} } })).toEqual(
+    kept,
+  );
 });
 
 test('a patch contains only the edited fields', () => {
@@ -23,13 +25,22 @@ test('a patch contains only the edited fields', () => {
 });
 
 test('an unknown field is an error only if the edit adds it', () => {
-  const errors = inputErrors('MemoryCluster', manifest({ future: 1, typo: 1 }), manifest({ future: 1 }));
+  const errors = inputErrors(
+    'MemoryCluster',
+    manifest({ future: 1, typo: 1 }),
+    manifest({ future: 1 }),
+  );
   expect(errors).toEqual([{ field: 'spec.typo', message: 'is not a known field' }]);
 });
 
 test('a rejection by the API server is attributed to its field', () => {
-  expect(rejectionError('MemoryCluster.holdfast.dev "a" is invalid: spec.port: Invalid value')).toEqual({ field: 'spec.port', message: 'Invalid value' });
-  expect(rejectionError('denied by a policy')).toEqual({ field: '', message: 'denied by a policy' });
+  expect(
+    rejectionError('MemoryCluster.holdfast.dev "a" is invalid: spec.port: Invalid value'),
+  ).toEqual({ field: 'spec.port', message: 'Invalid value' });
+  expect(rejectionError('denied by a policy')).toEqual({
+    field: '',
+    message: 'denied by a policy',
+  });
 });
 
 test.each<[Spec, Spec, string]>([
@@ -55,17 +66,22 @@ test('an access string is redacted only if it sets a password', () => {
 });
 
 test('the consequences of a deletion follow the reclaim policy', () => {
-  const textOf = (spec: Spec): string => deletionOf('MemoryCluster', manifest(spec)).consequences.join(' ');
+  const textOf = (spec: Spec): string =>
+    deletionOf('MemoryCluster', manifest(spec)).consequences.join(' ');
   expect(textOf({})).toContain('are kept');
   expect(textOf({ storage: { reclaimPolicy: 'Delete' } })).toContain('permanently deleted');
 });
 
 test('an object that is not ready has a cause and a remedy', () => {
   const acl = manifest({}, 'ACL');
-  const conditions = [{ type: 'Ready', status: 'False', reason: 'UserNotFound', message: 'no app' }];
+  const conditions = [
+    { type: 'Ready', status: 'False', reason: 'UserNotFound', message: 'no app' },
+  ];
   expect(summaryOf('ACL', acl).readiness).toBe('In progress');
-  expect(summaryOf('ACL', { ...acl, status: { observedGeneration: 1, conditions } })).toMatchObject({
-    readiness: 'Needs attention',
-    findings: [{ message: 'no app', remedy: expect.stringContaining('Create the User') }],
-  });
+  expect(summaryOf('ACL', { ...acl, status: { observedGeneration: 1, conditions } })).toMatchObject(
+    {
+      readiness: 'Needs attention',
+      findings: [{ message: 'no app', remedy: expect.stringContaining('Create the User') }],
+    },
+  );
 });

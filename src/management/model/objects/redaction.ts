@@ -25,7 +25,10 @@ export function redactedManifest(kind: Kind, object: KubeObject): Manifest {
   const { name, namespace = '', labels } = object.metadata;
   const metadata = { name, namespace, ...(labels && { labels }) };
   const head = { apiVersion: API_VERSION, kind, metadata };
-  const { spec } = REDACTOR.object({ ...head, spec: compactSpec(kind, object['spec']) }) as Manifest;
+  const { spec } = REDACTOR.object({
+    ...head,
+    spec: compactSpec(kind, object['spec']),
+  }) as Manifest;
   if (kind !== 'User') return { ...head, spec };
   const accessString = redactAccessString(stringAt(object, 'spec', 'accessString'));
   return { ...head, spec: { ...spec, accessString } };

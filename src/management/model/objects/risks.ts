@@ -13,8 +13,12 @@ export const OPEN_ACCESS_RISK =
   'Open access: every client that can reach the cluster has full access without a password.';
 
 const changes: Test = () => true;
-const becomes = (value: unknown): Test => (_, after) => after === value;
-const losesItems: Test = (before, after) => listAt(before).some((item) => !listAt(after).includes(item));
+const becomes =
+  (value: unknown): Test =>
+  (_, after) =>
+    after === value;
+const losesItems: Test = (before, after) =>
+  listAt(before).some((item) => !listAt(after).includes(item));
 /** An unset amount depends on the operator's configuration, so it can be larger or smaller. */
 const mayShrink: Test = (before, after) =>
   (parseQuantity(String(after)) ?? 0) < (parseQuantity(String(before)) ?? Infinity);

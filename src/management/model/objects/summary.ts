@@ -53,14 +53,22 @@ const PROPERTIES: Readonly<Record<Kind, (object: KubeObject) => Record<string, s
   }),
 };
 
-const BACKUP_READINESS = { done: 'Ready', busy: 'In progress', stuck: 'Needs attention', failed: 'Needs attention' } as const;
+const BACKUP_READINESS = {
+  done: 'Ready',
+  busy: 'In progress',
+  stuck: 'Needs attention',
+  failed: 'Needs attention',
+} as const;
 
 export function summaryOf(kind: Kind, object: KubeObject): ObjectSummary {
   const { name, namespace = '', creationTimestamp: createdAt = '' } = object.metadata;
   const findings = findingsOf(kind, object);
   const why = kind === 'Snapshot' ? whyNotRestorable(object) : null;
   return {
-    kind, namespace, name, createdAt,
+    kind,
+    namespace,
+    name,
+    createdAt,
     readiness: readinessOf(kind, object, findings),
     findings,
     properties: PROPERTIES[kind](object),
@@ -90,7 +98,9 @@ function readinessOf(kind: Kind, object: KubeObject, findings: readonly Finding[
 /** Omits the reason NotAccepted, which only refers to another finding. */
 function findingsOf(kind: Kind, object: KubeObject): Finding[] {
   return listAt(object, 'status', 'conditions')
-    .filter((one) => stringAt(one, 'status') !== 'True' && stringAt(one, 'reason') !== 'NotAccepted')
+    .filter(
+      (one) => stringAt(one, 'status') !== 'True' && stringAt(one, 'reason') !== 'NotAccepted',
+    )
     .map((one) => {
       const [condition, reason] = [stringAt(one, 'type'), stringAt(one, 'reason')];
       const [, remedy] = listAt(CONDITIONS[kind], condition, 'reasons', reason);

@@ -20,7 +20,9 @@ export function inputErrors(kind: Kind, object: Manifest, stored: KubeObject | n
   const patch = patchBetween(compactSpec(kind, stored?.['spec']), object.spec);
   return [
     ...errorsOf(object)
-      .filter(({ field, rule }) => !existing.some((old) => old.field === field && old.rule === rule))
+      .filter(
+        ({ field, rule }) => !existing.some((old) => old.field === field && old.rule === rule),
+      )
       .map(({ field, message }) => ({ field, message })),
     ...redactedPaths(patch, 'spec').map((field) => ({
       field,
