@@ -52,7 +52,7 @@ export async function planRestore(kube: Objects, request: RestoreRequest): Promi
   };
   const parsed = parseManifest('MemoryCluster', cluster, { unknownFields: 'ignore' });
   if (!parsed.ok) throw new ManagementError('invalid-spec', describeErrors(parsed.errors));
-  await refuseOldClaims(kube, name);
+  await refuseOldClaims(kube.client, kube.namespace, name);
   return { cluster, note };
 }
 
@@ -112,12 +112,26 @@ async function baseSpec(
   };
 }
 
+/** The store of local mode ignores the selector, but it has no claims. */
+interface ClaimReader {
+  list(
+    kind: 'PersistentVolumeClaim',
+    namespace: string,
+    options: { labelSelector: string },
+  ): Promise<{ readonly items: readonly KubeObject[] }>;
+}
+
 /** A cluster never starts on another cluster's claims. If they cannot be listed here, the operator reports them. */
-async function refuseOldClaims({ client, namespace }: Objects, name: string): Promise<void> {
-  const claims = await tryRead('claims', [], () => client.list('PersistentVolumeClaim', namespace));
-  const isOld = ({ metadata: { labels = {} } }: KubeObject): boolean =>
-    labels[LABELS.cluster] === name && !(LABELS.retired in labels);
-  if (claims === null || !claims.items.some(isOld)) return;
+async function refuseOldClaims(
+  client: ClaimReader,
+  namespace: string,
+  name: string,
+): Promise<void> {
+  const labelSelector = `${LABELS.cluster}=${name},!${LABELS.retired}`;
+  const claims = await tryRead('claims', [], () =>
+    client.list('PersistentVolumeClaim', namespace, { labelSelector }),
+  );
+  if (claims === null || claims.items.length === 0) return;
   throw new ManagementError(
     'already-exists',
     `volumes of a previous cluster ${name} still exist and may hold newer data than the backup: choose another name. ` +

@@ -17,7 +17,9 @@ interface Props {
 }
 
 export function Routes({ namespace, defaultNamespace }: Props): ReactNode {
-  const [, parameters] = useRoute('/:namespace/:section/:name?/:page?');
+  const [, parameters] = useRoute<Partial<Record<'section' | 'name' | 'page', string>>>(
+    '/:namespace/:section/:name?/:page?',
+  );
   const { section, name, page } = parameters ?? {};
   const kind = SECTION_KINDS.find((one) => SECTIONS[one].path === section);
   const createIn = namespace || defaultNamespace;
