@@ -113,11 +113,14 @@ export class Scraper {
 
   async #round(): Promise<void> {
     const started: Promise<void>[] = [];
+    let dueMs = performance.now();
     for (const { name } of this.#targets()) {
       if (!this.#isWanted) return;
       if (Date.now() < this.#forbiddenUntilMs) break;
       if (!this.#inFlight.has(name)) started.push(this.#scrape(name));
-      await sleep(SPACING_MS);
+      // Late timers must not add up, or the first scrapes would be overdue at the end of a long round.
+      dueMs += SPACING_MS;
+      await sleep(Math.max(0, dueMs - performance.now()));
     }
     await within(REPLY_WAIT_MS, Promise.all(started));
     this.#addPoint(this.scrapes);
