@@ -49,7 +49,7 @@ beforeAll(async () => {
   platform = new LocalPlatform(plane);
   const server = await startConsole({ platform, port: 0, page: new Map() });
   call = clientOf(server.url);
-  await vi.waitUntil(async () => (await call('cluster', SHOP)).healthy, PATIENTLY);
+  await vi.waitUntil(async () => (await call('cluster', SHOP)).phase === 'available', PATIENTLY);
   return async () => {
     await server.close();
     await plane.stop();

@@ -1,7 +1,7 @@
 /**
  * `holdfast quickstart`: starts a local cluster and demonstrates durability. It writes a key, kills the primary with
- * SIGKILL and reads the key back. Unless `--once` is set, the cluster and its console run until Ctrl-C. The data is then
- * deleted.
+ * SIGKILL and reads the key back. Unless `--once` is set, the cluster and its console run until Ctrl-C. The data is
+ * then deleted.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

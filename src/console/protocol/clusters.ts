@@ -31,7 +31,7 @@ export interface ClusterProcedures {
   /** Lists unhealthy clusters first. The namespace '' means all namespaces. */
   clusters(input: Scope): readonly ClusterSummary[];
   cluster(input: ObjectName): ClusterDetail;
-  /** Returns the points of at most the last 15 minutes, oldest first. `hidden` lists the data that could not be read. */
+  /** Returns the points of the last 15 minutes, oldest first. `hidden` lists the data that could not be read. */
   charts(input: ObjectName): { points: readonly ChartPoint[]; hidden: readonly string[] };
   /** Returns the newest event first. */
   events(input: ObjectName): readonly EventView[];

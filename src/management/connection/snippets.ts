@@ -91,11 +91,15 @@ function nodePreamble(
     ),
   ]);
   return [
-    ...when(caFile, 'import { readFileSync } from "node:fs";'),
-    `import { ${name} } from "${from}";`,
+    ...when(caFile, importLine('readFileSync', 'node:fs')),
+    importLine(name, from),
     '',
     ...when(caFile, 'const tls = {', ...files, '};'),
   ];
+}
+
+function importLine(name: string, module: string): string {
+  return `import { ${name} } from ${quote(module)};`;
 }
 
 function nodeLogin(user: string): string[] {
@@ -149,7 +153,7 @@ function goRedis(settings: ClientSettings): string[] {
     ...when(needsCertificate, 'Certificates: []tls.Certificate{pair}'),
   ];
   return [
-    '// import "github.com/redis/go-redis/v9"',
+    '// go get github.com/redis/go-redis/v9',
     ...when(caFile, `ca, err := os.ReadFile(${quote(caFile)})`, check),
     ...when(caFile, 'roots := x509.NewCertPool()', 'roots.AppendCertsFromPEM(ca)'),
     ...when(

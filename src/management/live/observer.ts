@@ -8,9 +8,9 @@ import { ManagementError } from '#management/errors.ts';
 import { findCluster, listClusters } from '#management/kube.ts';
 import { linesIn } from '#management/logs.ts';
 import type { ChartPoint } from '#management/model/chart-point.ts';
-import { type EventView, shardsOf } from '#management/model/cluster.ts';
+import { type EventView, type ObservedCluster, shardsOf } from '#management/model/cluster.ts';
 import { clusterEvents } from '#management/model/events.ts';
-import { type LiveView, liveView } from '#management/model/live/view.ts';
+import { type LiveView, liveView, withLocalRemedies } from '#management/model/live/view.ts';
 import { type LogLine, merged } from '#management/model/log.ts';
 import type { Redactor } from '#management/model/redact.ts';
 import { type Infrastructure, objectsIn, type Platform } from '#management/platform.ts';
@@ -58,7 +58,7 @@ export class Observer {
           objects.length > MAX_INSPECTED_CLUSTERS
             ? NOT_INSPECTED
             : await this.#inspect(object, objects.length * LISTED_CLUSTER_MS);
-        return liveView({ ...infrastructure, object, metrics: new Map() });
+        return this.#viewOf({ ...infrastructure, object, metrics: new Map() });
       }),
     );
     const rank = ({ healthy, suspended }: LiveView): number => Number(healthy || suspended);
@@ -68,7 +68,7 @@ export class Observer {
   async view(object: KubeObject): Promise<LiveView> {
     const [found, scraper] = await Promise.all([this.#inspect(object), this.#scraper(object)]);
     const hidden = [...found.hidden, ...scraper.hidden];
-    return liveView({ ...found, object, metrics: scraper.scrapes, hidden });
+    return this.#viewOf({ ...found, object, metrics: scraper.scrapes, hidden });
   }
 
   async charts(
@@ -109,6 +109,11 @@ export class Observer {
     return merged(
       results.map((result, at) => linesIn(redactor.text(logText(result)), members[at])),
     );
+  }
+
+  #viewOf(observed: Omit<ObservedCluster, 'events'>): LiveView {
+    const view = liveView(observed);
+    return this.#platform.kind === 'local' ? withLocalRemedies(view) : view;
   }
 
   async #inspect(cluster: KubeObject, leastIntervalMs = 0): Promise<Infrastructure> {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ShardStatus } from '#api/memorycluster-status.ts';
 import { parseMemberMetrics } from '#management/model/metrics.ts';
 import { chartPoint, type Scrape, type Scrapes } from './chart.ts';
-import { liveView } from './view.ts';
+import { liveView, withLocalRemedies } from './view.ts';
 
 function shard(primary: string, replica: string): ShardStatus {
   const common = { kind: 'data', state: 'available' } as const;
@@ -43,6 +43,13 @@ test.each([
     hidden: [],
   });
   expect(view.shards[0].members.map(({ role }) => role)).toEqual(roles);
+});
+
+test('the remedy for a slow local disk does not involve Kubernetes', () => {
+  const object = { metadata: { name: 'shop' }, status: { shards: SHARDS } };
+  const metrics = scrapes({ a: { usualSyncSeconds: 1 } });
+  const view = liveView({ object, metrics, pods: null, operator: null, hidden: [] });
+  expect(withLocalRemedies(view).problems[0].remedy).toContain('this machine');
 });
 
 test('a point counts each shard once, and ignores the counters of a restarted member', () => {

@@ -3,6 +3,7 @@ import type { ShardStatus } from '#api/memorycluster-status.ts';
 import {
   clusterView,
   type ClusterView,
+  type Finding,
   isSuspended,
   type MemberView,
   type ObservedCluster,
@@ -36,6 +37,21 @@ export function liveView(observed: Omit<ObservedCluster, 'events'>): LiveView {
     suspended: isSuspended(object),
     reshardingPercent: pendingUpdates?.resharding?.progressPercentage ?? null,
   };
+}
+
+const LOCAL_REMEDIES: ReadonlyMap<string, string> = new Map([
+  ['DiskSlow', 'Check what else uses the disk or the CPUs of this machine.'],
+  ['DiskNearlyFull', 'Free some space on the disk of the data folder.'],
+  ['ShardUnavailable', "Wait: failover takes seconds. If this persists, check the members' logs."],
+]);
+
+/** Replaces the remedies that apply only to Kubernetes. */
+export function withLocalRemedies(view: LiveView): LiveView {
+  const adapt = (one: Finding): Finding => ({
+    ...one,
+    remedy: LOCAL_REMEDIES.get(one.reason) ?? one.remedy,
+  });
+  return { ...view, problems: view.problems.map(adapt), advice: view.advice.map(adapt) };
 }
 
 /** Returns the primary of the highest Raft term that the status or any member reports, if that term has one. */
