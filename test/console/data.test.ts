@@ -13,7 +13,7 @@ import { runCommand } from '#management/data/prompt.ts';
 import { scanKeys } from '#management/data/scan.ts';
 import { DataSessions } from '#management/data/sessions.ts';
 import { readSlowLog } from '#management/data/slow-log.ts';
-import type { Excerpt, KeyQuery, KeyView, ValueCursor } from '#management/model/data/views.ts';
+import type { Excerpt, KeyQuery, KeyView, Cursor } from '#management/model/data/views.ts';
 import { failOver } from '#management/operations.ts';
 import { objectsIn } from '#management/platform.ts';
 
@@ -71,7 +71,7 @@ async function logIn(user: string): Promise<void> {
 const run = (line: string, confirmation = '') =>
   runCommand(client, { line, shard: '0001', confirmation });
 const output = async (line: string) => (await run(line)).output;
-const open = (key: string, path = '', cursor: ValueCursor | null = null) =>
+const open = (key: string, path = '', cursor: Cursor | null = null) =>
   readKey(client, { key, path, cursor });
 
 async function repeat(count: number, key: string, call: string): Promise<void> {
@@ -87,7 +87,7 @@ async function allNames(
   return [...keys.map(({ name }) => name.text), ...rest];
 }
 
-async function allPages(key: string, cursor: ValueCursor | null = null): Promise<KeyView[]> {
+async function allPages(key: string, cursor: Cursor | null = null): Promise<KeyView[]> {
   const view = await open(key, '', cursor);
   if (view === null) return [];
   return view.next === null ? [view] : [view, ...(await allPages(key, view.next))];
@@ -218,9 +218,9 @@ test('databases are separate, and FLUSHDB needs the name of the cluster', async 
 test('the slow log contains the entries of each member once', async () => {
   client = await sessions.client(SOLO);
   const { members } = client.shards[0];
-  for (const member of members) await client.inspect(member, ['ECHO', 'marker']);
+  for (const member of members) await client.inspect(member, ['ECHO', member]);
   const { commands } = await readSlowLog(client, '');
-  const markers = commands.filter(({ command }) => command === 'ECHO marker');
+  const markers = commands.filter(({ command, member }) => command === `ECHO ${member}`);
   expect(markers.map(({ member }) => member).sort()).toEqual(members.toSorted());
 });
 

@@ -18,7 +18,9 @@ const DATA_SCOPE = {
   user: USER,
   database: v.pipe(v.number(), v.integer(), v.minValue(0)),
 };
-const CURSOR = { position: v.pipe(WORD, v.regex(/^\d+(?:-\d+)?$/)), epoch: WORD };
+const CURSOR = v.nullable(
+  v.object({ position: v.pipe(WORD, v.regex(/^\d+(?:-\d+)?$/)), shard: WORD }),
+);
 
 export function dataHandlers(sessions: DataSessions): Handlers<DataProcedures> {
   return {
@@ -34,7 +36,7 @@ export function dataHandlers(sessions: DataSessions): Handlers<DataProcedures> {
         ...DATA_SCOPE,
         pattern: TEXT,
         type: v.nullable(v.picklist(Object.keys(KEY_TYPES).filter(isKeyType))),
-        cursor: v.nullable(v.object({ ...CURSOR, shard: WORD })),
+        cursor: CURSOR,
       }),
       run: async (input) => scanKeys(await sessions.client(input), input),
     },
@@ -43,7 +45,7 @@ export function dataHandlers(sessions: DataSessions): Handlers<DataProcedures> {
         ...DATA_SCOPE,
         key: TEXT,
         path: TEXT,
-        cursor: v.nullable(v.object(CURSOR)),
+        cursor: CURSOR,
       }),
       run: async (input) => ({ view: await readKey(await sessions.client(input), input) }),
     },

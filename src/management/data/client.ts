@@ -29,8 +29,6 @@ export interface Response {
   readonly reply: Reply;
   readonly shard: string;
   readonly member: string;
-  /** Changes after a failover or restart, which invalidates the cursors of SCAN and related commands. */
-  readonly epoch: string;
 }
 
 export interface ClientContext {
@@ -119,7 +117,7 @@ export class DataClient {
         return connection.send([command], timeoutMs, limits);
       });
       const shard = this.shards.find(({ members }) => members.includes(member));
-      return { reply, member, shard: shard?.name ?? '', epoch: `${member}/${shard?.term}` };
+      return { reply, member, shard: shard?.name ?? '' };
     } catch (error) {
       if (!(error instanceof Error) || isPermanent(error)) throw error;
       const reason = `no reply from ${member} (${error.message})`;

@@ -36,7 +36,7 @@ export async function runCommand(
       outcome: reply.kind === 'error' ? 'error' : 'reply',
       echo: unanswered.echo,
       output: returnsReport(words) ? formatReport(reply) : formatReply(reply),
-      source: { shard: source.shard, member: source.member },
+      source,
     };
   } catch (error) {
     if (!(error instanceof ManagementError)) throw error;

@@ -14,7 +14,7 @@ import {
   type KeyPage,
   type KeyQuery,
   type KeySummary,
-  type ScanCursor,
+  type Cursor,
 } from '#management/model/data/views.ts';
 import { type DataClient, successful } from './client.ts';
 
@@ -63,17 +63,17 @@ async function lookUp(
   return isKeyType(type) && (query.type ?? type) === type ? [{ name, type }] : [];
 }
 
-function resume(client: DataClient, cursor: ScanCursor | null): ScanCursor | null {
+function resume(client: DataClient, cursor: Cursor | null): Cursor | null {
   if (cursor === null) return startOf(client.shardOf('any').name);
   const exists = client.shards.some(({ name }) => name === cursor.shard);
   return exists ? cursor : shardAfter(client, cursor.shard);
 }
 
-function startOf(shard: string): ScanCursor {
-  return { shard, position: START, epoch: '' };
+function startOf(shard: string): Cursor {
+  return { shard, position: START };
 }
 
-function shardAfter({ shards }: DataClient, previous: string): ScanCursor | null {
+function shardAfter({ shards }: DataClient, previous: string): Cursor | null {
   const shard = shards.find(({ name, slots }) => name > previous && slots.length > 0);
   return shard === undefined ? null : startOf(shard.name);
 }
@@ -81,7 +81,7 @@ function shardAfter({ shards }: DataClient, previous: string): ScanCursor | null
 async function scanOnce(
   client: DataClient,
   { pattern, type }: KeyQuery,
-  cursor: ScanCursor,
+  cursor: Cursor,
   count: number,
 ): Promise<Batch> {
   const { shard } = cursor;
@@ -90,11 +90,8 @@ async function scanOnce(
     ...(type === null ? [] : ['TYPE', type]),
   ];
   const command = ['SCAN', cursor.position, 'COUNT', count, ...filters];
-  const { reply, member, epoch } = await client.send({ shard }, command);
+  const { reply, member } = await client.send({ shard }, command);
   const [position, names] = itemsOf(successful(reply, 'Enter the exact name of a key to open it.'));
-  if (cursor.position !== START && cursor.epoch !== epoch) {
-    return { keys: [], next: startOf(shard), examined: 0, omitted: 0 };
-  }
   const keys =
     type === null
       ? await withTypes(client, member, itemsOf(names))
@@ -102,7 +99,7 @@ async function scanOnce(
   const isLast = textOf(position) === START;
   return {
     keys,
-    next: isLast ? shardAfter(client, shard) : { shard, position: textOf(position), epoch },
+    next: isLast ? shardAfter(client, shard) : { shard, position: textOf(position) },
     examined: isLast ? keys.length : count,
     omitted: omittedOf(names),
   };

@@ -10,19 +10,19 @@ import {
   textOf,
 } from '#management/model/data/reply.ts';
 import { indentJson } from '#management/model/data/reply-format.ts';
-import type { Excerpt, KeyType, ValueCursor, ValuePage } from '#management/model/data/views.ts';
+import type { Excerpt, KeyType, Cursor, ValuePage } from '#management/model/data/views.ts';
 import { type DataClient, successful } from './client.ts';
 
 const PAGE_ELEMENTS = 50;
 const STRING_PAGE_BYTES = 16 * 1024;
 const JSON_BYTES = 64 * 1024;
-const STALE_CURSOR = 'The primary has changed since the previous page. Refresh to start again.';
+const STALE_CURSOR = 'The key has moved to another shard. Refresh to start again.';
 
 export interface PageRequest {
   readonly client: DataClient;
   readonly key: Uint8Array;
   readonly path: string;
-  readonly cursor: ValueCursor | null;
+  readonly cursor: Cursor | null;
 }
 
 interface ValueReader {
@@ -98,9 +98,9 @@ async function scan(
 ): Promise<ValuePage> {
   const { client, key, cursor } = request;
   const command = [name, key, cursor?.position ?? 0, 'COUNT', count];
-  const { reply, epoch } = await client.send({ key }, command);
+  const { reply, shard } = await client.send({ key }, command);
   const [position, elements] = itemsOf(successful(reply));
-  if (cursor !== null && cursor.epoch !== epoch) {
+  if (cursor !== null && cursor.shard !== shard) {
     return { content: { kind: 'error', message: STALE_CURSOR }, next: null };
   }
   const omitted = Math.floor(omittedOf(elements) / columns.length);
@@ -109,7 +109,7 @@ async function scan(
   const rows = rowsOf(elements, columns.length).map((row) => row.map(excerptOf));
   return {
     content: { kind: 'table', columns, rows, omitted },
-    next: textOf(position) === '0' ? null : { position: textOf(position), epoch },
+    next: textOf(position) === '0' ? null : { position: textOf(position), shard },
   };
 }
 
@@ -142,7 +142,7 @@ function cell(text: string): Excerpt {
   return { text, omittedBytes: 0 };
 }
 
-/** Offsets and stream IDs are valid on every member. */
-function cursorAt(position: number | string): ValueCursor {
-  return { position: `${position}`, epoch: '' };
+/** Offsets and stream IDs are valid on every shard. */
+function cursorAt(position: number | string): Cursor {
+  return { position: `${position}`, shard: '' };
 }

@@ -7,7 +7,7 @@ import { call } from '#console/ui/api/call.ts';
 import { ActionButton } from '#console/ui/components/action-button.tsx';
 import { countOf } from '#console/ui/components/format.tsx';
 import { Loaded } from '#console/ui/components/states.tsx';
-import { KEY_TYPES, type KeyView, type ValueCursor } from '#management/model/data/views.ts';
+import { KEY_TYPES, type KeyView, type Cursor } from '#management/model/data/views.ts';
 import { duration, size } from '#management/model/units.ts';
 import { CollapsedText, Remark } from './excerpt.tsx';
 import { Properties } from './properties.tsx';
@@ -16,7 +16,7 @@ import { Value } from './value.tsx';
 const DENIED = <Remark>not permitted</Remark>;
 
 export function KeyPanel({ scope, name }: { scope: DataScope; name: string }): ReactNode {
-  const [cursors, setCursors] = useState<readonly ValueCursor[]>([]);
+  const [cursors, setCursors] = useState<readonly Cursor[]>([]);
   const [path, setPath] = useState('');
   const input = { ...scope, key: name, path, cursor: cursors.at(-1) ?? null };
   const query = useQuery({
@@ -120,9 +120,9 @@ function PathForm({
 
 interface PagerProps {
   /** The cursors of the second page up to the current page. */
-  readonly cursors: readonly ValueCursor[];
-  readonly next: ValueCursor | null;
-  readonly onChange: (cursors: readonly ValueCursor[]) => void;
+  readonly cursors: readonly Cursor[];
+  readonly next: Cursor | null;
+  readonly onChange: (cursors: readonly Cursor[]) => void;
 }
 
 function Pager({ cursors, next, onChange }: PagerProps): ReactNode {

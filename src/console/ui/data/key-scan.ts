@@ -3,7 +3,7 @@ import { useInfiniteQuery } from '@tanstack/react-query';
 import { useEffect, useMemo, useState } from 'react';
 import type { DataScope } from '#console/protocol/data.ts';
 import { call } from '#console/ui/api/call.ts';
-import type { KeyPage, KeyQuery, KeySummary, ScanCursor } from '#management/model/data/views.ts';
+import type { KeyPage, KeyQuery, KeySummary, Cursor } from '#management/model/data/views.ts';
 
 /** Limits the size of the list in the page. */
 const MAX_KEYS = 2000;
@@ -33,7 +33,7 @@ export function useKeyScan(scope: DataScope, { pattern, type, serial }: Search):
     queryKey: ['scanKeys', scope, pattern, type, serial],
     queryFn: ({ pageParam, signal }) =>
       call('scanKeys', { ...scope, pattern, type, cursor: pageParam }, signal),
-    initialPageParam: null as ScanCursor | null,
+    initialPageParam: null as Cursor | null,
     getNextPageParam: ({ next }) => next,
   });
   const totals = useMemo(() => totalsOf(data?.pages ?? []), [data]);

@@ -74,7 +74,7 @@ function Elements({ columns, rows, omitted }: ElementTable): ReactNode {
           <Table.Thead>
             <Table.Tr>
               {columns.map((column) => (
-                <Table.Th key={column} miw={90}>
+                <Table.Th key={column} miw={column === 'ID' ? 170 : 110}>
                   {column}
                 </Table.Th>
               ))}

@@ -83,7 +83,7 @@ export function refusalOf(words: Words): string | null {
 /** Returns the consequence that the user must confirm, or null. */
 export function consequenceOf(words: Words): string | null {
   if (nameAmong(words, ['EVAL']) !== undefined && hasWord(words, DESTRUCTIVE_CALL)) {
-    return 'The script may delete all keys of the shard.';
+    return 'The script may empty the shard that owns its keys, or else the selected shard.';
   }
   const found = findRule(words, DESTRUCTIVE);
   return found && `${found.name} ${found.text}.`;

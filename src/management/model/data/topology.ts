@@ -8,7 +8,6 @@ const STANDALONE_DATABASES = 16;
 
 export interface Shard {
   readonly name: string;
-  readonly term: number;
   readonly slots: readonly string[];
   /** The data members, with the primary first. */
   readonly members: readonly string[];
@@ -26,9 +25,8 @@ function statusesOf(cluster: KubeObject): readonly Partial<ShardStatus>[] {
 /** Returns the shards that have data members, in name order. */
 export function shardsOf(cluster: KubeObject): readonly Shard[] {
   return statusesOf(cluster)
-    .map(({ name = '', term = 0, slots = [], members = [], primary }) => ({
+    .map(({ name = '', slots = [], members = [], primary }) => ({
       name,
-      term,
       slots,
       members: members
         .filter(({ kind }) => kind === 'data')

@@ -32,13 +32,9 @@ export interface Excerpt {
   readonly omittedBytes: number;
 }
 
-export interface ValueCursor {
+/** The position of a scan is valid on all members of its shard, because they share a hash seed. */
+export interface Cursor {
   readonly position: string;
-  /** Identifies the member process that issued the position. */
-  readonly epoch: string;
-}
-
-export interface ScanCursor extends ValueCursor {
   readonly shard: string;
 }
 
@@ -46,7 +42,7 @@ export interface KeyQuery {
   /** A glob pattern, an exact name, or '' for all keys. */
   readonly pattern: string;
   readonly type: KeyType | null;
-  readonly cursor: ScanCursor | null;
+  readonly cursor: Cursor | null;
 }
 
 export interface KeySummary {
@@ -59,7 +55,7 @@ export interface KeyPage {
   /** May repeat the keys of earlier pages. */
   readonly keys: readonly KeySummary[];
   /** Null if the scan is complete. */
-  readonly next: ScanCursor | null;
+  readonly next: Cursor | null;
   /** The approximate number of keys that this request examined. */
   readonly examined: number;
   /** A digest of the slot assignment. If it differs between pages, the scan may have missed keys. */
@@ -72,7 +68,7 @@ export interface ValueQuery {
   readonly key: string;
   /** The path within a JSON document, or '' for its root. */
   readonly path: string;
-  readonly cursor: ValueCursor | null;
+  readonly cursor: Cursor | null;
 }
 
 export interface ElementTable {
@@ -91,7 +87,7 @@ export type ValueContent =
 
 export interface ValuePage {
   readonly content: ValueContent;
-  readonly next: ValueCursor | null;
+  readonly next: Cursor | null;
 }
 
 /** A number is null if the user's ACL denies the command that reads it. */
