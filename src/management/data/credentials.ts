@@ -4,7 +4,7 @@ import { ApiError, isNotFound } from '#kube/errors.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
 
-/** `none`: the user needs no password. `token`: it needs a token. `unreadable`: the User or its Secret cannot be read. */
+/** The password, or the reason that there is none. `unreadable` means that the User or its Secret cannot be read. */
 export type StoredPassword = Uint8Array | 'none' | 'token' | 'unreadable';
 
 export function aclNameOf(cluster: KubeObject): string {
