@@ -69,6 +69,15 @@ test('a review attributes errors to fields and writes nothing', async () => {
   expect(store.resources('MemoryCluster')).toMatchObject([{ spec: { numShards: 2 } }]);
 });
 
+test('a review checks parameter values and ACL rules', async () => {
+  expect(await invalidFields(await edit('parameters.maxmemory-policy', 'x'))).toEqual([
+    'spec.parameters',
+  ]);
+  expect(await invalidFields(await edit('parameters.future', 'x'))).toEqual([]);
+  const spec = { ...NEW_USER.spec, accessString: 'on +@unknown' };
+  expect(await invalidFields({ ...NEW_USER, spec })).toEqual(['spec.accessString']);
+});
+
 test('an update survives a concurrent status change, but not a concurrent spec change', async () => {
   const [first, second] = [await edit('numShards', 3), await edit('numShards', 4)];
   const applying = apply(first);

@@ -288,7 +288,15 @@ const MODULES: Record<string, Module> = {
   'src/management/model': { pure: true, may: ['#base', '#api', '#kube/object.ts'] },
   'src/management/objects': {
     pure: false,
-    may: ['#api', '#kube', '#management', '#operator/resources/password.ts', 'yaml'],
+    may: [
+      '#api',
+      '#kube',
+      '#management',
+      '#node/acl',
+      '#node/config',
+      '#operator/resources/password.ts',
+      'yaml',
+    ],
   },
   'src/console/protocol': { pure: true, may: ['#api', '#kube/object.ts', '#management/model'] },
   'src/console/testing': { pure: false, may: [] },

@@ -10,6 +10,7 @@ import { type Manifest, redactedManifest, unredact } from '#management/model/obj
 import { OPEN_ACCESS_RISK, risksOf } from '#management/model/objects/risks.ts';
 import {
   compactSpec,
+  patchBetween,
   type Spec,
   valueOrDefault,
   withValue,
@@ -17,6 +18,7 @@ import {
 import { inputErrors } from '#management/model/objects/validation.ts';
 import { objectsIn, type Platform } from '#management/platform.ts';
 import { planRestore, type RestoreRequest } from '#management/restore.ts';
+import { engineErrors } from './engine-errors.ts';
 import { passwordErrors, passwordReference } from './password.ts';
 import { readUnchanged } from './version.ts';
 
@@ -51,6 +53,7 @@ async function planUpdate(
   const spec = compactSpec(kind, unredact(change.spec, shown, before));
   const object = { ...stored, spec };
   const errors = inputErrors(kind, object, stored);
+  if (errors.length === 0) errors.push(...engineErrors(patchBetween(before, spec)));
   const risks = errors.length === 0 ? risksOf(kind, before, spec) : [];
   return { object, stored, errors, notes: [], risks };
 }
@@ -59,15 +62,19 @@ async function planCreation(platform: Platform, change: Change): Promise<Plan> {
   const { kind, namespace, spec } = change;
   const object = newObject(platform, change, spec);
   const errors = inputErrors(kind, object, null);
+  if (errors.length === 0) errors.push(...engineErrors(spec));
   const clusterName = stringAt(spec, 'clusterName');
   if (kind === 'Snapshot' && clusterName !== '' && errors.length === 0) {
     checkBackup(await findCluster(objectsIn(platform, namespace), clusterName));
   }
-  const isOpen = kind === 'MemoryCluster' && valueOrDefault(kind, spec, 'aclName') === OPEN_ACCESS;
-  const warnings = isOpen ? [OPEN_ACCESS_RISK] : [];
+  const warnings = kind === 'MemoryCluster' && isOpen(spec) ? [OPEN_ACCESS_RISK] : [];
   return startsWithData(object.spec)
     ? { object, errors, notes: [], risks: warnings }
     : { object, errors, notes: warnings, risks: [] };
+}
+
+function isOpen(spec: Spec): boolean {
+  return valueOrDefault('MemoryCluster', spec, 'aclName') === OPEN_ACCESS;
 }
 
 function startsWithData(spec: Spec): boolean {
@@ -115,8 +122,8 @@ async function planRestored(
   return {
     object: newObject(platform, change, cluster['spec']),
     errors,
-    notes: [`${name} uses ${note}.`],
-    risks: request.aclName === OPEN_ACCESS ? [OPEN_ACCESS_RISK] : [],
+    notes: [`The new cluster uses ${note}.`],
+    risks: 'aclName' in overrides && isOpen(overrides) ? [OPEN_ACCESS_RISK] : [],
   };
 }
 

@@ -66,7 +66,7 @@ export function printParameters(options: Options): ReadonlyMap<string, string> {
   return new Map(PARAMETER_KEYS.map((key) => [optionName(key), String(options[key])]));
 }
 
-function isParameter(name: string): boolean {
+export function isParameter(name: string): boolean {
   const key = optionKey(name);
   return key !== undefined && optionRow(key).scope === 'cluster';
 }

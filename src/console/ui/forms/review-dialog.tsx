@@ -48,7 +48,7 @@ function ReviewedChange({
   const needsName = risks.length > 0 && denial === null;
   const onSuccess = (): void => navigate(objectPath(change.kind, change));
   return (
-    <Stack gap="sm">
+    <Stack gap="sm" className={classes.review}>
       {notes.map((note) => (
         <Alert key={note} role="note" p="sm">
           {note}

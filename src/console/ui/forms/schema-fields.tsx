@@ -158,6 +158,7 @@ function ScalarInput({
       <NumberInput
         {...typed}
         value={typeof value === 'number' ? value : field.value}
+        startValue={typeof fallback === 'number' ? fallback : schema.minimum}
         min={schema.minimum}
         max={schema.maximum}
         clampBehavior="none"

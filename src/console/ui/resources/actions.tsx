@@ -100,7 +100,6 @@ export function DeleteAction({ id }: { id: ObjectId }): ReactNode {
       title={`Delete ${id.name}`}
       name={id.name}
       denial={denial ?? deletion.blocker}
-      button={{ variant: 'light', color: 'red' }}
       run={run}
     >
       <List size="sm" spacing={4}>

@@ -71,7 +71,14 @@ function Status({ readiness, findings }: ObjectSummary): ReactNode {
     <>
       <ReadinessBadge readiness={readiness} />
       {findings.map(({ condition, message, remedy }) => (
-        <Text key={condition} size="xs" mt={4} miw={200} maw={360} className="user-text">
+        <Text
+          key={condition}
+          size="xs"
+          mt={4}
+          miw={200}
+          maw="min(360px, 50vw)"
+          className="user-text"
+        >
           {message}
           <Text span inherit c="dimmed" display="block">
             {remedy.replaceAll('`', '')}

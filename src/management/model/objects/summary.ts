@@ -32,7 +32,11 @@ export interface ObjectDetail extends ObjectSummary {
 
 const PROPERTIES: Readonly<Record<Kind, (object: KubeObject) => Record<string, string>>> = {
   MemoryCluster: () => ({}),
-  Snapshot: (snapshot) => ({ Cluster: sourceClusterOf(snapshot), Contents: contentsOf(snapshot) }),
+  Snapshot: (snapshot) => ({
+    Cluster: sourceClusterOf(snapshot),
+    Contents: contentsOf(snapshot),
+    Location: stringAt(snapshot, 'status', 'place'),
+  }),
   User: ({ spec, status }) => ({
     Permissions: redactAccessString(stringAt(spec, 'accessString')),
     Login: stringAt(spec, 'authenticationMode', 'type'),
@@ -52,6 +56,9 @@ const PROPERTIES: Readonly<Record<Kind, (object: KubeObject) => Record<string, s
     Clusters: listAt(status, 'clusters').join(', '),
   }),
 };
+
+/** These reasons refer to another condition, or to an option that is turned off. */
+const OMITTED_REASONS: ReadonlySet<string> = new Set(['NotAccepted', 'NotAsked', 'NotYet']);
 
 const BACKUP_READINESS = {
   done: 'Ready',
@@ -95,11 +102,10 @@ function readinessOf(kind: Kind, object: KubeObject, findings: readonly Finding[
   return stringAt(object, 'status', 'phase') === 'modifying' ? 'In progress' : 'Ready';
 }
 
-/** Omits the reason NotAccepted, which only refers to another finding. */
 function findingsOf(kind: Kind, object: KubeObject): Finding[] {
   return listAt(object, 'status', 'conditions')
     .filter(
-      (one) => stringAt(one, 'status') !== 'True' && stringAt(one, 'reason') !== 'NotAccepted',
+      (one) => stringAt(one, 'status') !== 'True' && !OMITTED_REASONS.has(stringAt(one, 'reason')),
     )
     .map((one) => {
       const [condition, reason] = [stringAt(one, 'type'), stringAt(one, 'reason')];

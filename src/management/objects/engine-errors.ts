@@ -1,0 +1,32 @@
+/** Checks parameter values and ACL rules, which the API server accepts but the operator would reject later. */
+import { setsPassword } from '#api/user.ts';
+import { isRecord, stringAt } from '#kube/object.ts';
+import type { InputError } from '#management/model/objects/change.ts';
+import type { Spec } from '#management/model/objects/spec.ts';
+import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
+import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { checkParameters, isParameter } from '#node/config/parameters.ts';
+
+/** @param edited the spec of a new object, or the patch of an update */
+export function engineErrors(edited: Spec): InputError[] {
+  return [
+    ...parameterErrors(edited['parameters']),
+    ...accessErrors(stringAt(edited, 'accessString')),
+  ];
+}
+
+/** Unknown parameters are allowed, and have no effect. */
+function parameterErrors(parameters: unknown): InputError[] {
+  const texts = Object.entries(isRecord(parameters) ? parameters : {})
+    .filter(([name, value]) => isParameter(name) && value !== null)
+    .map(([name, value]) => [name, String(value)] as const);
+  const messages = checkParameters(Object.fromEntries(texts));
+  return messages.map((message) => ({ field: 'spec.parameters', message }));
+}
+
+function accessErrors(accessString: string): InputError[] {
+  // The schema rejects a password without quoting it.
+  if (accessString === '' || setsPassword(accessString)) return [];
+  const rules = parseAccessString(accessString, REDIS_CATALOG);
+  return isAccessError(rules) ? [{ field: 'spec.accessString', message: rules.message }] : [];
+}
