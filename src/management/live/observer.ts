@@ -29,6 +29,7 @@ const MAX_INSPECTED_CLUSTERS = 20;
 const LISTED_CLUSTER_MS = 500;
 const MAX_EVENTS = 500;
 const LOG_LINES = 200;
+const WARN_LEVEL = 40;
 const NOT_INSPECTED: Infrastructure = { pods: null, operator: null, hidden: [] };
 
 export class Observer {
@@ -164,5 +165,5 @@ async function promptly<T>(read: Promise<T>): Promise<T> {
 function logText(result: PromiseSettledResult<string>): string {
   if (result.status === 'fulfilled') return result.value;
   const msg = `the log cannot be read: ${errorMessage(result.reason)}`;
-  return JSON.stringify({ time: new Date().toISOString(), level: 'warn', msg });
+  return JSON.stringify({ time: new Date().toISOString(), level: WARN_LEVEL, msg });
 }
