@@ -63,6 +63,10 @@ export async function failOver(
   signal: AbortSignal,
 ): Promise<string> {
   const primary = checkFailover(cluster, target);
+  if (primary === '') {
+    const message = 'the shard has no primary: it elects one when a majority of its members runs';
+    throw new ManagementError('invalid-state', message, cluster.metadata.name);
+  }
   const request = await requestFailover(kube, cluster, target);
   const result = stringAt(await waitForOperation(kube, request, undefined, signal), 'result');
   if (result !== 'Done') throw new ManagementError('failed', `the failover failed: ${result}`);

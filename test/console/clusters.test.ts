@@ -5,11 +5,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { startConsole } from '#console/server/server.ts';
 import { type Call, clientOf } from '#console/server/testing/client.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import { LocalControlPlane } from '#local/control-plane/control-plane.ts';
 import { LocalPlatform } from '#local/control-plane/platform.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
@@ -35,6 +36,7 @@ const items = [
 
 let platform: LocalPlatform;
 let call: Call;
+let shop: LocalCluster;
 /** The names of the members, in the order in which their processes started. */
 const started: string[] = [];
 
@@ -44,7 +46,10 @@ beforeAll(async () => {
     directory,
     basePort: 0,
     manifests: parseManifests('test', JSON.stringify({ kind: 'List', items })),
-    onEvent: (_, event) => event.type === 'started' && started.push(event.name),
+    onEvent: (_, event) => {
+      if (event.type === 'started') started.push(event.name);
+      if (event.type === 'ready') shop = event.cluster;
+    },
   });
   platform = new LocalPlatform(plane);
   const server = await startConsole({ platform, port: 0, page: new Map() });
@@ -127,4 +132,18 @@ test('a restart replaces each process once, the primary last', async () => {
   }
   expect(started.toSorted()).toEqual(members.toSorted());
   expect(started.at(-1)).toBe(last);
+});
+
+test('a lost majority is named as the cause, and a failover is refused', async () => {
+  for (const name of [String(await primary()), 'shop-0001-l01']) {
+    shop.kill(name, 'SIGSTOP');
+    onTestFinished(() => void shop.kill(name, 'SIGCONT'));
+  }
+  await expect
+    .poll(async () => (await call('cluster', SHOP)).problems.slice(0, 2))
+    .toMatchObject([
+      { reason: 'ShardUnavailable', remedy: '' },
+      { reason: 'MajorityLost', remedy: expect.stringContaining('holdfast recover') },
+    ]);
+  await expect(call('failover', { ...CONFIRMED, target: '0001' })).rejects.toThrow('no primary');
 });

@@ -69,7 +69,10 @@ test('a review attributes errors to fields and writes nothing', async () => {
   expect(store.resources('MemoryCluster')).toMatchObject([{ spec: { numShards: 2 } }]);
 });
 
-test('a review checks parameter values and ACL rules', async () => {
+test('a review checks parameter values, ACL rules and the memory limit', async () => {
+  expect(await invalidFields(await edit('resources.limits.memory', '512m'))).toEqual([
+    'spec.resources.limits.memory',
+  ]);
   expect(await invalidFields(await edit('parameters.maxmemory-policy', 'x'))).toEqual([
     'spec.parameters',
   ]);

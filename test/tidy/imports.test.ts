@@ -294,6 +294,7 @@ const MODULES: Record<string, Module> = {
       '#management',
       '#node/acl',
       '#node/config',
+      '#operator/resources/memory.ts',
       '#operator/resources/password.ts',
       'yaml',
     ],

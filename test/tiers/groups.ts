@@ -28,7 +28,7 @@ const ALERT_RULES = 'test/metrics/alerts.test.ts';
 /** Tests of real clusters that wait for each result, so that a second cluster on the machine only slows them down. */
 const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
-  ...testsIn('test/aws', 'test/metrics', 'test/released'),
+  ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
   'test/crash/{damage,full-disk,recovery}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
   'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',

@@ -165,7 +165,7 @@ function parseValue(node: Node, value: unknown, field: string, scope: Scope): un
     case 'quantity': {
       const text = Number.isInteger(value) ? String(value) : value;
       if (typeof text === 'string' && new RegExp(QUANTITY_PATTERN).test(text)) return text;
-      return fail('quantity', 'must be a quantity, such as 500m or 2Gi');
+      return fail('quantity', 'must be a quantity, such as 2Gi, or 500m for a CPU');
     }
     case 'list':
       if (!Array.isArray(value)) return fail('type', 'must be a list');

@@ -188,6 +188,18 @@ test('a nearly full disk is reported while it still accepts writes', async () =>
   expect(await withFreeBytes(100)).not.toContain('DiskNearlyFull');
 });
 
+test('full memory is a problem unless the member evicts keys', async () => {
+  kube.putCluster();
+  const using = async (bytes: number, more = ''): Promise<string> => {
+    kube.metrics.set('shop-0001-001-0', metrics('primary', bytes, more));
+    return (await kube.run(status, ['shop'])).stdout;
+  };
+  expect(await using(2 ** 30)).toMatch(
+    /^shop is available, but the memory is full on shop-0001-001/,
+  );
+  expect(await using(2 ** 30, 'holdfast_eviction_enabled 1\n')).toMatch(/^shop is healthy/);
+});
+
 test('a failing pod is reported even if the operator has not noticed it', async () => {
   kube.putCluster();
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 5m0s' };

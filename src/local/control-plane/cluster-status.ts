@@ -6,6 +6,7 @@ import {
 } from '#api/conditions/conditions.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { LocalMember, Observation } from '#local/cluster.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
@@ -46,7 +47,12 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
     ) ?? before.shards.map(stoppedShard);
   const parameterGroup =
     current !== null && hasSettings(current) ? desired.parameterGroup : groupBefore;
-  const intents = [accepted(findings, current), ready(findings, observation)];
+  const intents = [
+    accepted(findings, current),
+    ready(findings, observation),
+    quorum(shards),
+    acl(findings, current),
+  ];
   return {
     ...before,
     observedGeneration: generation,
@@ -179,6 +185,46 @@ function ready({ object, run, failure }: Findings, observation: Observation | nu
     return { type, status: 'False', reason: 'NobodyAdmitted', message };
   }
   return { type, status: 'True', reason: 'AllSlotsServed', message: 'all slots are served' };
+}
+
+function acl({ object, desired }: Findings, current: Observation | null): Intent {
+  const type = 'ACLSynced';
+  if (desired.definition?.acl.state === 'missing') {
+    const message = `ACL ${object.spec.aclName} not found; the last applied users remain in effect`;
+    return { type, status: 'False', reason: 'ACLNotFound', message };
+  }
+  return current !== null && hasSettings(current)
+    ? { type, status: 'True', reason: 'Synced', message: 'every member has applied the users' }
+    : {
+        type,
+        status: 'Unknown',
+        reason: 'Applying',
+        message: 'some members have not confirmed the users',
+      };
+}
+
+function quorum(shards: readonly ShardStatus[]): Intent {
+  const type = 'QuorumHealthy';
+  const affected = shards
+    .filter(({ state }) => state !== 'deleting')
+    .map(({ state, members }) => {
+      const missing = members.filter((member) => member.state === 'unreachable');
+      return { missing, isLost: state === 'unavailable' && 2 * missing.length >= members.length };
+    })
+    .filter(({ missing }) => missing.length > 0);
+  if (affected.length === 0) {
+    return {
+      type,
+      status: 'True',
+      reason: 'AllVotersHealthy',
+      message: 'no member is unreachable',
+    };
+  }
+  const names = affected.flatMap(({ missing }) => missing.map(({ name }) => name));
+  const message = `no response from ${truncatedList(names)}`;
+  return affected.some(({ isLost }) => isLost)
+    ? { type, status: 'False', reason: 'MajorityLost', message }
+    : { type, status: 'True', reason: 'VoterMissing', message };
 }
 
 function shardStatus(

@@ -8,9 +8,14 @@ import { ManagementError } from '#management/errors.ts';
 import { findCluster, listClusters } from '#management/kube.ts';
 import { linesIn } from '#management/logs.ts';
 import type { ChartPoint } from '#management/model/chart-point.ts';
-import { type EventView, type ObservedCluster, shardsOf } from '#management/model/cluster.ts';
+import {
+  type EventView,
+  membersOf,
+  type ObservedCluster,
+  shardsOf,
+} from '#management/model/cluster.ts';
 import { clusterEvents } from '#management/model/events.ts';
-import { type LiveView, liveView, withLocalRemedies } from '#management/model/live/view.ts';
+import { type LiveView, liveView, localView } from '#management/model/live/view.ts';
 import { type LogLine, merged } from '#management/model/log.ts';
 import type { Redactor } from '#management/model/redact.ts';
 import { type Infrastructure, objectsIn, type Platform } from '#management/platform.ts';
@@ -27,6 +32,8 @@ const SECRETS_INTERVAL_MS = 30_000;
 const MAX_INSPECTED_CLUSTERS = 20;
 /** Each cluster of a list adds this much to the interval of the pod lists, which keeps the request rate constant. */
 const LISTED_CLUSTER_MS = 500;
+/** A list with more members omits the findings that need metrics. */
+const MAX_SCRAPED_MEMBERS = 50;
 const MAX_EVENTS = 500;
 const LOG_LINES = 200;
 const WARN_LEVEL = 40;
@@ -50,16 +57,18 @@ export class Observer {
     return promptly(findCluster(objectsIn(this.#platform, namespace), name));
   }
 
-  /** Returns views without metrics, unhealthy clusters first. */
+  /** Returns unhealthy clusters first. */
   async list(namespace: string): Promise<readonly LiveView[]> {
     const objects = await promptly(listClusters(objectsIn(this.#platform, namespace), namespace));
+    const usesMetrics = objects.flatMap(membersOf).length <= MAX_SCRAPED_MEMBERS;
     const views = await Promise.all(
       objects.map(async (object) => {
         const infrastructure =
           objects.length > MAX_INSPECTED_CLUSTERS
             ? NOT_INSPECTED
             : await this.#inspect(object, objects.length * LISTED_CLUSTER_MS);
-        return this.#viewOf({ ...infrastructure, object, metrics: new Map() });
+        const metrics = usesMetrics ? (await this.#scraper(object)).scrapes : new Map();
+        return this.#viewOf({ ...infrastructure, object, metrics });
       }),
     );
     const rank = ({ healthy, suspended }: LiveView): number => Number(healthy || suspended);
@@ -113,8 +122,7 @@ export class Observer {
   }
 
   #viewOf(observed: Omit<ObservedCluster, 'events'>): LiveView {
-    const view = liveView(observed);
-    return this.#platform.kind === 'local' ? withLocalRemedies(view) : view;
+    return this.#platform.kind === 'local' ? localView(observed) : liveView(observed);
   }
 
   async #inspect(cluster: KubeObject, leastIntervalMs = 0): Promise<Infrastructure> {

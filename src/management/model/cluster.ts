@@ -6,8 +6,8 @@ import { CLUSTER_CONDITIONS, type ConditionInfo } from '#api/conditions/conditio
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { connectionSecretName } from '#api/names.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
-import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import { withOutageFirst } from './causes.ts';
+import { fullMemory, nearlyFullDisks, nearlyFullMemory, slowDisks } from './metric-findings.ts';
 import type { MemberMetrics } from './metrics.ts';
 import type { PodView } from './pods.ts';
 
@@ -128,8 +128,6 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'VoterMissing',
 ]);
 
-/** A disk is nearly full if less than this fraction is free. */
-const NEARLY_FULL_FRACTION = 0.1;
 const DISK_FULL = 'its disk is full: increase storage.size or delete keys';
 
 /** A part of the message of the condition `Reconciling`. */
@@ -154,6 +152,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
   const problems = [
     ...(operator === null ? [] : [operator]),
     ...withOutageFirst(outage.at(0), reported, members),
+    ...fullMemory(observed),
     ...slowDisks(observed),
   ];
   const unhealthy = members
@@ -174,7 +173,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     connectionSecret: connectionSecretName(metadata.name),
     problems,
     underWay: underWay(object, conditions),
-    advice: [...nearlyFullDisks(observed), ...adviceOf(conditions)],
+    advice: [...nearlyFullMemory(observed), ...nearlyFullDisks(observed), ...adviceOf(conditions)],
     shards,
     events,
     hidden,
@@ -238,11 +237,12 @@ function withoutSymptomRemedies(
   const stalled = problems.some(isStalled);
   const unreachable = members.filter(({ state }) => state === 'unreachable');
   const podsExplain = unreachable.length > 0 && unreachable.every(({ trouble }) => trouble !== '');
+  const isBlocked = stalled || problems.some(({ reason }) => reason === 'MajorityLost');
   return problems.map((finding) => {
     const isSymptom =
       finding.reason === 'Unreachable'
         ? stalled || podsExplain
-        : stalled && !isStalled(finding) && WAIT_REASONS.has(finding.reason);
+        : isBlocked && !isStalled(finding) && WAIT_REASONS.has(finding.reason);
     return isSymptom ? { ...finding, remedy: '' } : finding;
   });
 }
@@ -262,46 +262,6 @@ function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
 }
 
 /** Reports disks that still accept writes but are nearly full. */
-function nearlyFullDisks({ metrics }: ObservedCluster): readonly Finding[] {
-  const nearlyFull = [...metrics].filter(
-    ([, { freeDiskFraction }]) => freeDiskFraction > 0 && freeDiskFraction < NEARLY_FULL_FRACTION,
-  );
-  if (nearlyFull.length === 0) return [];
-  const names = nearlyFull.map(([name]) => name).sort();
-  const message = `less than ${NEARLY_FULL_FRACTION * 100}% of the disk is free for writes on ${names.join(', ')}`;
-  const remedy =
-    'Increase storage.size before writes are rejected, or check what else is stored on the volume.';
-  return [{ condition: 'Disks', reason: 'DiskNearlyFull', message, remedy }];
-}
-
-/** Reports slow disks. No condition covers them, because the operator does not act on disk latency. */
-function slowDisks({ object, metrics }: ObservedCluster): readonly Finding[] {
-  const { name: cluster, namespace = 'default' } = object.metadata;
-  return (object.status?.shards ?? []).flatMap(({ name: shard, members }): Finding[] => {
-    const slow = members.flatMap(({ name }) => {
-      const seconds = metrics.get(name)?.usualSyncSeconds ?? 0;
-      return seconds < SLOW_SYNC_SECONDS ? [] : [{ name, ms: Math.round(seconds * 1000) }];
-    });
-    if (slow.length === 0) return [];
-    const named = slow.map(({ name, ms }) => `${name} (${ms} ms per sync)`).join(', ');
-    const switchoverAdvice =
-      slow.some(({ name }) => metrics.get(name)?.role === 'primary') &&
-      members.some(({ role }) => role === 'replica')
-        ? `Under heavy load, clients wait for the primary's disk: switch to a replica (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
-        : '';
-    const remedy =
-      slow.length * 2 < members.length
-        ? switchoverAdvice +
-          'Check what else uses that disk or its node, and whether the volume has reached its IOPS or throughput limit. ' +
-          `To replace the volume: kubectl holdfast rebuild -n ${namespace} ${cluster} ${slow[0].name}`
-        : 'Every write waits for one of these disks. Give the volumes more IOPS or throughput, or spread the writes ' +
-          'over more shards (numShards).';
-    return [
-      { condition: 'Disks', reason: 'DiskSlow', message: `the disk is slow on ${named}`, remedy },
-    ];
-  });
-}
-
 function isAtRisk({ status, reason }: ConditionValue): boolean {
   return status === 'Unknown' || reason === 'VoterMissing';
 }

@@ -31,6 +31,8 @@ export interface MemberMetrics {
   readonly memoryBytes: number;
   /** 0 means no limit. */
   readonly maxmemoryBytes: number;
+  /** True if the member evicts keys at its limit, instead of rejecting writes. */
+  readonly evicts: boolean;
   readonly keys: number;
   readonly connections: number;
   readonly commandsTotal: number;
@@ -60,6 +62,7 @@ export function parseMemberMetrics(text: string): MemberMetrics {
     term: sum('raft_term'),
     memoryBytes: sum('memory_used_bytes'),
     maxmemoryBytes: sum('maxmemory_bytes'),
+    evicts: sum('eviction_enabled') === 1,
     keys: sum('keys'),
     connections: sum('connections'),
     commandsTotal: sum('commands_total'),

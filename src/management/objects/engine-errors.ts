@@ -1,18 +1,27 @@
-/** Checks parameter values and ACL rules, which the API server accepts but the operator would reject later. */
+/** Checks parameters, ACL rules and memory limits, which the API server accepts but the operator would reject later. */
+import { parseQuantity } from '#api/schema/quantity.ts';
 import { setsPassword } from '#api/user.ts';
-import { isRecord, stringAt } from '#kube/object.ts';
+import { fieldAt, isRecord, stringAt } from '#kube/object.ts';
 import type { InputError } from '#management/model/objects/change.ts';
 import type { Spec } from '#management/model/objects/spec.ts';
 import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
 import { checkParameters, isParameter } from '#node/config/parameters.ts';
+import { MIN_DATA_MEMORY_BYTES } from '#operator/resources/memory.ts';
 
 /** @param edited the spec of a new object, or the patch of an update */
 export function engineErrors(edited: Spec): InputError[] {
   return [
     ...parameterErrors(edited['parameters']),
     ...accessErrors(stringAt(edited, 'accessString')),
+    ...memoryErrors(fieldAt(edited, 'resources', 'limits', 'memory')),
   ];
+}
+
+function memoryErrors(limit: unknown): InputError[] {
+  if ((parseQuantity(String(limit)) ?? Infinity) >= MIN_DATA_MEMORY_BYTES) return [];
+  const message = `must be at least ${MIN_DATA_MEMORY_BYTES / 2 ** 20}Mi; use the unit Mi or Gi`;
+  return [{ field: 'spec.resources.limits.memory', message }];
 }
 
 /** Unknown parameters are allowed, and have no effect. */

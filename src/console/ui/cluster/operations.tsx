@@ -9,16 +9,21 @@ export function useClusterDenial(action: Action, { namespace, name }: ObjectName
   return useDenial(action, { namespace, object: { kind: 'MemoryCluster', name } });
 }
 
+function failoverBlocker({ members }: ShardView): string | null {
+  const roles = members.filter(({ state }) => state !== 'unreachable').map(({ role }) => role);
+  if (!roles.includes('primary')) return 'The shard must elect a primary first.';
+  return roles.includes('replica') ? null : 'The shard has no replica to promote.';
+}
+
 export function FailoverAction({ id, shard }: { id: ObjectName; shard: ShardView }): ReactNode {
   const failover = useWrite('failover');
   const denial = useClusterDenial('failover', id);
-  const hasReplica = shard.members.some(({ role }) => role === 'replica');
   return (
     <ConfirmAction
       verb="Fail over"
       title={`Fail over shard ${shard.name}`}
       name={id.name}
-      denial={denial ?? (hasReplica ? null : 'The shard has no replica to promote.')}
+      denial={denial ?? failoverBlocker(shard)}
       button={{ size: 'compact-xs' }}
       run={(confirmation) => failover.mutateAsync({ ...id, target: shard.name, confirmation })}
     >

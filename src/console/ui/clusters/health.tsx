@@ -1,5 +1,5 @@
 /** Shows the health of a cluster, with the cause and the remedy of each problem. */
-import { Alert, Badge, Code, Loader, Text } from '@mantine/core';
+import { Alert, Badge, Loader, Text } from '@mantine/core';
 import { ExclamationTriangleIcon, InfoCircledIcon } from '@radix-ui/react-icons';
 import type { ReactNode } from 'react';
 import type { ClusterSummary } from '#console/protocol/clusters.ts';
@@ -64,9 +64,7 @@ export function FindingAlert({
       {finding.remedy !== '' && (
         <Text size="sm" mt={4}>
           <b>Remedy: </b>
-          {finding.remedy
-            .split('`')
-            .map((part, at) => (at % 2 === 0 ? part : <Code key={at}>{part}</Code>))}
+          {finding.remedy}
         </Text>
       )}
     </Alert>

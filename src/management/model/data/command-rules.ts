@@ -11,10 +11,13 @@ type Rule = readonly [names: readonly string[], text: string];
 
 const USE_CLI = 'use holdfast connect or redis-cli';
 
+/** A pasted shell command can contain a password. */
+const PROGRAMS = ['REDIS-CLI', 'VALKEY-CLI', 'KUBECTL', 'HOLDFAST'];
+
 const REFUSED: readonly Rule[] = [
   [['AUTH', 'HELLO', 'RESET', 'QUIT'], 'the console manages the login; switch the user instead'],
   [['SELECT'], 'in standalone mode, choose the database above the prompt'],
-  [['REDIS-CLI'], 'type only the command, such as PING'],
+  [PROGRAMS, 'type only the command, such as PING'],
   [['ACL SETUSER'], 'edit the User resource instead'],
   [['ACL GENPASS', 'MIGRATE'], `it can expose a password; ${USE_CLI}`],
   [
@@ -57,7 +60,7 @@ const DESTRUCTIVE: readonly Rule[] = [
   [['FAILOVER', 'CLUSTER FAILOVER'], 'changes the primary of the shard'],
 ];
 
-const WITH_SECRETS = ['AUTH', 'HELLO', 'MIGRATE', 'ACL SETUSER', 'REDIS-CLI'];
+const WITH_SECRETS = ['AUTH', 'HELLO', 'MIGRATE', 'ACL SETUSER', ...PROGRAMS];
 const SECRET_SETTING = /(?:pass|auth)$/i;
 const DESTRUCTIVE_CALL = /\b(?:flushall|flushdb|swapdb)\b/i;
 

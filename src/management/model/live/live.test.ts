@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ShardStatus } from '#api/memorycluster-status.ts';
 import { parseMemberMetrics } from '#management/model/metrics.ts';
 import { chartPoint, type Scrape, type Scrapes } from './chart.ts';
-import { liveView, withLocalRemedies } from './view.ts';
+import { liveView, localView } from './view.ts';
 
 function shard(primary: string, replica: string): ShardStatus {
   const common = { kind: 'data', state: 'available' } as const;
@@ -48,8 +48,8 @@ test.each([
 test('the remedy for a slow local disk does not involve Kubernetes', () => {
   const object = { metadata: { name: 'shop' }, status: { shards: SHARDS } };
   const metrics = scrapes({ a: { usualSyncSeconds: 1 } });
-  const view = liveView({ object, metrics, pods: null, operator: null, hidden: [] });
-  expect(withLocalRemedies(view).problems[0].remedy).toContain('this machine');
+  const view = localView({ object, metrics, pods: null, operator: null, hidden: [] });
+  expect(view.problems[0].remedy).toContain('this machine');
 });
 
 test('a point counts each shard once, and ignores the counters of a restarted member', () => {
@@ -70,5 +70,27 @@ test('a point has no totals while a shard is missing', () => {
   expect(chartPoint(0, SHARDS, after, after)).toMatchObject({
     keys: null,
     commandsPerSecond: null,
+  });
+});
+
+test('a local cluster names its ignored fields, and does not advise waiting after a failed start', () => {
+  const ready = {
+    type: 'Ready',
+    status: 'False',
+    reason: 'Creating',
+    message: 'no disk',
+    lastTransitionTime: '',
+  } as const;
+  const status = {
+    phase: 'create-failed' as const,
+    conditions: [ready],
+    inactiveFields: ['suspend'],
+  };
+  const object = { metadata: { name: 'shop' }, status };
+  expect(
+    localView({ object, metrics: new Map(), pods: null, operator: null, hidden: [] }),
+  ).toMatchObject({
+    problems: [{ reason: 'StartFailed', message: 'no disk' }],
+    advice: [{ message: expect.stringContaining('suspend') }],
   });
 });

@@ -40,18 +40,34 @@ export function liveView(observed: Omit<ObservedCluster, 'events'>): LiveView {
 }
 
 const LOCAL_REMEDIES: ReadonlyMap<string, string> = new Map([
+  ['StartFailed', 'Fix the error in the message. The start is retried automatically.'],
+  ['Invalid', 'Fix the error in the message.'],
   ['DiskSlow', 'Check what else uses the disk or the CPUs of this machine.'],
   ['DiskNearlyFull', 'Free some space on the disk of the data folder.'],
+  [
+    'VoterMissing',
+    'Wait for the member to restart. If this persists, check its process and its log.',
+  ],
+  [
+    'MajorityLost',
+    'Check the logs and processes of these members. If their data is lost permanently, use holdfast recover.',
+  ],
   ['ShardUnavailable', "Wait: failover takes seconds. If this persists, check the members' logs."],
 ]);
 
-/** Replaces the remedies that apply only to Kubernetes. */
-export function withLocalRemedies(view: LiveView): LiveView {
-  const adapt = (one: Finding): Finding => ({
-    ...one,
-    remedy: LOCAL_REMEDIES.get(one.reason) ?? one.remedy,
-  });
-  return { ...view, problems: view.problems.map(adapt), advice: view.advice.map(adapt) };
+/** Like {@link liveView}, but names the ignored fields and replaces the remedies that apply only to Kubernetes. */
+export function localView(observed: Omit<ObservedCluster, 'events'>): LiveView {
+  const view = liveView(observed);
+  const { inactiveFields = [] } = observed.object.status ?? {};
+  const message = `these fields have no effect in local mode: ${inactiveFields.join(', ')}`;
+  const ignored = { condition: 'Accepted', reason: 'FieldsIgnored', message, remedy: '' };
+  const advice = inactiveFields.length === 0 ? view.advice : [...view.advice, ignored];
+  const adapt = (one: Finding): Finding => {
+    const isFailure = one.condition === 'Ready' && view.phase.endsWith('-failed');
+    const reason = isFailure ? 'StartFailed' : one.reason;
+    return { ...one, reason, remedy: one.remedy && (LOCAL_REMEDIES.get(reason) ?? one.remedy) };
+  };
+  return { ...view, problems: view.problems.map(adapt), advice: advice.map(adapt) };
 }
 
 /** Returns the primary of the highest Raft term that the status or any member reports, if that term has one. */

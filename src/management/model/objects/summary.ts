@@ -111,6 +111,6 @@ function findingsOf(kind: Kind, object: KubeObject): Finding[] {
       const [condition, reason] = [stringAt(one, 'type'), stringAt(one, 'reason')];
       const [, remedy] = listAt(CONDITIONS[kind], condition, 'reasons', reason);
       const message = redactText(stringAt(one, 'message'));
-      return { condition, reason, message, remedy: stringAt(remedy) };
+      return { condition, reason, message, remedy: stringAt(remedy).replaceAll('`', '') };
     });
 }
