@@ -64,6 +64,7 @@ test('a review attributes errors to fields and writes nothing', async () => {
   expect(await invalidFields(creation)).toEqual(['metadata.name']);
   expect(await invalidFields({ ...creation, name: 'other' })).toEqual([]);
   expect(await invalidFields(await edit('port', 7000))).toEqual(['spec.port']);
+  expect(await invalidFields(await edit('aclName', 'typo'))).toEqual(['spec.aclName']);
   expect(await invalidFields(await edit('aclName', ''))).toEqual(['spec.aclName']);
   expect(await invalidFields(await edit('numShards', 3))).toEqual([]);
   expect(store.resources('MemoryCluster')).toMatchObject([{ spec: { numShards: 2 } }]);

@@ -1,7 +1,9 @@
 /** Turns a requested change into the object to write. Planning writes nothing, and its result is not redacted. */
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { API_VERSION } from '#api/kinds.ts';
+import { isNotFound } from '#kube/errors.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import type { ObjectStore } from '#kube/store.ts';
 import { checkBackup } from '#management/backup.ts';
 import { ManagementError } from '#management/errors.ts';
 import { findCluster } from '#management/kube.ts';
@@ -53,9 +55,25 @@ async function planUpdate(
   const spec = compactSpec(kind, unredact(change.spec, shown, before));
   const object = { ...stored, spec };
   const errors = inputErrors(kind, object, stored);
-  if (errors.length === 0) errors.push(...engineErrors(patchBetween(before, spec)));
+  const patch = patchBetween(before, spec);
+  if (errors.length === 0) {
+    errors.push(...engineErrors(patch), ...(await aclErrors(store, change.namespace, patch)));
+  }
   const risks = errors.length === 0 ? risksOf(kind, before, spec) : [];
   return { object, stored, errors, notes: [], risks };
+}
+
+/** A cluster whose new ACL does not exist keeps its previous users, so an open cluster would stay open. */
+async function aclErrors(
+  store: ObjectStore,
+  namespace: string,
+  patch: Spec,
+): Promise<InputError[]> {
+  const name = stringAt(patch, 'aclName');
+  if (name === '' || name === OPEN_ACCESS) return [];
+  const isMissing = await store.get('ACL', namespace, name).then(() => false, isNotFound);
+  const message = `ACL ${name} does not exist: create it first`;
+  return isMissing ? [{ field: 'spec.aclName', message }] : [];
 }
 
 async function planCreation(platform: Platform, change: Change): Promise<Plan> {
