@@ -12,6 +12,8 @@ import { call } from './call.ts';
 
 const POLL_MS = 2000;
 const READ_TIMEOUT_MS = 20_000;
+/** The server answers `environment` at once, so that call detects a lost connection. */
+const HEARTBEAT_TIMEOUT_MS = 6000;
 const PERMISSIONS_POLL_MS = 30_000;
 
 /** A page that is opened again must not show old data, so nothing stays cached. Loopback also works offline. */
@@ -28,10 +30,11 @@ export function useRead<Name extends ProcedureName>(
   input: InputOf<Name>,
   pollMs: number | false = POLL_MS,
 ): UseQueryResult<OutputOf<Name>> {
+  const timeoutMs = name === 'environment' ? HEARTBEAT_TIMEOUT_MS : READ_TIMEOUT_MS;
   return useQuery({
     queryKey: [name, input],
     queryFn: ({ signal }) =>
-      call(name, input, AbortSignal.any([signal, AbortSignal.timeout(READ_TIMEOUT_MS)])),
+      call(name, input, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])),
     refetchInterval: pollMs,
     refetchOnWindowFocus: pollMs !== false,
     meta: { isLive: pollMs !== false },

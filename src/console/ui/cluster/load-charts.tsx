@@ -63,7 +63,7 @@ export function LoadCharts({ id }: { id: ObjectName }): ReactNode {
       {({ points, hidden }) =>
         points.length === 0 ? (
           <Empty title="No metrics">
-            {hidden.at(0) ?? 'The charts appear when a member responds.'}
+            {hidden.at(0) ?? 'The charts appear after the metrics of the members have been read.'}
           </Empty>
         ) : (
           <SimpleGrid cols={{ base: 1, xs: 2, lg: 4 }}>

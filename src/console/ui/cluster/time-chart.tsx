@@ -2,7 +2,7 @@
 import 'uplot/dist/uPlot.min.css';
 import { useComputedColorScheme } from '@mantine/core';
 import { useElementSize } from '@mantine/hooks';
-import { type ReactNode, useEffect, useRef, useState } from 'react';
+import { type ReactNode, useEffect, useEffectEvent, useRef } from 'react';
 import uPlot from 'uplot';
 import type { ChartPoint } from '#management/model/chart-point.ts';
 
@@ -66,25 +66,28 @@ function optionsOf({ format }: Series, scheme: 'light' | 'dark'): Omit<uPlot.Opt
   };
 }
 
+function dataOf({ field }: Series, points: readonly ChartPoint[]): uPlot.AlignedData {
+  return [points.map(({ timeMs }) => timeMs), points.map((point) => point[field])];
+}
+
 export function TimeChart({ series, points, onHover }: Props): ReactNode {
   const { ref: frame, width } = useElementSize();
   const target = useRef<HTMLDivElement>(null);
   const scheme = useComputedColorScheme();
-  const [plot, setPlot] = useState<uPlot | null>(null);
+  const plot = useRef<uPlot>(null);
+  const currentData = useEffectEvent(() => dataOf(series, points));
   useEffect(() => {
     if (target.current === null || width === 0) return undefined;
     const hooks = { setCursor: [({ cursor }: uPlot) => onHover(cursor.idx ?? null)] };
     const created = new uPlot(
       { ...optionsOf(series, scheme), width, hooks },
-      [[], []],
+      currentData(),
       target.current,
     );
-    setPlot(created);
+    plot.current = created;
     return () => created.destroy();
   }, [series, scheme, width, onHover]);
-  useEffect(() => {
-    plot?.setData([points.map(({ timeMs }) => timeMs), points.map((point) => point[series.field])]);
-  }, [plot, points, series]);
+  useEffect(() => plot.current?.setData(dataOf(series, points)), [series, points]);
   return (
     <div ref={frame} style={{ height: HEIGHT, overflow: 'hidden' }} aria-hidden>
       <div ref={target} />

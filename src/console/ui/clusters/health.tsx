@@ -14,20 +14,27 @@ const INACTIVE_PHASES: Readonly<Record<string, string>> = {
   deleting: 'Deleting',
 };
 
+/** True if a change is in progress, and the only findings concern members, which a change starts and stops. */
+function isUpdating({ underWay, problems }: Health): boolean {
+  return underWay.length > 0 && problems.every(({ reason }) => reason === 'VoterMissing');
+}
+
 export function HealthBadge({ cluster }: { cluster: Health }): ReactNode {
   if (cluster.suspended) return <Badge color="gray">Suspended</Badge>;
   if (cluster.phase in INACTIVE_PHASES) return <Badge>{INACTIVE_PHASES[cluster.phase]}</Badge>;
-  if (!cluster.healthy) return <Badge color="red">Needs attention</Badge>;
-  return cluster.underWay.length > 0 ? (
-    <Badge>Updating</Badge>
-  ) : (
+  if (isUpdating(cluster))
+    return <Badge color={cluster.healthy ? undefined : 'yellow'}>Updating</Badge>;
+  return cluster.healthy ? (
     <Badge color="teal">Healthy</Badge>
+  ) : (
+    <Badge color="red">Needs attention</Badge>
   );
 }
 
 export function Findings({ cluster }: { cluster: Health }): ReactNode {
   const { healthy, problems, underWay, advice, name, summary } = cluster;
-  const color = cluster.suspended || cluster.phase in INACTIVE_PHASES ? 'yellow' : 'red';
+  const isExpected = cluster.suspended || cluster.phase in INACTIVE_PHASES || isUpdating(cluster);
+  const color = isExpected ? 'yellow' : 'red';
   return (
     <>
       {!healthy && problems.length === 0 && (

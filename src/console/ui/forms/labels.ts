@@ -30,7 +30,7 @@ const LABELS: Readonly<Record<string, string>> = {
 /** Replaces descriptions that are unclear outside their parent field. */
 const HELP: Readonly<Record<string, string>> = {
   'resources.limits.memory':
-    'The memory limit of each data member, such as 2Gi. If unset, the node type or the default applies.',
+    'The memory limit of each data member, such as 2Gi. The default, 512Mi, holds 192 MiB of data. More memory also needs a larger disk.',
 };
 
 const ACRONYMS = /\b(?:ca|cpu|dns|gcs|id|ip|kms|tls)(?=s?\b)/g;

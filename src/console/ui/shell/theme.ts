@@ -19,7 +19,7 @@ export const THEME = createTheme({
         radius: 'sm',
         fw: 600,
         fz: 'xs',
-        miw: 'fit-content',
+        miw: 'max-content',
       },
     },
     Modal: { defaultProps: { closeButtonProps: { 'aria-label': 'Close' } } },
