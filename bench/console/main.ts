@@ -26,7 +26,12 @@ const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
 metadata: {name: shop}
-spec: {clusterMode: false, numReplicasPerShard: 0, tlsEnabled: false, resources: {limits: {memory: 4Gi}}}`;
+spec:
+  clusterMode: false
+  numReplicasPerShard: 0
+  tlsEnabled: false
+  resources: {limits: {memory: 4Gi}}
+  storage: {size: 16Gi}`;
 
 /** Prints the time from the start of an action until the page shows the text. */
 async function measure(
@@ -95,6 +100,10 @@ async function measureLargeCluster(metrics: string): Promise<void> {
   const kubernetes = new Kubernetes();
   await kubernetes.start();
   stack.defer(() => kubernetes.stop());
+  kubernetes.refuse = ({ path }) =>
+    path.endsWith('/selfsubjectaccessreviews')
+      ? { status: 201, body: { status: { allowed: true } } }
+      : null;
   const shards = listAt(kubernetes.putCluster({ spec: LARGE_SPEC }), 'status', 'shards');
   for (const member of shards.flatMap((shard) => listAt(shard, 'members'))) {
     const withRole = metrics.replaceAll('role="primary"', `role="${stringAt(member, 'role')}"`);
