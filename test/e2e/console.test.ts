@@ -53,7 +53,7 @@ test('an administrator creates a cluster, writes as a limited user and fails ove
   await tab.click('button', 'Create cluster');
   await tab.find('radio', 'Require a login').check();
   await tab.find('combobox', 'ACL').fill('apps');
-  await tab.review({ Name: 'shop' });
+  await tab.review({ Name: 'shop', Shards: '2' });
   await tab.apply();
   await namespace.ready('shop');
   await tab.waitForText('Healthy');
@@ -61,7 +61,8 @@ test('an administrator creates a cluster, writes as a limited user and fails ove
 
   await tab.click('tab', 'Prompt');
   await tab.click('button', 'Log in');
-  expect(await tab.run('SET app:greeting hello')).toBe('OK');
+  // The keys are on different shards, so one command is redirected.
+  for (const key of ['app:{a}', 'app:{b}']) expect(await tab.run(`SET ${key} hello`)).toBe('OK');
   expect(await tab.run('GET other')).toContain('NOPERM');
 
   await tab.click('tab', 'Overview');
@@ -71,7 +72,7 @@ test('an administrator creates a cluster, writes as a limited user and fails ove
   await tab.click('button', 'Fail over');
   await tab.click('button', 'Done');
   await expect.poll(() => tab.primaryOf('0001'), PATIENCE).not.toBe(before);
-  expect(await tab.run('GET app:greeting')).toBe('"hello"');
+  expect(await tab.run('GET app:{b}')).toBe('"hello"');
   expect(tab.faults).toEqual([]);
 });
 

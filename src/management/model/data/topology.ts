@@ -1,6 +1,6 @@
 /** Locates shards and members from a MemoryCluster's status, so that users need no access to CLUSTER commands. */
 import type { ShardStatus } from '#api/memorycluster-status.ts';
-import { podName } from '#api/names.ts';
+import { memberServiceName, podName } from '#api/names.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 
@@ -46,13 +46,13 @@ export function shardOfKey(shards: readonly Shard[], key: Uint8Array): Shard | u
   return shards.find(({ slots }) => slots.some(hasSlot));
 }
 
-/** Maps the `host:port` of a redirect to a member: by pod name on Kubernetes, and by port in local mode. */
+/** Maps the `host:port` of a redirect to a member: by Service or pod name on Kubernetes, and by port in local mode. */
 export function memberAt(cluster: KubeObject, address: string): string | undefined {
   return statusesOf(cluster)
     .flatMap(({ members = [] }) => members)
     .find(
       ({ name, externalEndpoint }) =>
-        address.startsWith(`${podName(name)}.`) ||
+        [memberServiceName(name), podName(name)].includes(address.split('.')[0]) ||
         address === `${externalEndpoint?.address}:${externalEndpoint?.port}`,
     )?.name;
 }
