@@ -2,6 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { Reply } from '#management/model/data/reply.ts';
 import { type ReplyLimits, ReplyReader } from '#management/model/data/reply-reader.ts';
+import { within } from '#management/within.ts';
 
 export type Command = readonly (string | number | Uint8Array)[];
 
@@ -20,7 +21,7 @@ export class Connection {
   static async open(connecting: Promise<Duplex>, timeoutMs: number): Promise<Connection> {
     const opening = connecting.then((stream) => new Connection(stream));
     try {
-      return await within(timeoutMs, opening);
+      return await orTimeout(timeoutMs, opening);
     } catch (error) {
       opening.then((late) => late.close()).catch(() => undefined);
       throw error;
@@ -47,7 +48,10 @@ export class Connection {
   ): Promise<Reply[]> {
     try {
       this.#stream.write(Buffer.concat(commands.flatMap(encode)));
-      return await within(timeoutMs, this.#read(commands.length, { ...DEFAULT_LIMITS, ...limits }));
+      return await orTimeout(
+        timeoutMs,
+        this.#read(commands.length, { ...DEFAULT_LIMITS, ...limits }),
+      );
     } catch (error) {
       this.close();
       throw error;
@@ -76,11 +80,8 @@ function encode(command: Command): Uint8Array[] {
   ];
 }
 
-function within<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result> {
-  const { promise: expiry, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(
-    () => reject(new Error(`timed out after ${timeoutMs / 1000} s`)),
-    timeoutMs,
-  );
-  return Promise.race([work, expiry]).finally(() => clearTimeout(timer));
+async function orTimeout<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result> {
+  const result = await within(timeoutMs, work);
+  if (result === null) throw new Error(`timed out after ${timeoutMs / 1000} s`);
+  return result;
 }

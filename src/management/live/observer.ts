@@ -22,7 +22,7 @@ import { type Infrastructure, objectsIn, type Platform } from '#management/platf
 import { redactorFor } from '#management/report.ts';
 import { roundMs, Scraper } from './scraper.ts';
 import { SharedReads } from './shared-reads.ts';
-import { within } from './within.ts';
+import { within } from '#management/within.ts';
 
 const READ_TIMEOUT_MS = 5000;
 const PODS_WAIT_MS = 1000;

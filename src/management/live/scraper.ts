@@ -15,7 +15,7 @@ import { isSuspended, membersOf, shardsOf } from '#management/model/cluster.ts';
 import { chartPoint, type Scrape, type Scrapes } from '#management/model/live/chart.ts';
 import { parseMemberMetrics } from '#management/model/metrics.ts';
 import type { Platform } from '#management/platform.ts';
-import { within } from './within.ts';
+import { within } from '#management/within.ts';
 
 /** The time between the starts of two scrapes. */
 const SPACING_MS = 20;
