@@ -56,7 +56,11 @@ test('an administrator creates a cluster, writes as a limited user and fails ove
   await tab.review({ Name: 'shop', Shards: '2' });
   await tab.apply();
   await namespace.ready('shop');
-  await tab.waitForText('Healthy');
+  await namespace.settled('shop');
+  await tab
+    .find('region', 'Shard 0002')
+    .getByText(/^Slots \d/)
+    .waitFor();
   await tab.find('region', 'Throughput').waitFor();
 
   await tab.click('tab', 'Prompt');

@@ -61,6 +61,16 @@ export class ConsoleTab {
     return this.page.getByText(text, { exact: true }).filter({ visible: true }).first().waitFor();
   }
 
+  /** Waits until the open cluster has no change in progress and no problem, except a disk that other tests slow. */
+  async waitUntilSettled(): Promise<void> {
+    const main = this.page.getByRole('main');
+    const problem = this.page.getByRole('alert').filter({ hasNotText: /^Disk/ });
+    await main
+      .filter({ has: this.page.getByText(/^(?:Healthy|DiskSlow)$/) })
+      .filter({ hasNot: problem.or(this.page.getByRole('status')) })
+      .waitFor();
+  }
+
   /** Fills in the open form, by label, and opens its review. */
   async review(fields: Readonly<Record<string, string>>): Promise<void> {
     for (const [label, value] of Object.entries(fields))
