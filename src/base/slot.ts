@@ -55,3 +55,9 @@ function slotOfTagged(bytes: Uint8Array, start: number, end: number, open: numbe
   }
   return crc16(bytes, start, end) & (SLOT_COUNT - 1);
 }
+
+/** Parses an inclusive range such as `0-5460`, or a single slot such as `7`. */
+export function parseSlotRange(text: string): readonly [first: number, last: number] {
+  const [first, last = first] = text.split('-').map(Number);
+  return [first, last];
+}

@@ -1,12 +1,12 @@
 /** Reads the ACL and the Users of a cluster. */
 import { isNotFound } from '#kube/errors.ts';
-import { type KubeObject, stringAt } from '#kube/object.ts';
-import { type Access, accessOf } from '#management/model/access.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { aclNameOf, isOpenAccess, type Access, accessOf } from '#management/model/access.ts';
 import type { Objects } from './kube.ts';
 
 export async function readAccess(kube: Objects, cluster: KubeObject): Promise<Access> {
-  const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
-  const isOpen = aclName === 'open-access';
+  const aclName = aclNameOf(cluster);
+  const isOpen = isOpenAccess(cluster);
   return accessOf({
     cluster,
     aclName,

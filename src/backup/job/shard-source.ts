@@ -9,6 +9,7 @@ import type { MemberStatus } from '#admin-client/wire.ts';
 import type { SlotRange } from '#backup/catalog/manifest.ts';
 import type { ShardAccess } from '#backup/catalog/task.ts';
 import { ByteReader } from '#base/bytes.ts';
+import { parseSlotRange } from '#base/slot.ts';
 import { decodeSlots } from '#node/cluster/descriptor.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
@@ -82,7 +83,7 @@ export class ShardSource {
     const best = primaryOf(seen)?.status ?? newest;
     const moves = best?.moves ?? null;
     return {
-      slots: joined((best?.slots ?? []).map(rangeOf)),
+      slots: joined((best?.slots ?? []).map(parseSlotRange)),
       isMigrating:
         moves !== null && (moves.moving !== null || moves.importing > 0 || moves.slotsToGo > 0),
       memoryBytes: Math.max(0, ...statuses.map(({ memoryBytes }) => memoryBytes)),
@@ -264,10 +265,4 @@ function joined(ranges: readonly SlotRange[]): readonly SlotRange[] {
     else slots.push([first, last]);
   }
   return slots;
-}
-
-/** Parses a range such as `0-5460` or `7`. */
-function rangeOf(text: string): SlotRange {
-  const [first, last = first] = text.split('-').map(Number);
-  return [first, last];
 }

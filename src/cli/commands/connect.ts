@@ -16,14 +16,10 @@ import {
   UsageError,
 } from '#cli/subcommand.ts';
 import { fieldAt, type KubeObject, numberAt, stringAt } from '#kube/object.ts';
-import {
-  aclNameOf,
-  admittedUsers,
-  isOpenAccess,
-  storedPassword,
-} from '#management/data/credentials.ts';
+import { admittedUsers, storedPassword } from '#management/data/credentials.ts';
 import { findCluster, type Kube } from '#management/kube.ts';
 import { listMemberPods, mayRespond } from '#management/members.ts';
+import { aclNameOf, isOpenAccess } from '#management/model/access.ts';
 import { podView } from '#management/model/pods.ts';
 
 export const connect: Subcommand = {

@@ -1,8 +1,8 @@
 /** Describes how applications connect to a cluster. It reads no Secret. */
-import { OPEN_ACCESS } from '#api/acl.ts';
 import { caConfigMapName } from '#api/names.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { tryRead } from '#management/kube.ts';
+import { aclNameOf, isOpenAccess } from '#management/model/access.ts';
 import type { Platform } from '#management/platform.ts';
 import { type ClientSettings, PASSWORD_VARIABLE, type Snippet, snippetsFor } from './snippets.ts';
 
@@ -48,8 +48,8 @@ async function suggestLogin(
   cluster: KubeObject,
 ): Promise<{ user: string; note: string }> {
   const { namespace = '' } = cluster.metadata;
-  const aclName = stringAt(cluster, 'spec', 'aclName') || OPEN_ACCESS;
-  if (aclName === OPEN_ACCESS) return { user: '', note: 'Clients need no user name or password.' };
+  const aclName = aclNameOf(cluster);
+  if (isOpenAccess(cluster)) return { user: '', note: 'Clients need no user name or password.' };
   const [acl, users] = await Promise.all([
     tryRead('', [], () => store.get('ACL', namespace, aclName)),
     tryRead('', [], () => store.list('User', namespace)),

@@ -1,19 +1,11 @@
 /** Finds the users of a cluster and their passwords, as far as the caller may read them. */
-import { OPEN_ACCESS } from '#api/acl.ts';
 import { ApiError, isNotFound } from '#kube/errors.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
+import { aclNameOf } from '#management/model/access.ts';
 
 /** The password, or the reason that there is none. `unreadable` means that the User or its Secret cannot be read. */
 export type StoredPassword = Uint8Array | 'none' | 'token' | 'unreadable';
-
-export function aclNameOf(cluster: KubeObject): string {
-  return stringAt(cluster, 'spec', 'aclName') || OPEN_ACCESS;
-}
-
-export function isOpenAccess(cluster: KubeObject): boolean {
-  return aclNameOf(cluster) === OPEN_ACCESS;
-}
 
 /** Returns the existing users of the cluster's ACL with `default` first, or null if they cannot be read. */
 export async function admittedUsers(

@@ -1,11 +1,12 @@
 /** Keeps one login for each cluster, in memory. A cluster with open access needs no explicit login. */
 import { type KubeObject, keyOf } from '#kube/object.ts';
 import { ManagementError } from '#management/errors.ts';
+import { isOpenAccess } from '#management/model/access.ts';
 import { databaseCount } from '#management/model/data/topology.ts';
 import type { LoginView } from '#management/model/data/views.ts';
 import type { DataPlatform } from '#management/platform.ts';
 import { DataClient } from './client.ts';
-import { admittedUsers, isOpenAccess, storedPassword } from './credentials.ts';
+import { admittedUsers, storedPassword } from './credentials.ts';
 import { ConnectionPool } from './pool.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;

@@ -1,4 +1,5 @@
 /** Merges the slow logs of a cluster's data members, and reports the members that could not be read. */
+import { errorMessage } from '#kube/errors.ts';
 import { ManagementError } from '#management/errors.ts';
 import { formatCommand } from '#management/model/data/command-rules.ts';
 import { bytesOf, itemsOf, type Reply, textOf } from '#management/model/data/reply.ts';
@@ -24,7 +25,7 @@ export async function readSlowLog(client: DataClient, shard: string): Promise<Sl
         const entries = await readMember(client, member, deadlineMs);
         commands = [...commands, ...entries].sort(newestFirst).slice(0, MAX_ENTRIES);
       } catch (error) {
-        unread.push({ member, reason: error instanceof Error ? error.message : String(error) });
+        unread.push({ member, reason: errorMessage(error) });
       }
     }
   };

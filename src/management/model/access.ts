@@ -1,4 +1,5 @@
 /** Summarizes the users of a cluster and their permissions from its ACL and User objects. */
+import { OPEN_ACCESS } from '#api/acl.ts';
 import { type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 
 export interface AccessObjects {
@@ -29,8 +30,16 @@ export interface Access {
   readonly notes: readonly string[];
 }
 
+export function aclNameOf(cluster: KubeObject): string {
+  return stringAt(cluster, 'spec', 'aclName') || OPEN_ACCESS;
+}
+
+export function isOpenAccess(cluster: KubeObject): boolean {
+  return aclNameOf(cluster) === OPEN_ACCESS;
+}
+
 export function accessOf({ cluster, aclName, acl, users }: AccessObjects): Access {
-  if (aclName === 'open-access') {
+  if (aclName === OPEN_ACCESS) {
     const from = stringAt(cluster, 'status', 'reachableFrom');
     const notes = [`every client has full access without a password; reachable from ${from}`];
     return { acl: aclName, users: [], inForce: true, notes };

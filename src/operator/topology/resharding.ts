@@ -4,11 +4,11 @@
  * functions are pure.
  */
 import type { MigrationStatus } from '#admin-client/wire.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
+import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
-import { parseSlotRange, type SlotRange } from './slots.ts';
+import type { SlotRange } from './slots.ts';
 
 export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;
 

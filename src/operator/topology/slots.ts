@@ -18,9 +18,3 @@ export function equalSlotRanges(numShards: number): readonly SlotRange[] {
 export function slotRangeText([first, last]: SlotRange): string {
   return first === last ? String(first) : `${first}-${last}`;
 }
-
-/** The inverse of {@link slotRangeText}. */
-export function parseSlotRange(text: string): SlotRange {
-  const [first, last = first] = text.split('-').map(Number);
-  return [first, last];
-}

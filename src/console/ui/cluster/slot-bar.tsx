@@ -1,6 +1,6 @@
 /** Draws the owners of the 16,384 hash slots as one bar. */
 import type { ReactNode } from 'react';
-import { SLOT_COUNT } from '#base/slot.ts';
+import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import type { ShardView } from '#management/model/cluster.ts';
 import classes from './shard-map.module.css';
 
@@ -22,7 +22,7 @@ export function SlotBar({ shards }: { shards: readonly ShardView[] }): ReactNode
     >
       {shards.flatMap((shard) =>
         shard.slots.map((range) => {
-          const [first, last = first] = range.split('-').map(Number);
+          const [first, last] = parseSlotRange(range);
           return (
             <rect
               key={`${shard.name}/${range}`}

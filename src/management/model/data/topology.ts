@@ -1,7 +1,7 @@
 /** Locates shards and members from a MemoryCluster's status, so that users need no access to CLUSTER commands. */
 import type { ShardStatus } from '#api/memorycluster-status.ts';
 import { memberServiceName, podName } from '#api/names.ts';
-import { slotOfKey } from '#base/slot.ts';
+import { parseSlotRange, slotOfKey } from '#base/slot.ts';
 import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 
 const STANDALONE_DATABASES = 16;
@@ -40,7 +40,7 @@ export function shardsOf(cluster: KubeObject): readonly Shard[] {
 export function shardOfKey(shards: readonly Shard[], key: Uint8Array): Shard | undefined {
   const slot = slotOfKey(key, 0, key.length);
   const hasSlot = (range: string): boolean => {
-    const [first, last = first] = range.split('-').map(Number);
+    const [first, last] = parseSlotRange(range);
     return first <= slot && slot <= last;
   };
   return shards.find(({ slots }) => slots.some(hasSlot));

@@ -8,10 +8,10 @@ import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { BackupTaskKind } from '#api/names.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
+import { parseSlotRange } from '#base/slot.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
 import { clusterAccess, identitiesOf, podSettings } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
-import { parseSlotRange } from '#operator/topology/slots.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
 
