@@ -1,0 +1,80 @@
+/** Defines the tasks and reports of backup jobs that read a log archive. Times are in milliseconds since the epoch. */
+import type { Period } from './archiver.ts';
+import type { Access } from './task.ts';
+
+/** Selects the archive of one cluster in a backup location. */
+export interface ArchiveSource {
+  readonly cluster: string;
+  /** May be '' unless several clusters with this name have an archive that covers the requested time. */
+  readonly clusterId: string;
+}
+
+export interface RecoveryTarget {
+  /** `latest` is the end of the newest window. `beforeFlush` is the moment before the last FLUSHALL or FLUSHDB. */
+  readonly time: number | 'latest' | 'beforeFlush';
+  /** The name of the base backup to start from. May be '' unless two histories cover the time. */
+  readonly base: string;
+  /** The last log index to include, by shard name. It overrides the time for that shard. */
+  readonly indexes: Readonly<Record<string, number>>;
+}
+
+/** Builds an ordinary backup in the task's own location from the archive in `from`. It reports `plan`, then `backup`. */
+export interface ReplayTask extends Access, ArchiveSource {
+  readonly task: 'replay';
+  readonly from: Access;
+  readonly target: RecoveryTarget;
+  /** Name of the new backup. */
+  readonly backup: string;
+  /** The memory that the keys of one shard may use, in bytes; 0 for no limit. */
+  readonly memoryBytes: number;
+}
+
+/** Reports the plan of a replay, and writes nothing. */
+export interface PlanTask extends Access, ArchiveSource {
+  readonly task: 'plan';
+  readonly target: RecoveryTarget;
+}
+
+export interface HistoryTask extends Access, ArchiveSource {
+  readonly task: 'history';
+  /** The key in Base64. With null, only flushes and mass deletions are listed. */
+  readonly key: string | null;
+  readonly database: number;
+  readonly period: Period;
+  /** The number of events to report. The newest are kept. */
+  readonly limit: number;
+}
+
+export type ArchiveTask = ReplayTask | PlanTask | HistoryTask;
+
+/** The last entry of a shard that a replay includes. */
+export interface ShardCut {
+  readonly shard: string;
+  readonly index: number;
+  readonly timeMs: number;
+}
+
+export interface HistoryEvent extends ShardCut {
+  readonly type: 'change' | 'delete' | 'flush' | 'massDeletion';
+  /** A description such as `hash fields set` or `5,000 keys deleted`. It contains no keys or values. */
+  readonly detail: string;
+}
+
+export type ArchiveReport =
+  | {
+      readonly type: 'plan';
+      readonly clusterId: string;
+      readonly timeMs: number;
+      /** The name of the base backup. */
+      readonly base: string;
+      readonly cuts: readonly ShardCut[];
+    }
+  | {
+      readonly type: 'history';
+      readonly clusterId: string;
+      readonly windows: readonly Period[];
+      /** In ascending order of time. */
+      readonly events: readonly HistoryEvent[];
+      /** True if the limit omitted older events. */
+      readonly isTruncated: boolean;
+    };
