@@ -2,6 +2,7 @@
  * Defines the protocol between a backup job and the program that starts it (the operator, local mode or the CLI). The
  * job reads its task from a JSON file and writes reports as JSON lines to standard output.
  */
+import type { ArchiveReport, ArchiveTask } from './archive-tasks.ts';
 import type { Manifest } from './manifest.ts';
 
 export type StoreLocation =
@@ -159,7 +160,8 @@ export type Task =
   | VerifyTask
   | RemoveTask
   | ExportTask
-  | ListTask;
+  | ListTask
+  | ArchiveTask;
 
 /**
  * The initial snapshot that was uploaded to every first voter of a shard. A bootstrap record that names its digest
@@ -207,6 +209,7 @@ export type Report =
       /** One message for each manifest that cannot be read, with its name and the reason. */
       readonly unreadable: readonly string[];
     }
+  | ArchiveReport
   /** The last report of a failed task. The process exits with status 1. */
   | { readonly type: 'failed'; readonly code: string; readonly message: string };
 

@@ -13,6 +13,14 @@ export type BackupJobErrorCode =
   | 'DoesNotFit'
   /** Expiry times cannot be shifted, because the source has no creation time. */
   | 'TimeUnknown'
+  /** The backup location has no log archive with a base backup for the cluster. */
+  | 'NoArchive'
+  /** The log archive does not cover the requested time or index. */
+  | 'NotRestorable'
+  /** Several cluster IDs or histories cover the requested time. */
+  | 'Ambiguous'
+  /** The log archive contains no FLUSHALL or FLUSHDB. */
+  | 'NoFlush'
   /** A member is not the one that the task describes, so the task is obsolete. */
   | 'WrongMember';
 
