@@ -5,6 +5,8 @@ export type Flag = { readonly short?: string; readonly help: string } & (
   | { readonly type: 'boolean' }
   | {
       readonly type: 'string';
+      /** True if the flag may be repeated. */
+      readonly multiple?: boolean;
       /** The placeholder for the value, such as `NAME`. */
       readonly value: string;
       /** Describes the default. It is not named `default`, which `parseArgs` would apply. */

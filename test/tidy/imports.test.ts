@@ -280,12 +280,12 @@ const MODULES: Record<string, Module> = {
       'prom-client',
     ],
   },
-  'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
+  'src/cli/format': { pure: true, may: ['#base', '#backup/catalog', '#management/model'] },
   'src/management': {
     pure: false,
     may: ['#base', '#api', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],
   },
-  'src/management/model': { pure: true, may: ['#base', '#api', '#kube/object.ts'] },
+  'src/management/model': { pure: true, may: ['#base', '#api', '#backup/catalog', '#kube/object.ts'] },
   'src/management/objects': {
     pure: false,
     may: [

@@ -1,0 +1,48 @@
+/** Builds history tasks from a user's query, and presents their reports. */
+import type { ArchiveReport, HistoryEvent, HistoryTask } from '#backup/catalog/archive-tasks.ts';
+import { formatTime } from './time.ts';
+
+export const DEFAULT_HISTORY_LIMIT = 50;
+export const MAX_HISTORY_LIMIT = 1000;
+/** The period of a query without bounds. */
+export const ALL_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER } as const;
+
+export type HistoryQuery = Pick<HistoryTask, 'clusterId' | 'key' | 'database' | 'period' | 'limit'>;
+export type HistoryReport = Extract<ArchiveReport, { type: 'history' }>;
+
+/** Times are in RFC 3339. */
+export interface HistoryRow extends Omit<HistoryEvent, 'timeMs'> {
+  readonly time: string;
+  /** The last time at which the event had not happened; null if that time is not restorable. */
+  readonly before: string | null;
+}
+
+export interface HistoryView {
+  readonly clusterId: string;
+  readonly windows: readonly { readonly from: string; readonly to: string }[];
+  readonly events: readonly HistoryRow[];
+  readonly isTruncated: boolean;
+}
+
+export const EVENT_NAMES: Readonly<Record<HistoryEvent['type'], string>> = {
+  change: 'change',
+  delete: 'delete',
+  flush: 'flush',
+  massDeletion: 'mass deletion',
+};
+
+export function historyView(report: HistoryReport): HistoryView {
+  const { clusterId, windows, events, isTruncated } = report;
+  const restorable = (timeMs: number): string | null =>
+    windows.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs) ? formatTime(timeMs) : null;
+  return {
+    clusterId,
+    windows: windows.map(({ fromMs, toMs }) => ({ from: formatTime(fromMs), to: formatTime(toMs) })),
+    events: events.map(({ timeMs, ...event }) => ({
+      time: formatTime(timeMs),
+      ...event,
+      before: restorable(timeMs - 1),
+    })),
+    isTruncated,
+  };
+}
