@@ -21,6 +21,7 @@ const HOT_MODULES = [
   'base',
   'node/commands',
   'node/data',
+  'node/feed',
   'node/json',
   'node/keyspace',
   'node/lua',

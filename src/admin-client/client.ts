@@ -6,6 +6,7 @@
  */
 import { Agent, type RequestOptions, request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
+import { decodePage, type Page } from '#node/feed/page.ts';
 import { NodeClientError } from './errors.ts';
 import type {
   BootstrapRecord,
@@ -26,8 +27,10 @@ import type {
   SnapshotFile,
 } from './wire.ts';
 
-/** The most bytes of a snapshot that one request transfers. No response of a healthy member is larger. */
+/** The most bytes of a snapshot that one request transfers. Only a page of the log can be larger. */
 export const MAX_PIECE_BYTES = 4 << 20;
+/** A page of the log has at least one entry, whatever size was requested. No entry is larger than this. */
+const MAX_LOG_RESPONSE_BYTES = 256 << 20;
 
 type Body =
   | { readonly type: 'application/json'; readonly json: unknown }
@@ -215,6 +218,29 @@ export class NodeClient {
   }
 
   /**
+   * Reads the committed entries that follow index `after`: at least one if there is one, then as many as fit
+   * `maxBytes`. With 0 bytes, the page has only its head. A member without the change feed fails with `MemberTooOld`.
+   */
+  async readLog(after: number | 'last', maxBytes: number): Promise<Page> {
+    const path = `/v1/log?after=${after}&bytes=${maxBytes}`;
+    const deadlineMs = maxBytes === 0 ? this.#deadlineMs : this.#slowDeadlineMs;
+    const answer = await this.#exchange('GET', path, null, deadlineMs, MAX_LOG_RESPONSE_BYTES);
+    const { status } = answer;
+    if (status === 403 || status === 404) {
+      // A backup job gets 403 for an unknown path. The status request fails too if the certificate is at fault.
+      const { member, version } = await this.status();
+      const message = `member ${member} runs version ${version}, which has no change feed; upgrade it`;
+      throw new NodeClientError('MemberTooOld', message, { status });
+    }
+    if (status !== 200) parseAnswer(answer, `GET ${path}`);
+    try {
+      return decodePage(answer.bytes);
+    } catch (cause) {
+      throw new NodeClientError('MalformedReply', `GET ${path}: not a page`, { status, cause });
+    }
+  }
+
+  /**
    * Uploads a chunk of the initial snapshot, at most {@link MAX_PIECE_BYTES}, to an unformed member. Offset 0 restarts
    * the upload. A `WrongOffset` error has the number of bytes received in `details.offset`.
    */
@@ -269,6 +295,7 @@ export class NodeClient {
     path: string,
     body: Body | null,
     deadlineMs: number,
+    maxBytes = MAX_PIECE_BYTES,
   ): Promise<Exchanged> {
     const deadline = AbortSignal.timeout(deadlineMs);
     const payload = body === null ? null : payloadOf(body);
@@ -285,7 +312,7 @@ export class NodeClient {
           : { 'content-type': body.type, 'content-length': payload.length },
     };
     try {
-      return await exchange(options, payload);
+      return await exchange(options, payload, maxBytes);
     } catch (error) {
       throw this.#linkError(error, `${method} ${path}`, deadline.aborted ? deadlineMs : null);
     }
@@ -312,7 +339,7 @@ function payloadOf(body: Body): Uint8Array {
 }
 
 /** Sends one request and reads the whole response. */
-function exchange(options: RequestOptions, payload: Uint8Array | null): Promise<Exchanged> {
+function exchange(options: RequestOptions, payload: Uint8Array | null, maxBytes: number): Promise<Exchanged> {
   return new Promise((resolve, reject) => {
     const sent = request(options, (response) => {
       const chunks: Buffer[] = [];
@@ -320,7 +347,7 @@ function exchange(options: RequestOptions, payload: Uint8Array | null): Promise<
       response.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
         length += chunk.length;
-        if (length > MAX_PIECE_BYTES) {
+        if (length > maxBytes) {
           sent.destroy(new NodeClientError('MalformedReply', 'the response is too long'));
         }
       });

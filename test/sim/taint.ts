@@ -17,7 +17,7 @@ import {
   EFFECTS_HEADER_BYTES,
   KIND_EFFECTS,
   LAST_PART,
-} from '#node/shard/replication/payload.ts';
+} from '#node/feed/payload.ts';
 import type { Checks } from './checks.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';

@@ -72,10 +72,15 @@ const MODULES: Record<string, Module> = {
   'src/node/raft': { pure: true, may: ['#base'] },
   'src/node/cluster': { pure: true, may: ['#base'] },
   'src/node/migration': { pure: true, may: ['#base', '#node/cluster'] },
+  'src/node/feed': {
+    pure: true,
+    may: ['#base', '#node/acl', '#node/cluster', '#node/migration', '#node/raft', '#node/snapshot'],
+  },
   'src/node/shard': {
     pure: true,
     may: [
       '#base',
+      '#node/feed',
       '#node/migration',
       '#node/search',
       '#node/vectors',
@@ -132,7 +137,7 @@ const MODULES: Record<string, Module> = {
   },
   'src/node/admin': {
     pure: false,
-    may: ['#base', '#node/acl', '#node/config', '#node/shard', 'node:', 'prom-client', 'pino'],
+    may: ['#base', '#node/acl', '#node/config', '#node/feed', '#node/shard', 'node:', 'prom-client', 'pino'],
   },
   'src/node/main.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/server': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
@@ -184,7 +189,7 @@ const MODULES: Record<string, Module> = {
       'prom-client',
     ],
   },
-  'src/admin-client': { pure: false, may: ['#base', 'node:'] },
+  'src/admin-client': { pure: false, may: ['#base', '#node/feed', 'node:'] },
   'src/operator/pki': { pure: false, may: ['#base', 'node:', '@peculiar/x509'] },
   'src/local': {
     pure: false,

@@ -11,7 +11,7 @@ import type { VectorStore } from '#node/vectors/store.ts';
 import type { ServingState } from './options.ts';
 import type { Batches } from './replication/batches.ts';
 import type { EntryApplier } from './replication/entry-applier.ts';
-import type { Settings } from './replication/payload.ts';
+import type { Settings } from '#node/feed/payload.ts';
 import type { Ownership } from './slots/ownership.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 

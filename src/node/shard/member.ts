@@ -46,7 +46,7 @@ import { FormatNegotiation } from './replication/format-negotiation.ts';
 import { Generations } from './replication/generations.ts';
 import { HeartbeatWatch } from './replication/heartbeat-watch.ts';
 import { Lags } from './replication/lags.ts';
-import { encodeSettings, KIND_SETTINGS, type Settings } from './replication/payload.ts';
+import { encodeSettings, KIND_SETTINGS, type Settings } from '#node/feed/payload.ts';
 import { Proposals } from './replication/proposals.ts';
 import { RaftFrames } from './replication/raft-frames.ts';
 import { READERS_MS } from './replication/readers.ts';

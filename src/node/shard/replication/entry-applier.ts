@@ -10,40 +10,16 @@
  * - An execution unit that spans several entries is applied when its last entry is committed, or not at all (W4).
  * - No entry is applied to a partially loaded snapshot: `appliedIndex` stays 0 until loading ends.
  */
-import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import { type DecoderEvents, type EffectsSink, EntryDecoder } from '#node/feed/decoder.ts';
+import { decodeSettings, KIND_CHECKPOINT, KIND_SETTINGS, type Settings } from '#node/feed/payload.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { ENTRY_CONFIG, type Entry, entryBytes, levelOf } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG, type Entry, entryBytes } from '#node/raft/entry.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Disk } from '#node/shard/ports.ts';
 import type { Restore } from '#node/shard/snapshots/restore.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
 import type { Batches } from './batches.ts';
-import {
-  type CheckpointDigest,
-  decodeDigest,
-  decodeEffectsHeader,
-  decodeOwnership,
-  decodeSettings,
-  EFFECTS_HEADER_BYTES,
-  FIRST_PART,
-  KIND_CHECKPOINT,
-  KIND_DIGEST,
-  KIND_EFFECTS,
-  KIND_GENERATION,
-  KIND_LEVEL_2,
-  KIND_LEVEL_3,
-  KIND_LEVEL_4,
-  KIND_LEVEL_5,
-  KIND_LEVEL_6,
-  KIND_MIGRATION,
-  KIND_MIGRATION_PIECE,
-  KIND_OWNERSHIP,
-  KIND_SETTINGS,
-  LAST_PART,
-  type Settings,
-} from './payload.ts';
 
 /** The log on disk, from which the keyspace can be rebuilt. */
 export interface DurableLog {
@@ -62,34 +38,16 @@ export function durableLog(disk: Disk, raft: { readonly durableIndex: number }):
   };
 }
 
-export interface EntryApplierEvents {
+export interface EntryApplierEvents extends DecoderEvents {
   settings(settings: Settings): void;
-  /** The slots that the shard owns; null if no applied entry has set them yet. */
-  ownership(slots: readonly SlotRange[] | null): void;
-  /** The slot migration state of a snapshot (`#node/migration`); null resets it. */
-  migrationState(state: Uint8Array | null): void;
-  /** Applies a slot migration entry. Returns a lower bound for the shard time, or 0. */
-  migrationEntry(payload: Uint8Array): number;
-  migrationPiece(payload: Uint8Array): void;
-  /** Later entries may use this format level; 0 if no applied entry has announced one. */
-  formatLevel(level: number): void;
   /** This checkpoint entry is committed and applied, and the keyspace is in exactly that state. */
   checkpoint(index: number, term: number): void;
-  digest(digest: CheckpointDigest): void;
   /** Entry `index` of `term` is committed and applied. */
   applied(index: number, term: number): void;
   /** Effects executed here were replaced by another leader's: the owner must call {@link EntryApplier.rebuild}. */
   lost(): void;
 }
 
-/** The entry kinds that announce a format level. */
-const ANNOUNCEMENTS = new Set([
-  KIND_LEVEL_2,
-  KIND_LEVEL_3,
-  KIND_LEVEL_4,
-  KIND_LEVEL_5,
-  KIND_LEVEL_6,
-]);
 /** The most committed entries that are queued in memory. A larger backlog is read from disk again. */
 const MAX_BACKLOG_ENTRIES = 10_000;
 /** The entry bytes read and applied in one slice (about a millisecond), so that other work can run in between. */
@@ -99,8 +57,9 @@ export class EntryApplier {
   appliedIndex: number;
   /** Everything up to here is known to be committed. */
   committedIndex: number;
-  /** The highest time that an entry carried, in milliseconds since the Unix epoch (rule W8). */
-  shardTimeMs = 0;
+  readonly #decoder: EntryDecoder;
+  /** Applies effects to the keyspace; null on a log member. */
+  readonly #sink: EffectsSink | null;
   readonly #log: DurableLog;
   /** Null on a log member. */
   readonly #keyspace: Keyspace | null;
@@ -109,7 +68,6 @@ export class EntryApplier {
   /** Committed entries from Raft in ascending order. Those from `#queueAt` on are not applied yet. */
   #queue: Entry[] = [];
   #queueAt = 0;
-  #parts: ByteWriter | null = null;
   #rebuildUpTo = 0;
   /** The snapshot that is being loaded. No entry is applied until it is complete. */
   #restore: Restore | null = null;
@@ -134,6 +92,17 @@ export class EntryApplier {
     this.#keyspace = keyspace;
     this.#batches = batches;
     this.#events = events;
+    this.#decoder = new EntryDecoder(events);
+    this.#sink = keyspace === null ? null : keyspaceSink(keyspace, this.#decoder);
+  }
+
+  /** The highest time that an entry carried, in milliseconds since the Unix epoch (rule W8). */
+  get shardTimeMs(): number {
+    return this.#decoder.shardTimeMs;
+  }
+
+  set shardTimeMs(timeMs: number) {
+    this.#decoder.shardTimeMs = timeMs;
   }
 
   /** All that is known to be committed is applied. */
@@ -181,15 +150,12 @@ export class EntryApplier {
   rebuild(restore: Restore | null): void {
     this.#keyspace?.clear();
     this.#batches.abandon();
-    this.#parts = null;
     this.#forgetQueue();
     this.appliedIndex = 0;
     this.bytesSinceCheckpoint = 0;
     this.#rebuildUpTo = this.committedIndex;
     this.#restore = restore;
-    this.#events.ownership(null);
-    this.#events.migrationState(null);
-    this.#events.formatLevel(0);
+    this.#decoder.reset();
   }
 
   /** Starts from the snapshot at `index`, at startup or after a snapshot from another member was installed. */
@@ -208,15 +174,12 @@ export class EntryApplier {
   }
 
   #begins(head: SnapshotHead): void {
-    const { index, shardTimeMs, membership, configIndex, settings, ownership, formatLevel } = head;
+    const { index, membership, configIndex, settings } = head;
     this.appliedIndex = index;
-    if (shardTimeMs > this.shardTimeMs) this.shardTimeMs = shardTimeMs;
     this.membership = membership;
     this.configIndex = configIndex;
     if (settings.length > 0) this.#events.settings(decodeSettings(settings));
-    if (ownership.length > 0) this.#events.ownership(decodeOwnership(ownership));
-    this.#events.migrationState(head.migrations);
-    this.#events.formatLevel(formatLevel);
+    this.#decoder.begin(head);
   }
 
   #runQueue(): boolean {
@@ -261,12 +224,8 @@ export class EntryApplier {
       }
       outcome = 'foreign';
     }
-    if (entry.kind === KIND_EFFECTS) {
-      this.#applyEffectsEntry(entry.payload, outcome === 'foreign');
-    } else {
-      this.#parts = null; // Discard a unit whose leader failed before its last part.
-      this.#applyOther(entry);
-    }
+    this.#decoder.decode(entry, outcome === 'foreign' ? this.#sink : null);
+    this.#applyMemberState(entry);
     this.appliedIndex = entry.index;
     this.bytesSinceCheckpoint =
       entry.kind === KIND_CHECKPOINT ? 0 : this.bytesSinceCheckpoint + entryBytes(entry);
@@ -276,29 +235,10 @@ export class EntryApplier {
     return true;
   }
 
-  #applyEffectsEntry(payload: Uint8Array, isForeign: boolean): void {
-    if (payload.length < EFFECTS_HEADER_BYTES) {
-      this.#keyspace?.conflicts.report(null, 'entry skipped: the effects header is missing');
-      return;
-    }
-    const { shardTimeMs, flags } = decodeEffectsHeader(payload);
-    if (shardTimeMs > this.shardTimeMs) this.shardTimeMs = shardTimeMs;
-    if (isForeign) this.#applyEffects(payload, flags);
-  }
-
-  #applyOther({ index, kind, payload }: Entry): void {
+  /** Applies the entries that concern only members, and that the decoder therefore ignores. */
+  #applyMemberState({ index, kind, payload }: Entry): void {
     if (kind === KIND_SETTINGS) {
       this.#events.settings(decodeSettings(payload));
-    } else if (kind === KIND_OWNERSHIP) {
-      this.#events.ownership(decodeOwnership(payload));
-    } else if (ANNOUNCEMENTS.has(kind)) {
-      this.#events.formatLevel(levelOf(kind));
-    } else if (kind === KIND_MIGRATION || kind === KIND_GENERATION) {
-      this.shardTimeMs = Math.max(this.shardTimeMs, this.#events.migrationEntry(payload));
-    } else if (kind === KIND_MIGRATION_PIECE) {
-      this.#events.migrationPiece(payload);
-    } else if (kind === KIND_DIGEST) {
-      this.#events.digest(decodeDigest(payload));
     } else if (kind === ENTRY_CONFIG) {
       this.membership = decodeMembership(payload);
       this.configIndex = index;
@@ -313,28 +253,14 @@ export class EntryApplier {
     if (undone) this.#batches.abandon();
     return undone;
   }
+}
 
-  #applyEffects(payload: Uint8Array, flags: number): void {
-    const keyspace = this.#keyspace;
-    if (keyspace === null) return;
-    keyspace.nowMs = this.shardTimeMs;
-    if (flags === (FIRST_PART | LAST_PART)) {
-      this.#parts = null;
-      keyspace.apply(payload, EFFECTS_HEADER_BYTES, payload.length);
-      return;
-    }
-    if ((flags & FIRST_PART) !== 0) this.#parts = new ByteWriter(payload.length * 2);
-    if (this.#parts === null) {
-      keyspace.conflicts.report(
-        null,
-        'entry skipped: the first part of its execution unit is missing',
-      );
-      return;
-    }
-    this.#parts.raw(payload, EFFECTS_HEADER_BYTES, payload.length);
-    if ((flags & LAST_PART) === 0) return;
-    keyspace.apply(this.#parts.bytes, 0, this.#parts.length);
-    this.#parts.clear();
-    this.#parts = null;
-  }
+function keyspaceSink(keyspace: Keyspace, decoder: EntryDecoder): EffectsSink {
+  return {
+    effects: (bytes, start, end) => {
+      keyspace.nowMs = decoder.shardTimeMs;
+      keyspace.apply(bytes, start, end);
+    },
+    skipped: (reason) => keyspace.conflicts.report(null, reason),
+  };
 }

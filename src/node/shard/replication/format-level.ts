@@ -6,21 +6,11 @@
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { FormatNegotiation } from './format-negotiation.ts';
-import {
-  encodeOwnership,
-  KIND_LEVEL_2,
-  KIND_LEVEL_3,
-  KIND_LEVEL_4,
-  KIND_LEVEL_5,
-  KIND_LEVEL_6,
-  KIND_OWNERSHIP,
-} from './payload.ts';
+import { encodeOwnership, KIND_OWNERSHIP, LEVEL_KINDS } from '#node/feed/payload.ts';
 import type { Proposals } from './proposals.ts';
 
 type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;
 
-/** Newest first, because each level includes the lower ones. */
-const LEVEL_KINDS = [KIND_LEVEL_6, KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
 const NO_PAYLOAD = new Uint8Array(0);
 
 export class FormatEntries {

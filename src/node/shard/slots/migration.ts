@@ -13,7 +13,7 @@ import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { PEER_FRAME_MIGRATION, type Peers } from '#node/shard/ports.ts';
-import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#node/shard/replication/payload.ts';
+import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#node/feed/payload.ts';
 import type { Proposals } from '#node/shard/replication/proposals.ts';
 
 interface MigratingMember

@@ -23,7 +23,7 @@ import {
   KIND_CHECKPOINT,
   KIND_DIGEST,
   type Settings,
-} from '#node/shard/replication/payload.ts';
+} from '#node/feed/payload.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';

@@ -25,7 +25,7 @@ import { MissedTicks } from '#node/shard/missed-ticks.ts';
 import { type Peers, PEER_FRAME_SNAPSHOT } from '#node/shard/ports.ts';
 import type { SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
 import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
-import type { CheckpointDigest } from '#node/shard/replication/payload.ts';
+import type { CheckpointDigest } from '#node/feed/payload.ts';
 import { readVersion, type SnapshotHead } from '#node/snapshot/format.ts';
 import { SnapshotWriter } from '#node/snapshot/writer.ts';
 import type { VectorStore } from '#node/vectors/store.ts';

@@ -34,6 +34,8 @@ export const KIND_LEVEL_4 = 0x40;
 export const KIND_LEVEL_5 = 0x50;
 /** Announces format level 6. */
 export const KIND_LEVEL_6 = 0x60;
+/** The kinds that announce a format level. Newest first, because each level includes the lower ones. */
+export const LEVEL_KINDS = [KIND_LEVEL_6, KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
 /** Starts a new generation with one surviving member, and lists the shard's slots (`#node/migration/entries.ts`). */
 export const KIND_GENERATION = 0x51;
 /** A state change of a slot migration (`#node/migration/entries.ts`). */
@@ -61,15 +63,16 @@ export function encodeEffects(
   into.raw(effects, start, end);
 }
 
-export interface EffectsHeader {
-  readonly shardTimeMs: number;
-  readonly flags: number;
+const TIME = new DataView(new ArrayBuffer(8));
+
+/** The shard time of an EFFECTS payload. It copies the bytes, because a view of the payload would be an allocation. */
+export function effectsTimeMs(payload: Uint8Array): number {
+  for (let at = 0; at < 8; at++) TIME.setUint8(at, payload[at]);
+  return TIME.getFloat64(0, true);
 }
 
-/** The header of an EFFECTS payload; the effects are what follows {@link EFFECTS_HEADER_BYTES}. */
-export function decodeEffectsHeader(payload: Uint8Array): EffectsHeader {
-  const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
-  return { shardTimeMs: view.getFloat64(0, true), flags: payload[8] };
+export function effectsFlags(payload: Uint8Array): number {
+  return payload[8];
 }
 
 /** The digest of the leader's keyspace at a checkpoint. */
