@@ -5,6 +5,7 @@
 import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
 import { externalRules } from './external.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
+import { hasTarget, hasValidTime, isOneTarget, isSameTarget, TARGET_CEL, TARGET_RULE, TIME_RULE } from './point-in-time.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
 
@@ -70,6 +71,8 @@ function peersCel(test: string): string {
 
 const MANIFEST = ['restoreFrom', 'manifest'];
 const ORIGIN = ['restoreFrom', 'snapshotName'];
+const ARCHIVED = ['restoreFrom', 'clusterName'];
+const ARCHIVED_ID = ['restoreFrom', 'clusterId'];
 const RESTORE_LOCATIONS = `(has(self.restoreFrom.backups) ? ${locationCountCel('self.restoreFrom.backups')} : 0)`;
 const SECRET = ['encryption', 'secretName'];
 
@@ -77,8 +80,10 @@ function isOneOrigin({
   snapshotName,
   manifest,
   backups,
+  clusterName,
 }: NonNullable<MemoryClusterSpec['restoreFrom']>): boolean {
   const locations = locationCount(backups);
+  if (clusterName !== '') return snapshotName === '' && manifest === '' && locations <= 1;
   return snapshotName === ''
     ? manifest !== '' && locations === 1
     : manifest === '' && locations === 0;
@@ -235,12 +240,42 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
     name: 'RestorePlace',
     field: 'restoreFrom',
     cel:
-      `!has(self.restoreFrom) || (${orEmpty('self', ORIGIN)} == '' ? ` +
+      `!has(self.restoreFrom) || (${orEmpty('self', ARCHIVED)} != '' ? ` +
+      `${orEmpty('self', ORIGIN)} == '' && ${orEmpty('self', MANIFEST)} == '' && ${RESTORE_LOCATIONS} <= 1 : ` +
+      `${orEmpty('self', ORIGIN)} == '' ? ` +
       `${orEmpty('self', MANIFEST)} != '' && ${RESTORE_LOCATIONS} == 1 : ` +
       `${orEmpty('self', MANIFEST)} == '' && ${RESTORE_LOCATIONS} == 0)`,
     message:
-      'restoreFrom must set either snapshotName, or manifest together with one of volumeClaim, s3, gcs and azure in backups',
+      'restoreFrom must set either snapshotName, or manifest together with one of volumeClaim, s3, gcs and azure in backups, or clusterName with at most one of them',
     check: ({ restoreFrom }) => restoreFrom === undefined || isOneOrigin(restoreFrom),
+  }),
+  rule({
+    id: 'S23',
+    name: 'RestoreTarget',
+    field: 'restoreFrom',
+    cel:
+      `!has(self.restoreFrom) || (${TARGET_CEL.hasTarget('self.restoreFrom')} ? ${orEmpty('self', ARCHIVED)} != '' : ` +
+      `${orEmpty('self', ARCHIVED)} == '' && ${orEmpty('self', ARCHIVED_ID)} == '')`,
+    message: 'to restore from an archive, restoreFrom must set clusterName and either time or beforeFlush',
+    check: ({ restoreFrom: from }) =>
+      from === undefined ||
+      (hasTarget(from) ? from.clusterName !== '' : from.clusterName === '' && from.clusterId === ''),
+  }),
+  rule({
+    id: 'S23',
+    name: 'OneRestoreTarget',
+    field: 'restoreFrom',
+    cel: `!has(self.restoreFrom) || ${TARGET_CEL.isOneTarget('self.restoreFrom')}`,
+    message: `in restoreFrom, ${TARGET_RULE}`,
+    check: ({ restoreFrom }) => restoreFrom === undefined || isOneTarget(restoreFrom),
+  }),
+  rule({
+    id: 'S23',
+    name: 'RestoreTimeFormat',
+    field: 'restoreFrom.time',
+    cel: `!has(self.restoreFrom) || ${TARGET_CEL.hasValidTime('self.restoreFrom')}`,
+    message: `restoreFrom.time ${TIME_RULE}`,
+    check: ({ restoreFrom }) => restoreFrom === undefined || hasValidTime(restoreFrom),
   }),
   rule({
     id: 'S18',
@@ -281,13 +316,26 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
     id: 'S5',
     name: 'RestoreFromImmutable',
     field: 'restoreFrom',
-    cel: [MANIFEST, ORIGIN]
+    cel: [MANIFEST, ORIGIN, ARCHIVED, ARCHIVED_ID]
       .map((path) => `${orEmpty('self', path)} == ${orEmpty('oldSelf', path)}`)
       .join(' && '),
     message: 'restoreFrom cannot be changed to another backup: only a new cluster can be restored',
     check: (self, old) =>
       self.restoreFrom?.manifest === old.restoreFrom?.manifest &&
-      self.restoreFrom?.snapshotName === old.restoreFrom?.snapshotName,
+      self.restoreFrom?.snapshotName === old.restoreFrom?.snapshotName &&
+      self.restoreFrom?.clusterName === old.restoreFrom?.clusterName &&
+      self.restoreFrom?.clusterId === old.restoreFrom?.clusterId,
+  }),
+  transition({
+    id: 'S5',
+    name: 'RestoreTargetImmutable',
+    field: 'restoreFrom',
+    cel:
+      '!has(self.restoreFrom) || !has(oldSelf.restoreFrom) || ' +
+      `(${TARGET_CEL.isSameTarget('self.restoreFrom', 'oldSelf.restoreFrom')})`,
+    message: 'restoreFrom cannot be changed to another time: only a new cluster can be restored',
+    check: ({ restoreFrom }, { restoreFrom: old }) =>
+      restoreFrom === undefined || old === undefined || isSameTarget(restoreFrom, old),
   }),
   transition({
     id: 'S10',

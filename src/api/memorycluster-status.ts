@@ -1,11 +1,12 @@
 /**
  * Declares the status of a MemoryCluster. The status holds only values that change on events; continuously changing
- * numbers are metrics.
+ * numbers are metrics. The exception is `pointInTimeRecovery`, which is updated at a bounded rate.
  *
  * A tool that backs up Kubernetes objects may restore a MemoryCluster without its status, so the operator must not
  * depend on it. `effective` holds the last accepted values and the operator's one-time choices. If it is lost, the
  * operator derives the image, the resources and the zone policy from the members' StatefulSets.
  */
+import { archiveStatus, recoveryPoint } from './point-in-time.ts';
 import {
   conditions,
   timestamp,
@@ -237,6 +238,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
       'Whether the change has started. A started change continues outside the maintenance window.',
     ),
   }),
+  pointInTimeRecovery: archiveStatus,
   restore: object('The backup that the cluster was restored from.', {
     place: required(text('The location of the backup.', { maxLength: 1024 })),
     manifest: required(text('The name of the backup manifest.', { maxLength: 1024 })),
@@ -244,6 +246,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
       minimum: 0,
       maximum: 100,
     }),
+    recoveryPoint,
     leftOut: list(
       'Unsupported data that the restore skipped, such as the data of Redis modules.',
       text('A kind of skipped data.', reference),

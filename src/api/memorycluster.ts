@@ -5,6 +5,7 @@
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
 import { external } from './external.ts';
+import { pointInTimeRecovery, targetFields } from './point-in-time.ts';
 import {
   annotations,
   labels,
@@ -35,6 +36,7 @@ export const ENGINE_VERSIONS = ['6.2', '7.0', '7.1', '7.2', '7.3'] as const;
 
 const TIME = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const DAY_TIME = `(mon|tue|wed|thu|fri|sat|sun):${TIME}`;
+const CLUSTER_ID = { maxLength: 36, pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$' };
 
 const memoryDbFields = {
   description: defaulted(text('A free-form description of the cluster.', { maxLength: 255 }), ''),
@@ -229,10 +231,7 @@ const durabilityFields = {
       adoptClusterId: defaulted(
         text(
           'The ID of a deleted cluster with the same name. This cluster adopts its claims and their data.',
-          {
-            maxLength: 36,
-            pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$',
-          },
+CLUSTER_ID,
         ),
         '',
       ),
@@ -253,7 +252,7 @@ const backupFields = {
     'A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.',
   ),
   backupPods: backupPods(
-    'Settings for the pods that create, copy, verify, export, delete and restore backups. A change restarts no member.',
+    'Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver. A change restarts no member.',
   ),
   snapshotSchedule: defaulted(
     text(
@@ -277,11 +276,13 @@ const backupFields = {
     ),
     0,
   ),
+  pointInTimeRecovery,
   restoreFrom: object(
-    'The backup to restore into a new cluster. Set either snapshotName, or backups and manifest if the backup has no Snapshot.',
+    'The backup to restore into a new cluster. Set snapshotName; or backups and manifest if the backup has no Snapshot; ' +
+ 'or clusterName with time or beforeFlush to restore a past state from an archive.',
     {
       snapshotName: objectName('The name of a Snapshot in the same namespace.'),
-      backups: backupLocation('The location of the backup.'),
+      backups: backupLocation('The location of the backup or archive. With clusterName, it defaults to spec.backups of that cluster if it exists, and otherwise to that of the new cluster.'),
       manifest: defaulted(
         text(
           'The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. ' +
@@ -293,6 +294,18 @@ const backupFields = {
         ),
         '',
       ),
+      clusterName: defaulted(
+        text('The cluster whose archive is restored. It need not exist any longer.', {
+          maxLength: 40,
+          pattern: '^([a-z]([-a-z0-9]*[a-z0-9])?)?$',
+        }),
+        '',
+      ),
+      clusterId: defaulted(
+        text('The ID of that cluster. Required only if the archives of several clusters with its name cover the time.', CLUSTER_ID),
+        '',
+      ),
+      ...targetFields,
       expiry: defaulted(
         choice(
           'How expiry times of keys and hash fields are restored. keep: use the original times, so expired data is ' +

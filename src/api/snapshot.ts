@@ -7,6 +7,7 @@ import {
   oneLocationRule,
   optionalBackupLocation,
 } from './backups.ts';
+import { hasTarget, hasValidTime, isOneTarget, isSameTarget, recoveryPoint, TARGET_CEL, TARGET_RULE, targetFields, TIME_RULE } from './point-in-time.ts';
 import {
   conditions,
   timestamp,
@@ -43,6 +44,7 @@ export const snapshotSpec = object('The desired state of the Snapshot.', {
   backups: backupLocation(
     'The location to store the backup in. Defaults to spec.backups of the cluster.',
   ),
+  ...targetFields,
   deletionPolicy: defaulted(
     choice('Whether the backup is retained or deleted when this Snapshot is deleted.', [
       'Retain',
@@ -107,6 +109,7 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
   shards: present(
     listByKey('The backup parts, one for each shard.', shard, { mapKey: 'name', maxItems: 500 }),
   ),
+  recoveryPoint,
   cutSpreadMs: integer(
     'The time between the earliest and the latest shard checkpoint, in milliseconds, by the clocks of the shards.',
     { minimum: 0 },
@@ -160,5 +163,37 @@ export const snapshotRules: readonly Rule<SnapshotSpec>[] = [
     cel: `${orEmpty('self', ['copyOf'])} == '' || (has(self.backups) && ${locationCountCel('self.backups')} > 0)`,
     message: 'a copy requires a destination: set one of volumeClaim, s3, gcs and azure in backups',
     check: (self) => self.copyOf === '' || hasLocation(self.backups),
+  }),
+  rule({
+    id: 'P5',
+    name: 'TimeFormat',
+    field: 'time',
+    cel: TARGET_CEL.hasValidTime('self'),
+    message: `time ${TIME_RULE}`,
+    check: hasValidTime,
+  }),
+  rule({
+    id: 'P5',
+    name: 'OneTarget',
+    field: 'time',
+    cel: TARGET_CEL.isOneTarget('self'),
+    message: TARGET_RULE,
+    check: isOneTarget,
+  }),
+  rule({
+    id: 'P5',
+    name: 'CopyHasNoTarget',
+    field: 'copyOf',
+    cel: `${orEmpty('self', ['copyOf'])} == '' || !${TARGET_CEL.hasTarget('self')}`,
+    message: 'a copy cannot set time or beforeFlush',
+    check: (self) => self.copyOf === '' || !hasTarget(self),
+  }),
+  transition({
+    id: 'P1',
+    name: 'TargetImmutable',
+    field: 'time',
+    cel: TARGET_CEL.isSameTarget('self', 'oldSelf'),
+    message: 'time, beforeFlush, base and indexes cannot be changed',
+    check: isSameTarget,
   }),
 ];

@@ -144,7 +144,7 @@ const MODULES: Record<string, Module> = {
   'src/api': { pure: true, may: ['#base'] },
   'src/operator/topology': {
     pure: true,
-    may: ['#base', '#api', '#admin-client/wire.ts', '#node/cluster'],
+    may: ['#base', '#api', '#admin-client/wire.ts', '#node/cluster', '#backup/catalog'],
   },
   'src/operator/resources': {
     pure: true,

@@ -3,6 +3,7 @@
  * never renamed. `npm run generate` creates docs/reference/conditions.md from these tables.
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
+import { ARCHIVE_HEALTHY } from './archive.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
 import { GROUP_REFUSALS, PARAMETER_GROUP_SYNCED } from './groups.ts';
@@ -306,6 +307,7 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
+  ArchiveHealthy: ARCHIVE_HEALTHY,
   Paused: {
     meaning: 'The operator updates the status but makes no changes.',
     reasons: {
@@ -380,7 +382,7 @@ export const CLUSTER_CONDITIONS = {
         'The backup cannot be restored, and none of its data is served. The operator retries every few minutes, ' +
           'and immediately when the spec changes.',
         'Fix the error in the message. You can change the backup location but not `restoreFrom.manifest`. If the backup ' +
-          'is too large, raise the memory limit.',
+          'is too large, raise the memory limit. To restore another time, delete the cluster and create it again.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
       MajorityLost: MAJORITY_LOST,

@@ -1,0 +1,102 @@
+/**
+ * Converts the reports of the archiver and of replay jobs to the status of a resource. The functions are pure, and both
+ * the operator and local mode use them.
+ */
+import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { MAX_GAPS } from '#api/point-in-time.ts';
+import type { ArchiveStatus, PointInTimeRecovery, RecoveryPoint } from '#api/point-in-time.ts';
+import type { ArchiveReport } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+
+export type ArchiveCondition = Extract<
+  ConditionIntent<typeof CLUSTER_CONDITIONS>,
+  { readonly type: 'ArchiveHealthy' }
+>;
+
+export interface ArchiveHealth {
+  /** The value of `status.pointInTimeRecovery`. */
+  readonly status: ArchiveStatus | undefined;
+  readonly condition: ArchiveCondition;
+}
+
+/** The window and the lag change all the time, and each status update is a write to etcd. */
+const REFRESH_MS = 30_000;
+const TOLERATED_LAG_MS = 60_000;
+
+export function archiveCondition(reason: ArchiveCondition['reason'], message: string): ArchiveCondition {
+  const status = reason === 'Archiving' ? 'True' : 'False';
+  return { type: 'ArchiveHealthy', status, reason, message };
+}
+
+/**
+ * Returns the previous values until they are 30 seconds old, unless the reason, the base or the gaps have changed.
+ * @param now RFC 3339
+ */
+export function archiveHealth(
+  archiver: ArchiverStatus,
+  settings: PointInTimeRecovery,
+  previous: Pick<MemoryClusterStatus, 'pointInTimeRecovery' | 'conditions'> | undefined,
+  now: string,
+): ArchiveHealth {
+  const status = statusOf(archiver, now);
+  const condition = conditionOf(archiver, settings);
+  const before = previous?.pointInTimeRecovery;
+  const reported = previous?.conditions.find(({ type }) => type === condition.type);
+  const isCurrent =
+    before !== undefined &&
+    reported?.reason === condition.reason &&
+    Math.abs(Date.parse(now) - Date.parse(before.observedAt ?? '')) < REFRESH_MS &&
+    before.base === status.base &&
+    before.gaps.length === status.gaps.length;
+  if (!isCurrent) return { status, condition };
+  return { status: before, condition: { ...condition, message: reported.message } };
+}
+
+function statusOf({ windows, gaps, lagMs, base }: ArchiverStatus, now: string): ArchiveStatus {
+  const last = windows.at(-1);
+  return {
+    ...(last && { earliestTime: timeOf(windows[0].fromMs), latestTime: timeOf(last.toMs) }),
+    lagSeconds: Math.max(0, Math.round(lagMs / 1000)),
+    gaps: gaps.slice(-MAX_GAPS).map(({ fromMs, toMs, shard, reason }) => ({
+      from: timeOf(fromMs),
+      ...(toMs === null ? {} : { to: timeOf(toMs) }),
+      shard,
+      reason,
+    })),
+    ...(base === '' ? {} : { base }),
+    observedAt: now,
+  };
+}
+
+function conditionOf(
+  { error, gaps, windows, lagMs }: ArchiverStatus,
+  { intervalSeconds }: PointInTimeRecovery,
+): ArchiveCondition {
+  if (error !== null) return archiveCondition('ArchiveFailing', error.message);
+  const gap = gaps.find(({ toMs }) => toMs === null);
+  if (gap !== undefined) {
+    const message = `the archive of shard ${gap.shard} ends at ${timeOf(gap.fromMs)} (${gap.reason}); waiting for a new base backup`;
+    return archiveCondition('ArchiveGap', message);
+  }
+  if (windows.length === 0) {
+    return archiveCondition('ArchiveStarting', 'waiting for the first base backup');
+  }
+  if (lagMs > intervalSeconds * 1000 + TOLERATED_LAG_MS) {
+    return archiveCondition('ArchiveLagging', `the archive is ${Math.round(lagMs / 1000)} s behind`);
+  }
+  return archiveCondition('Archiving', 'the transaction log is being archived');
+}
+
+export function recoveryPointOf(plan: Extract<ArchiveReport, { readonly type: 'plan' }>): RecoveryPoint {
+  return {
+    time: timeOf(plan.timeMs),
+    clusterId: plan.clusterId,
+    base: plan.base,
+    cuts: plan.cuts.map(({ shard, index, timeMs }) => ({ shard, index, time: timeOf(timeMs) })),
+  };
+}
+
+function timeOf(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,0 +1,104 @@
+/**
+ * Translates `spec.pointInTimeRecovery` for the archiver and the members, and decides which steps wait for the archive.
+ * An archiver status of null means that the archiver does not respond. The functions are pure, and both the operator
+ * and local mode use them.
+ */
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { archiveSettings, hasTarget } from '#api/point-in-time.ts';
+import type { PointInTimeRecovery, TargetFields } from '#api/point-in-time.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
+import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiverConfig, ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { Parameters } from './settings.ts';
+import type { ShardView } from './shard.ts';
+
+export const LOG_RETENTION_PARAMETER = 'log-retention-bytes';
+
+const DAY_MS = 86_400_000;
+/** The value 0 would also stop the entries that advance the time of an idle shard. */
+const MIN_LOG_RETENTION_BYTES = 2 ** 20;
+const MAX_LOG_RETENTION_BYTES = 2 ** 40;
+
+/** Returns the part of the archiver's configuration that the spec determines. */
+export function archiverOptions(
+  { engineVersion, clusterMode, durability }: MemoryClusterSpec,
+  { retentionDays, intervalSeconds }: PointInTimeRecovery,
+): Omit<ArchiverConfig, 'store' | 'encryptionKeyFile' | 'cluster' | 'listen'> {
+  return {
+    engineVersion,
+    clusterMode,
+    durability,
+    retentionMs: retentionDays * DAY_MS,
+    intervalMs: intervalSeconds * 1000,
+    baseIntervalMs: DAY_MS,
+  };
+}
+
+/** Returns null if the fields select no past state. */
+export function recoveryTarget(fields: TargetFields): RecoveryTarget | null {
+  if (!hasTarget(fields)) return null;
+  const { time, base, indexes } = fields;
+  if (time === '') return { time: 'beforeFlush', base, indexes };
+  return { time: time === 'latest' ? time : Date.parse(time), base, indexes };
+}
+
+/** Returns the names of the reachable members whose version has no change feed. */
+export function membersWithoutFeed(shards: readonly Pick<ShardView, 'members'>[]): readonly string[] {
+  return shards
+    .flatMap(({ members }) => members)
+    .filter(({ status }) => status !== null && status.hasFeed !== true)
+    .map(({ name }) => name);
+}
+
+/**
+ * Adds the log retention while archiving is on. An older primary would reject all settings because of the unknown
+ * parameter, so it is omitted until every member is upgraded.
+ */
+export function withLogRetention(
+  parameters: Parameters,
+  spec: MemoryClusterSpec,
+  shards: readonly Pick<ShardView, 'members'>[],
+): Parameters {
+  const settings = archiveSettings(spec);
+  if (settings === null || membersWithoutFeed(shards).length > 0) return parameters;
+  const wanted =
+    parseQuantity(settings.logRetention ?? '') ?? (parseQuantity(spec.storage.size) ?? 0) / 4;
+  const bytes = Math.min(Math.max(wanted, MIN_LOG_RETENTION_BYTES), MAX_LOG_RETENTION_BYTES);
+  const all = Object.entries({ ...parameters, [LOG_RETENTION_PARAMETER]: bytes.toFixed(0) });
+  return Object.fromEntries(all.toSorted(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+/** Returns why slots must not migrate in an archived cluster, or '' if they may. */
+export function archivePause(
+  archiver: ArchiverStatus | null,
+  shards: readonly Pick<ShardView, 'name' | 'primary' | 'leaving'>[],
+): string {
+  if (archiver?.pauseMigrations === true) {
+    return 'slot migration is paused until the base backup has captured every shard';
+  }
+  const waiting = shards.find(
+    ({ name, primary, leaving }) =>
+      !leaving && primary?.status.slots.length === 0 && stateOf(archiver, name) !== 'archiving',
+  );
+  if (waiting === undefined) return '';
+  return `shard ${waiting.name} gets no slots until its log is archived: see the condition ArchiveHealthy`;
+}
+
+/** Returns the longest time for which a shard's removal, a suspension or a deletion waits for the archiver. */
+export function archiveWaitMs({ intervalSeconds }: PointInTimeRecovery): number {
+  return (intervalSeconds + 60) * 1000;
+}
+
+/** Returns true if the archive has the last entry of a retired shard. */
+export function isChainClosed(archiver: ArchiverStatus | null, shard: string): boolean {
+  return stateOf(archiver, shard) === 'closed';
+}
+
+/** Returns true if the archive of every shard extends beyond `timeMs`. */
+export function hasArchivedPast(archiver: ArchiverStatus | null, timeMs: number): boolean {
+  return archiver?.shards.every((one) => one.state === 'closed' || one.timeMs > timeMs) ?? false;
+}
+
+function stateOf(archiver: ArchiverStatus | null, shard: string): string | undefined {
+  return archiver?.shards.find(({ name }) => name === shard)?.state;
+}
