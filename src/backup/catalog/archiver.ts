@@ -30,7 +30,7 @@ export interface Gap {
   readonly toMs: number | null;
   readonly shard: string;
   /** `Unclosed`: the shard was removed before its last entries were archived. */
-  readonly reason: 'Compacted' | 'Diverged' | 'Recovered' | 'Unclosed';
+  readonly reason: 'Compacted' | 'Diverged' | 'Recovered' | 'Damaged' | 'Unclosed';
 }
 
 export interface ShardArchiveStatus {

@@ -51,6 +51,16 @@ export interface Manifest {
   readonly groupBytes: readonly number[];
   /** The number of keys in databases other than 0. Only a standalone cluster can hold them. */
   readonly furtherKeys: number;
+  /** Only a base backup of a log archive has this field. It also has parts for the shards without slots. */
+  readonly archive?: ArchiveBinding;
+}
+
+/** Binds a base backup to the chains of a log archive. Both maps hold chain numbers by shard name. */
+export interface ArchiveBinding {
+  /** The chain that contains the index, term and digest of each part. */
+  readonly chains: Readonly<Record<string, number>>;
+  /** The newest chains when the backup began, including those of removed shards. */
+  readonly highest: Readonly<Record<string, number>>;
 }
 
 export interface Totals {
@@ -100,6 +110,8 @@ export function decodeManifest(text: string): Manifest | string {
   if (Number.isNaN(Date.parse(startedAt))) return 'it has no valid start time';
   if (groupBytes?.length !== GROUP_COUNT || !groupBytes.every(isCount))
     return 'its slot group sizes are missing or invalid';
+  if (manifest.archive !== undefined && !isBinding(manifest.archive, manifest.parts))
+    return 'its binding to the log archive is invalid';
   const wrong = slotCoverageError(manifest.parts);
   return wrong === '' ? (manifest as Manifest) : wrong;
 }
@@ -120,6 +132,14 @@ function isPart(part: Partial<Part>): boolean {
     counts.every(isCount) &&
     Array.isArray(slots) &&
     slots.every((range) => Array.isArray(range) && range.length === 2 && range.every(isSlot))
+  );
+}
+
+function isBinding(binding: Partial<ArchiveBinding> | null, parts: readonly Part[]): boolean {
+  const chains = binding?.chains ?? {};
+  return (
+    Object.keys(chains).length === parts.length &&
+    parts.every(({ shard }) => isCount(chains[shard]) && isCount(binding?.highest?.[shard]))
   );
 }
 

@@ -7,6 +7,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { NodeClientError } from '#admin-client/errors.ts';
 import {
+  type ArchiveBinding,
   GROUP_COUNT,
   GROUP_SLOTS,
   type Manifest,
@@ -46,12 +47,14 @@ interface Transferred {
 /**
  * Reports the manifest at the end, even if an earlier run of the same task wrote it.
  * @param open returns the clients for a shard's members.
+ * @param bind makes this a base backup of a log archive. If it rejects, no manifest is written.
  */
 export async function backUp(
   task: BackupTask,
   store: Store,
   emit: Reporter,
   open: (shard: ShardAccess) => readonly SourceClient[] = (shard) => clientsOf(task.cluster, shard),
+  bind?: (parts: readonly Part[]) => Promise<ArchiveBinding>,
 ): Promise<void> {
   const { cluster, backup } = task;
   const object = manifestName(cluster.name, cluster.clusterId, backup);
@@ -63,8 +66,9 @@ export async function backUp(
   const startedAt = new Date().toISOString();
   const sources = cluster.shards.map((shard) => new ShardSource(shard, open(shard)));
   try {
-    const transferred = await transferShards(sources, store, object, emit);
-    const manifest = manifestOf(task, transferred, startedAt, store.keyId);
+    const transferred = await transferShards(sources, store, object, emit, bind !== undefined);
+    const unbound = manifestOf(task, transferred, startedAt, store.keyId);
+    const manifest = bind === undefined ? unbound : { ...unbound, archive: await bind(unbound.parts) };
     emit({ type: 'backup', object, manifest: await completeBackup(store, object, manifest) });
     // A failed cleanup of other runs' leftovers must not fail this backup.
     await sweep(store, object, Date.now()).catch(() => undefined);
@@ -73,12 +77,13 @@ export async function backUp(
   }
 }
 
-/** Transfers every shard that has slots. Together, the parts cover each slot once. */
+/** Transfers the shards. Together, the parts cover each slot once. */
 async function transferShards(
   sources: readonly ShardSource[],
   store: Store,
   object: string,
   emit: Reporter,
+  includesSlotless: boolean,
 ): Promise<readonly Transferred[]> {
   const transferred = new Map<Cut, Transferred>();
   let cuts = await cutShards(sources);
@@ -86,7 +91,7 @@ async function transferShards(
     const runId = randomBytes(6).toString('hex');
     // Later rounds report no progress, which keeps slot migration paused until the end. One more round is then enough.
     const progress = new Progress(round === 1 ? emit : () => undefined);
-    const waiting = cuts.filter((cut) => cut.slots.length > 0 && !transferred.has(cut));
+    const waiting = cuts.filter((cut) => (includesSlotless || cut.slots.length > 0) && !transferred.has(cut));
     const carry = async (): Promise<void> => {
       for (let cut = waiting.shift(); cut !== undefined; cut = waiting.shift()) {
         const name = partName(object, runId, cut.source.name);

@@ -29,7 +29,8 @@ export async function copyBackup(
     emit({ type: 'backup', object, manifest: before });
     return;
   }
-  const original = await readManifest(source, task.manifest);
+  // The copy of a base backup is an ordinary backup, which the archive neither uses nor prunes.
+  const { archive: _archive, ...original } = await readManifest(source, task.manifest);
   const progress = new Progress(emit);
   progress.expect(totalsOf(original.parts).sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));

@@ -1,0 +1,99 @@
+/** Loads the timeline of an archive. It lists the ranges, but reads only the last header of each chain. */
+import { BackupJobError } from '#backup/job/errors.ts';
+import { findManifest } from '#backup/job/stored-backups.ts';
+import { RequestError } from '#backup/store/remote-errors.ts';
+import { type Store, StoreError } from '#backup/store/store.ts';
+import {
+  type Base,
+  type Chain,
+  chainEndingAt,
+  type ChainId,
+  isSameChain,
+  type Timeline,
+} from '#backup/timeline/chain.ts';
+import {
+  basesPrefix,
+  chainsFolder,
+  isBaseManifestName,
+  parseChainName,
+} from '#backup/timeline/names.ts';
+import type { Archive } from './archive.ts';
+import { prefetched } from './prefetch.ts';
+
+const CONCURRENT_CHAINS = 4;
+/** The number of ranges at the end of a chain that are tried for an intact header. */
+const TAIL_ATTEMPTS = 3;
+
+export interface LoadedTimeline extends Timeline {
+  /** Includes the chains that cannot be read. */
+  readonly chainIds: readonly ChainId[];
+  /** The errors of the objects that are damaged or need another key. The timeline omits these objects. */
+  readonly unreadable: readonly Error[];
+}
+
+/** Returns the IDs of the clusters with this name that have an archive. */
+export async function listClusterIds(store: Store, cluster: string): Promise<string[]> {
+  const objects = await Array.fromAsync(store.list(chainsFolder(cluster)));
+  return [...new Set(objects.flatMap(({ name }) => parseChainName(name)?.clusterId ?? []))];
+}
+
+export async function loadTimeline(archive: Archive): Promise<LoadedTimeline> {
+  const unreadable: Error[] = [];
+  const bases = await loadBases(archive, unreadable);
+  const chainIds: ChainId[] = [];
+  const chains: Chain[] = [];
+  const load = (id: ChainId): Promise<Chain | null> => loadChain(archive, id, unreadable);
+  // A shard may be added while the tails are read, and these may already release slots to it.
+  for (;;) {
+    const added = (await listChains(archive)).filter((id) => !chainIds.some((one) => isSameChain(one, id)));
+    if (added.length === 0) return { bases, chains, chainIds, unreadable };
+    chainIds.push(...added);
+    for await (const chain of prefetched(added, CONCURRENT_CHAINS, load)) {
+      if (chain !== null) chains.push(chain);
+    }
+  }
+}
+
+/** Adds the errors of unreadable manifests to `unreadable`. */
+export async function loadBases(archive: Archive, unreadable: Error[]): Promise<Base[]> {
+  const bases: Base[] = [];
+  for await (const { name } of archive.store.list(basesPrefix(archive))) {
+    if (!isBaseManifestName(name)) continue;
+    const manifest = await findManifest(archive.store, name).catch(collectInto(unreadable));
+    if (manifest?.archive === undefined || manifest.cluster.clusterId !== archive.clusterId) continue;
+    bases.push({ object: name, manifest, binding: manifest.archive });
+  }
+  return bases;
+}
+
+/** True if an object is missing, is damaged or needs another key, as opposed to a failure of the store. */
+export function isUnreadable(error: unknown): error is Error {
+  if (error instanceof BackupJobError) return error.code === 'Damaged';
+  if (!(error instanceof StoreError)) return false;
+  if (error.code === 'Missing') return true;
+  const isFromStore = error instanceof RequestError || error.cause !== undefined;
+  return !isFromStore && (error.code === 'Damaged' || error.code === 'Denied');
+}
+
+async function listChains({ store, cluster, clusterId }: Archive): Promise<ChainId[]> {
+  const objects = await Array.fromAsync(store.list(`${chainsFolder(cluster)}${clusterId}/`));
+  const ids = objects.flatMap(({ name }) => parseChainName(name) ?? []);
+  return ids.sort((one, other) => one.number - other.number);
+}
+
+async function loadChain(archive: Archive, id: ChainId, unreadable: Error[]): Promise<Chain | null> {
+  for (const first of (await archive.listRanges(id)).slice(-TAIL_ATTEMPTS).reverse()) {
+    const tail = await archive.readHeader(id, first).catch(collectInto(unreadable));
+    if (tail !== null) return chainEndingAt(tail);
+  }
+  const start = await archive.readChainStart(id).catch(collectInto(unreadable));
+  return start === null ? null : { ...start, tail: null };
+}
+
+function collectInto(unreadable: Error[]): (error: unknown) => null {
+  return (error) => {
+    if (!isUnreadable(error)) throw error;
+    unreadable.push(error);
+    return null;
+  };
+}
