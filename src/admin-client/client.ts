@@ -31,6 +31,8 @@ import type {
 export const MAX_PIECE_BYTES = 4 << 20;
 /** A page of the log has at least one entry, whatever size was requested. No entry is larger than this. */
 const MAX_LOG_RESPONSE_BYTES = 256 << 20;
+/** The deadline of a page, in ordinary deadlines. It is short, because a reader can turn to another member. */
+const LOG_PAGE_DEADLINES = 2;
 
 type Body =
   | { readonly type: 'application/json'; readonly json: unknown }
@@ -223,7 +225,7 @@ export class NodeClient {
    */
   async readLog(after: number | 'last', maxBytes: number): Promise<Page> {
     const path = `/v1/log?after=${after}&bytes=${maxBytes}`;
-    const deadlineMs = maxBytes === 0 ? this.#deadlineMs : this.#slowDeadlineMs;
+    const deadlineMs = this.#deadlineMs * (maxBytes === 0 ? 1 : LOG_PAGE_DEADLINES);
     const answer = await this.#exchange('GET', path, null, deadlineMs, MAX_LOG_RESPONSE_BYTES);
     const { status } = answer;
     if (status === 403 || status === 404) {
@@ -339,7 +341,11 @@ function payloadOf(body: Body): Uint8Array {
 }
 
 /** Sends one request and reads the whole response. */
-function exchange(options: RequestOptions, payload: Uint8Array | null, maxBytes: number): Promise<Exchanged> {
+function exchange(
+  options: RequestOptions,
+  payload: Uint8Array | null,
+  maxBytes: number,
+): Promise<Exchanged> {
   return new Promise((resolve, reject) => {
     const sent = request(options, (response) => {
       const chunks: Buffer[] = [];

@@ -12,12 +12,7 @@ import { clientNameOf } from '#node/keyspace/databases.ts';
 import { EFFECT, OPERANDS } from '#node/keyspace/effects/effects.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import type { Member } from '#node/shard/member.ts';
-import {
-  decodeEffectsHeader,
-  EFFECTS_HEADER_BYTES,
-  KIND_EFFECTS,
-  LAST_PART,
-} from '#node/feed/payload.ts';
+import { effectsFlags, EFFECTS_HEADER_BYTES, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
 import type { Checks } from './checks.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
@@ -126,7 +121,7 @@ export class Taint {
       const stream = this.#streams.get(node);
       if (index === 0 || kind !== KIND_EFFECTS || stream === undefined) return index;
       stream.proposed += payload.length - EFFECTS_HEADER_BYTES;
-      const { flags } = decodeEffectsHeader(payload);
+      const flags = effectsFlags(payload);
       if ((flags & LAST_PART) !== 0) {
         stream.entries.push({ end: stream.proposed, index, term: raft.term });
       }

@@ -137,7 +137,16 @@ const MODULES: Record<string, Module> = {
   },
   'src/node/admin': {
     pure: false,
-    may: ['#base', '#node/acl', '#node/config', '#node/feed', '#node/shard', 'node:', 'prom-client', 'pino'],
+    may: [
+      '#base',
+      '#node/acl',
+      '#node/config',
+      '#node/feed',
+      '#node/shard',
+      'node:',
+      'prom-client',
+      'pino',
+    ],
   },
   'src/node/main.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/server': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
@@ -290,7 +299,10 @@ const MODULES: Record<string, Module> = {
     pure: false,
     may: ['#base', '#api', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],
   },
-  'src/management/model': { pure: true, may: ['#base', '#api', '#backup/catalog', '#kube/object.ts'] },
+  'src/management/model': {
+    pure: true,
+    may: ['#base', '#api', '#backup/catalog', '#kube/object.ts'],
+  },
   'src/management/objects': {
     pure: false,
     may: [

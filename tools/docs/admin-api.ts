@@ -38,6 +38,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'Lists the complete snapshot files of the member, with the index, term and size of each. If no file covers the index in the query parameter `awaited`, the running snapshot gets priority for one second.',
   'GET /v1/snapshots/<index>':
     'Returns a chunk of a snapshot file as binary data. The query parameters are `offset` and `bytes` (at most 4 MiB).',
+  'GET /v1/log':
+    'Returns a page of the [change feed](change-feed.md) as binary data. The query parameters are `after` (an index, or `last`) and `bytes` (at most 4 MiB).',
   'PUT /v1/seed':
     'Stores the next chunk of the initial snapshot for a restore, at the query parameter `offset`. Offset 0 restarts the upload.',
   'POST /v1/seed':

@@ -78,6 +78,8 @@ class Recorder implements AdminHandler {
   digest = () => this.#call('digest', null, { index: 9, digest: 'ab' });
   checkpoint = () => this.#call('checkpoint', null, { index: 21 });
   snapshots = () => this.#call('snapshots', null, { files: [] });
+  readLog = (request: unknown) =>
+    this.#call('readLog', request, { sizeBytes: 6, octets: this.octets() });
   snapshotPiece = (index: number, offset: number, maxBytes: number) =>
     this.#call('snapshotPiece', [index, offset, maxBytes], {
       sizeBytes: 6,

@@ -3,7 +3,8 @@
  * backup routes. The URI in the client certificate identifies the caller (`holdfast://<clusterId>/operator` or
  * `/courier`); a chain to the cluster's CA is not enough.
  *
- * Every response is JSON, except for chunks of snapshot files. An error response is `{error: <CamelCase>, message, …}`.
+ * Every response is JSON, except for chunks of snapshot files and pages of the log.
+ * An error response is `{error: <CamelCase>, message, …}`.
  */
 import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';

@@ -4,11 +4,13 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { TokenTrust } from '#node/acl/login.ts';
+import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
 import type {
   BootstrapRecord,
   BootstrapVoter,
   ExternalHint,
   SwitchoverRequest,
+  LogRequest,
   MembershipRequest,
   MigrationRequest,
   PeerHint,
@@ -234,6 +236,17 @@ export function pieceQuery(
     bytes: Math.min(fields.number('bytes', 1, Number.MAX_SAFE_INTEGER), MAX_PIECE_BYTES),
   };
   return problems.length > 0 ? { problems } : { value: piece };
+}
+
+export function logQuery(query: URLSearchParams): Body<LogRequest> {
+  const problems: string[] = [];
+  const fields = new Fields({ bytes: MAX_PAGE_BYTES, ...numbersOf(query) }, '', problems);
+  const value: LogRequest = {
+    after:
+      query.get('after') === 'last' ? 'last' : fields.number('after', 0, Number.MAX_SAFE_INTEGER),
+    bytes: Math.min(fields.number('bytes', 0, Number.MAX_SAFE_INTEGER), MAX_PAGE_BYTES),
+  };
+  return problems.length > 0 ? { problems } : { value };
 }
 
 /** Parses the log index for which the caller awaits a snapshot; 0 for none. */

@@ -258,6 +258,14 @@ export interface SnapshotFile {
   readonly sizeBytes: number;
 }
 
+/** The query of GET /v1/log. */
+export interface LogRequest {
+  /** The index of the entry that the page follows. */
+  readonly after: number | 'last';
+  /** The size limit of the entries. 0 requests none. */
+  readonly bytes: number;
+}
+
 /** A chunk of a file, streamed from disk. */
 export interface Piece {
   readonly sizeBytes: number;
@@ -329,6 +337,8 @@ export interface AdminHandler {
   /** @param awaitedIndex the caller waits for a file that covers this index; 0 if it does not wait. */
   snapshots(awaitedIndex: number): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>>;
+  /** Returns a page of the change feed (`#node/feed/page.ts`). */
+  readLog(request: LogRequest): Promise<Answer<Piece>>;
   /** Stores the next chunk of the initial snapshot. Offset 0 restarts the upload. */
   putInitialSnapshot(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;
   /** Completes the upload. The caller polls until the answer describes the stored snapshot. */

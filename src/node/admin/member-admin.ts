@@ -4,6 +4,7 @@
  */
 import { generationOf } from '#base/generation.ts';
 import type { Member } from '#node/shard/member.ts';
+import type { FeedLog } from '#node/shard/ports.ts';
 import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
 import type {
   AdminHandler,
@@ -12,6 +13,7 @@ import type {
   FollowerStatus,
   SwitchoverRequest,
   HeldInitialSnapshot,
+  LogRequest,
   MembershipRequest,
   MemberStatus,
   MigrationRequest,
@@ -27,6 +29,7 @@ import type {
   SlotSizesProgress,
   SnapshotFile,
 } from './handler.ts';
+import { readLogPage } from './log-page.ts';
 import { SlotSurvey } from './slot-survey.ts';
 
 /** Stores the initial snapshot until the shard is formed. */
@@ -53,6 +56,8 @@ export interface AdminNode {
   readonly record: BootstrapRecord | null;
   /** Null before bootstrap. */
   readonly member: Member | null;
+  /** Null until the storage is open. */
+  readonly feedLog: FeedLog | null;
   readonly damage: MemberStatus['damage'];
   readonly ready: boolean;
   /** This disk ever belonged to a shard. */
@@ -367,6 +372,13 @@ export class MemberAdmin implements AdminHandler {
     const sizeBytes = Math.max(0, Math.min(maxBytes, file.sizeBytes - offset));
     const octets = this.#readSnapshot(member, index, offset, sizeBytes);
     return Promise.resolve({ ok: { sizeBytes, octets } });
+  }
+
+  async readLog(request: LogRequest): Promise<Answer<Piece>> {
+    const { member, feedLog, shard, kind } = this.#node;
+    const role = roleOf(member, kind);
+    if (member === null || feedLog === null || role === 'unformed') return { refusal: NOT_FORMED };
+    return { ok: await readLogPage(member, feedLog, { shard, role }, request) };
   }
 
   putInitialSnapshot(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>> {

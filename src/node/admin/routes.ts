@@ -2,6 +2,7 @@
 import {
   bootstrapBody,
   switchoverBody,
+  logQuery,
   membershipBody,
   migrationsBody,
   peersBody,
@@ -106,6 +107,17 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
       answer: (handler, { index, query }) =>
         checked(pieceQuery(query), async ({ offset, bytes }) => {
           const answer = await handler.snapshotPiece(index, offset, bytes);
+          return 'ok' in answer ? answer.ok : answered(answer);
+        }),
+    },
+  },
+  '/v1/log': {
+    GET: {
+      body: 'none',
+      allowsBackupJob: true,
+      answer: (handler, { query }) =>
+        checked(logQuery(query), async (request) => {
+          const answer = await handler.readLog(request);
           return 'ok' in answer ? answer.ok : answered(answer);
         }),
     },

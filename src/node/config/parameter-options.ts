@@ -176,6 +176,16 @@ export const PARAMETER_OPTIONS = {
     100_000_000,
     'Maximum number of keys tracked for client-side caching.',
   ),
+  logRetentionBytes: bytesOption({
+    default: 0,
+    min: 1,
+    max: 1024 * GIB,
+    zeroMeans: 'off',
+    scope: 'cluster',
+    change: 'live',
+    description:
+      'Log that each member keeps for the change feed beyond what its snapshots need, while disk space allows. An idle primary then also logs its time every second. Point-in-time recovery sets this parameter.',
+  }),
   moduleReplyDialect: choiceOption({
     of: ['auto', 'redis', 'valkey'],
     default: 'auto',

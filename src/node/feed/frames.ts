@@ -20,7 +20,11 @@ export function writeFrame(into: ByteWriter, { index, term, kind, payload }: Ent
   into.uint8(kind);
   into.float64(index);
   into.float64(term);
-  into.raw(payload, 0, length);
+  if (length === 0) return;
+  // `raw` would put each payload into the cache of views that commands use.
+  into.reserve(length);
+  into.bytes.set(payload, into.length);
+  into.length += length;
 }
 
 export function encodeFrames(entries: readonly Entry[]): Uint8Array {

@@ -7,6 +7,13 @@ import type { RecordVisitor } from './format.ts';
 import { PositionIndex } from './position-index.ts';
 import { TermRuns } from './term-runs.ts';
 
+/** The entries of the log that are in one segment. */
+export interface SegmentSpan {
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+}
+
 export class LogIndex implements RecordVisitor {
   /** The index of the oldest retained entry, or lastIndex + 1 if the log is empty. */
   firstIndex: number;
@@ -71,6 +78,15 @@ export class LogIndex implements RecordVisitor {
   segmentOf(index: number, tail: number): number {
     if (index > this.lastIndex) return tail;
     return this.positions.ordinalOf(Math.max(index, this.firstIndex));
+  }
+
+  /** Returns null if the log has no entry in segment `ordinal`. */
+  spanOf(ordinal: number): SegmentSpan | null {
+    const end = this.lastIndex + 1;
+    const firstIndex = this.positions.firstIndexFrom(ordinal) ?? end;
+    const lastIndex = (this.positions.firstIndexFrom(ordinal + 1) ?? end) - 1;
+    if (lastIndex < firstIndex) return null;
+    return { firstIndex, lastIndex, lastTerm: this.terms.termAt(lastIndex) };
   }
 
   /** Forgets the entries in segments before `ordinal`. */

@@ -15,7 +15,7 @@ import { invariant } from '#base/invariant.ts';
 import { type Entry, levelOf } from '#node/raft/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import type { Persist } from '#node/raft/raft.ts';
-import type { Disk } from '#node/shard/ports.ts';
+import type { Disk, FeedLog } from '#node/shard/ports.ts';
 import { AcceptedLog, type Truncation } from './accepted.ts';
 import type { Files } from './files.ts';
 import {
@@ -32,6 +32,7 @@ import type { LogIndex } from './log-index.ts';
 import type { LogOptions } from './options.ts';
 import { readEntries } from './read.ts';
 import type { RecoveredSegments } from './recovery.ts';
+import { RetainedSegments } from './retained.ts';
 import type { Segment } from './segment.ts';
 import { SegmentSupply } from './segment-supply.ts';
 
@@ -78,13 +79,14 @@ interface Step {
   readonly commit: number;
 }
 
-export class Log implements Disk {
+export class Log implements Disk, FeedLog {
   readonly #options: CompleteLogOptions;
   readonly #files: Files;
   readonly #hardStates: HardStateFile;
   readonly #index: LogIndex;
   readonly #segments: Segment[];
   readonly #supply: SegmentSupply;
+  readonly #retained: RetainedSegments;
   readonly #encoder: BatchEncoder;
   readonly #unlock: () => void;
   #position: number;
@@ -151,6 +153,7 @@ export class Log implements Disk {
       options.files.space(options.directory),
       spares,
     );
+    this.#retained = new RetainedSegments(options, this.#supply, this.#index);
     this.#supply.prepare();
     // Finish any segment drop or restart that a crash interrupted.
     this.dropBefore(this.#index.firstIndex);
@@ -173,7 +176,7 @@ export class Log implements Disk {
    * that fit on the disk without using the reserve or the space set by `holdFree`. At 0, requests wait.
    */
   get freeBytes(): number {
-    return Math.max(0, this.#tailFreeBytes) + this.#supply.freeBytes;
+    return Math.max(0, this.#tailFreeBytes) + this.#supply.capacityBytes(this.diskFreeBytes);
   }
 
   /** See {@link Disk}. */
@@ -181,9 +184,29 @@ export class Log implements Disk {
     this.#supply.heldBytes = bytes;
   }
 
-  /** Free bytes of the disk, as last measured. */
+  /** See {@link Disk}. */
+  retain(wantedBytes: number, minFreeBytes: number): void {
+    if (this.#state === 'open') this.#retained.trim(wantedBytes, minFreeBytes);
+  }
+
+  get retainedBytes(): number {
+    return this.#retained.sizeBytes;
+  }
+
+  get firstRetainedIndex(): number {
+    return Math.min(this.#retained.firstIndex, this.firstIndex);
+  }
+
+  /** See {@link FeedLog}. */
+  async readRetained(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
+    if (this.#state !== 'open') throw new Error('the log is closed');
+    if (from >= this.firstIndex) return this.read(from, toExclusive, maxBytes);
+    return await this.#retained.read(from, toExclusive, maxBytes);
+  }
+
+  /** Free bytes of the disk, as last measured. Retained segments count as free, because they yield their space. */
   get diskFreeBytes(): number {
-    return this.#supply.space.freeBytes;
+    return this.#supply.space.freeBytes + this.#supply.releasedBytes + this.retainedBytes;
   }
 
   get totalBytes(): number {
@@ -250,16 +273,18 @@ export class Log implements Disk {
 
   /**
    * See {@link Disk}. Only entire segments are dropped, and never the active one. They leave the index immediately and
-   * are removed from disk one at a time.
+   * are retained, or removed from disk one at a time.
    */
   dropBefore(index: number): void {
     if (this.#state !== 'open' && this.#state !== 'closing') return;
     const ordinal = this.#index.segmentOf(index, this.#tail.header.ordinal);
     const count = ordinal - this.#segments[0].header.ordinal;
     if (count === 0) return;
+    for (const segment of this.#segments.splice(0, count)) {
+      this.#retained.add(segment, this.#index.spanOf(segment.header.ordinal));
+    }
     this.#index.dropSegments(ordinal);
     this.#accepted.dropBefore(this.#index.firstIndex);
-    this.#supply.retire(this.#segments.splice(0, count));
   }
 
   /** Appends an empty batch as a sync mark if no mark covers the last batch yet. */
@@ -287,6 +312,7 @@ export class Log implements Disk {
     await this.#supply.close();
     this.#state = 'closed';
     for (const segment of this.#segments) this.#files.close(segment.file);
+    this.#retained.close();
     this.#hardStates.close();
     this.#unlock();
   }
@@ -503,7 +529,10 @@ export class Log implements Disk {
       const { view, length, paddedLength, recordCount } = this.#encoder;
       this.#index.startBatch(this.#tail.header.ordinal, this.#position, this.#position, length);
       visitRecords(view, 0, recordCount, this.#index);
-      if (this.#restarting) this.dropBefore(this.#index.firstIndex);
+      if (this.#restarting) {
+        this.#retained.clear();
+        this.dropBefore(this.#index.firstIndex);
+      }
       this.#restarting = false;
       this.#position += paddedLength;
       this.#sequence++;

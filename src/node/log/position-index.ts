@@ -76,6 +76,18 @@ export class PositionIndex {
     if (this.#count === 0) this.#forced = true;
   }
 
+  /** The first entry in segment `ordinal` or a later one; null if there is none. */
+  firstIndexFrom(ordinal: number): number | null {
+    let low = 0;
+    let high = this.#count;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#fields[middle * FIELDS + 1] < ordinal) low = middle + 1;
+      else high = middle;
+    }
+    return low < this.#count ? this.#fields[low * FIELDS] : null;
+  }
+
   /** Ordinal of the segment with the entry `index`, which exists. */
   ordinalOf(index: number): number {
     return this.#fields[this.find(index) * FIELDS + 1];

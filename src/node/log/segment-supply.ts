@@ -43,7 +43,11 @@ export interface SupplyOptions extends SegmentLocation {
 /** A segment that the log has dropped but that is still on disk under its segment name. */
 interface Retired {
   readonly segment: Segment;
-  /** The spare path after the rename, null after removal, or undefined before either. */
+  /** The path under which the file is retained, instead of being recycled or removed. */
+  readonly retainAs?: string;
+  /** The file was retained, so its size has counted as free space. */
+  readonly wasRetained?: true;
+  /** The spare path after the rename, null if the file is no spare, or undefined before it is moved. */
   movedTo: string | null | undefined;
 }
 
@@ -54,6 +58,8 @@ export class SegmentSupply {
   space: DiskSpace;
   /** Bytes that must stay free in addition to the reserve, for files other than segments. */
   heldBytes = 0;
+  /** The size of the released segments that are not yet recycled or removed. */
+  releasedBytes = 0;
   readonly #options: SupplyOptions;
   #generation: number;
   #next: Segment | null = null;
@@ -91,12 +97,22 @@ export class SegmentSupply {
     return this.#recycled;
   }
 
-  /** The bytes in prepared and spare segments, plus those of the segments that still fit on the disk. */
-  get freeBytes(): number {
+  /**
+   * The bytes in prepared and spare segments, plus those of the segments that still fit on the disk.
+   * @param diskFreeBytes the free space, including any that can be reclaimed.
+   */
+  capacityBytes(diskFreeBytes: number): number {
     const { segmentBytes, reserveBytes } = this.#options;
     const made = this.#spares.length + (this.#next === null ? 0 : 1);
-    const usableBytes = Math.max(0, this.space.freeBytes - reserveBytes - this.heldBytes);
+    const usableBytes = Math.max(0, diskFreeBytes - reserveBytes - this.heldBytes);
     return (made + Math.floor(usableBytes / segmentBytes)) * segmentBytes;
+  }
+
+  /** Whether `bytes` and two more segments fit on the disk once the released segments are gone. */
+  hasSpaceFor(bytes: number): boolean {
+    const { segmentBytes, reserveBytes } = this.#options;
+    const neededBytes = Math.max(bytes, this.heldBytes) + 2 * segmentBytes + reserveBytes;
+    return this.space.freeBytes + this.releasedBytes >= neededBytes;
   }
 
   /** Returns the next segment if it is ready, and starts preparing the one after it. */
@@ -123,13 +139,22 @@ export class SegmentSupply {
     this.#making = this.#make();
   }
 
-  /** Closes dropped segments and removes or recycles them, oldest first. */
-  retire(segments: readonly Segment[]): void {
-    for (const segment of segments) {
-      this.#options.files.close(segment.file);
-      this.#retired.push({ segment, movedTo: undefined });
-    }
-    this.#resumeRetiring();
+  /** Closes a dropped segment and removes or recycles it. Call it for the oldest segment first. */
+  retire(segment: Segment): void {
+    this.#options.files.close(segment.file);
+    this.#enqueue({ segment, movedTo: undefined });
+  }
+
+  /** Renames a dropped segment that is retained, in order with those that are retired. Its file stays open. */
+  rename(segment: Segment, retainAs: string): void {
+    this.#enqueue({ segment, retainAs, movedTo: undefined });
+  }
+
+  /** Retires a segment that was retained. */
+  release(segment: Segment): void {
+    this.#options.files.close(segment.file);
+    this.releasedBytes += segment.header.sizeBytes;
+    this.#enqueue({ segment, wasRetained: true, movedTo: undefined });
   }
 
   /** Measures the free space, then retries work that failed for lack of space. */
@@ -209,6 +234,11 @@ export class SegmentSupply {
     return Math.max(MIN_SPARES, Math.min(MAX_SPARES, share));
   }
 
+  #enqueue(retired: Retired): void {
+    this.#retired.push(retired);
+    this.#resumeRetiring();
+  }
+
   #resumeRetiring(): void {
     if (this.#retiring !== null || this.#retired.length === 0 || this.#closed) return;
     this.#retiring = this.#retireAll();
@@ -218,8 +248,7 @@ export class SegmentSupply {
     const { files, directory, onFailed } = this.#options;
     try {
       for (let retired = this.#retired[0]; retired !== undefined; retired = this.#retired[0]) {
-        if (retired.movedTo === undefined)
-          retired.movedTo = await this.#renameOrRemove(retired.segment);
+        if (retired.movedTo === undefined) retired.movedTo = await this.#move(retired);
         await files.syncDirectoryAsync(directory);
         this.#retired.shift();
         if (retired.movedTo !== null) this.#spares.push(retired.movedTo);
@@ -232,6 +261,23 @@ export class SegmentSupply {
     } finally {
       this.#retiring = null;
     }
+  }
+
+  /** Returns the path of the new spare, or null if the file was retained or removed. */
+  async #move({ segment, retainAs, wasRetained }: Retired): Promise<string | null> {
+    if (retainAs !== undefined) {
+      await this.#options.files.renameAsync(segment.path, retainAs);
+      return null;
+    }
+    const spare = await this.#renameOrRemove(segment);
+    if (wasRetained) {
+      const { sizeBytes } = segment.header;
+      this.releasedBytes -= sizeBytes;
+      // An estimate until the next measurement.
+      if (spare === null)
+        this.space = { ...this.space, freeBytes: this.space.freeBytes + sizeBytes };
+    }
+    return spare;
   }
 
   /** Renames a dropped segment to a spare and returns the new path, or removes it and returns null. */

@@ -66,8 +66,11 @@ export interface SegmentLocation {
 }
 
 /** Opens a segment and checks its header against its name and length. */
-export function openSegment({ files, directory, keys }: SegmentLocation, ordinal: number): Segment {
-  const name = segmentPath(directory, ordinal);
+export function openSegment(
+  { files, directory, keys }: SegmentLocation,
+  ordinal: number,
+  name = segmentPath(directory, ordinal),
+): Segment {
   const file = files.open(name);
   try {
     const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);

@@ -243,6 +243,10 @@ export class Node implements AdminNode {
     return seed !== undefined && voters.some(({ memberId }) => memberId === this.memberId);
   }
 
+  get feedLog(): AdminNode['feedLog'] {
+    return this.#storage.log;
+  }
+
   readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array> {
     return this.#storage.readSnapshot(index, offset, maxBytes);
   }

@@ -45,6 +45,7 @@ import { FormatEntries } from './replication/format-level.ts';
 import { FormatNegotiation } from './replication/format-negotiation.ts';
 import { Generations } from './replication/generations.ts';
 import { HeartbeatWatch } from './replication/heartbeat-watch.ts';
+import { IDLE_ENTRY_DISK_BYTES, IdleEntries } from './replication/idle-entries.ts';
 import { Lags } from './replication/lags.ts';
 import { encodeSettings, KIND_SETTINGS, type Settings } from '#node/feed/payload.ts';
 import { Proposals } from './replication/proposals.ts';
@@ -91,6 +92,9 @@ export class Member implements MemberState {
   hasCleanupWork = false;
   /** Active expiry is on. Otherwise keys expire only when they are accessed (DEBUG SET-ACTIVE-EXPIRE). */
   activeExpire = true;
+  /** The parameter `log-retention-bytes`; 0 if the change feed has no reader. */
+  logRetentionBytes = 0;
+  readonly #idleEntries = new IdleEntries(this);
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
   readonly #returns: ReturnWatch;
@@ -202,6 +206,7 @@ export class Member implements MemberState {
     this.#checkpoints.tick(now);
     this.convergence.tick(now);
     this.host.measure(now);
+    this.#idleEntries.tick(now);
     this.host.readers.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
     this.host.lossBound?.check(now, this.applier.committedIndex, this.host.runner.scripts.paused);
@@ -619,6 +624,8 @@ export class Member implements MemberState {
     this.refusedUsers = refused;
     this.host.usersChanged();
     this.host.settings.applyParameters(this.#options.parameters(settings.parameters));
+    this.logRetentionBytes = this.host.settings.number('log-retention-bytes');
+    this.applier.emptyEntryBytes = this.logRetentionBytes > 0 ? IDLE_ENTRY_DISK_BYTES : 0;
     this.host.settingsChanged();
     this.#ports.events.settingsApplied(settings.revision);
   }

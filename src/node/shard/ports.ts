@@ -30,6 +30,19 @@ export interface Disk {
   oldestUnsyncedMs(nowMs: number): number;
   /** Allows entries below `index` to be deleted. The implementation decides what it deletes and when. */
   dropBefore(index: number): void;
+  /**
+   * Keeps the newest `wantedBytes` of dropped entries for the change feed, as far as that leaves `minFreeBytes` on the
+   * disk. Call it at every tick. `freeBytes` counts the retained entries as free space.
+   */
+  retain(wantedBytes: number, minFreeBytes: number): void;
+  readonly retainedBytes: number;
+}
+
+/** The log as the change feed reads it: the retained entries, followed by those that the member needs. */
+export interface FeedLog {
+  readonly firstRetainedIndex: number;
+  /** Like {@link Disk.read}, but may return fewer entries. Returns none if `from` is no longer retained. */
+  readRetained(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]>;
 }
 
 /** A complete, published snapshot file. */

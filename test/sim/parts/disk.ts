@@ -55,6 +55,9 @@ export class SimDisk implements Disk {
   readonly totalBytes = 1 << 30;
   freeBytes = 1 << 30;
   holdFree(): void {}
+  /** A member never reads retained entries, so this disk keeps none. */
+  readonly retainedBytes = 0;
+  retain(): void {}
 
   /** The maximum bytes of entries in one batch. */
   maxBatchBytes = 1 << 20;

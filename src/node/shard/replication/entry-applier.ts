@@ -12,7 +12,14 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { type DecoderEvents, type EffectsSink, EntryDecoder } from '#node/feed/decoder.ts';
-import { decodeSettings, KIND_CHECKPOINT, KIND_SETTINGS, type Settings } from '#node/feed/payload.ts';
+import {
+  decodeSettings,
+  EFFECTS_HEADER_BYTES,
+  KIND_CHECKPOINT,
+  KIND_EFFECTS,
+  KIND_SETTINGS,
+  type Settings,
+} from '#node/feed/payload.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { ENTRY_CONFIG, type Entry, entryBytes } from '#node/raft/entry.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
@@ -73,6 +80,8 @@ export class EntryApplier {
   #restore: Restore | null = null;
   /** Bytes of entries applied since the last checkpoint. */
   bytesSinceCheckpoint = 0;
+  /** The least that an empty effects entry adds to that. Otherwise idle entries could fill a disk before a checkpoint. */
+  emptyEntryBytes = 0;
   /** The membership as of the last applied entry, and the index of its config entry (0 for the initial membership). */
   membership: Membership;
   configIndex = 0;
@@ -228,11 +237,16 @@ export class EntryApplier {
     this.#applyMemberState(entry);
     this.appliedIndex = entry.index;
     this.bytesSinceCheckpoint =
-      entry.kind === KIND_CHECKPOINT ? 0 : this.bytesSinceCheckpoint + entryBytes(entry);
+      entry.kind === KIND_CHECKPOINT ? 0 : this.bytesSinceCheckpoint + this.#countedBytes(entry);
     if (entry.kind === KIND_CHECKPOINT) this.#events.checkpoint(entry.index, entry.term);
     if (outcome === 'executed') this.#batches.advance(entry.index);
     this.#events.applied(entry.index, entry.term);
     return true;
+  }
+
+  #countedBytes(entry: Entry): number {
+    const isEmpty = entry.kind === KIND_EFFECTS && entry.payload.length === EFFECTS_HEADER_BYTES;
+    return Math.max(entryBytes(entry), isEmpty ? this.emptyEntryBytes : 0);
   }
 
   /** Applies the entries that concern only members, and that the decoder therefore ignores. */
@@ -258,6 +272,8 @@ export class EntryApplier {
 function keyspaceSink(keyspace: Keyspace, decoder: EntryDecoder): EffectsSink {
   return {
     effects: (bytes, start, end) => {
+      // A primary decodes its own idle entries, possibly in the middle of a paused script.
+      if (start === end) return;
       keyspace.nowMs = decoder.shardTimeMs;
       keyspace.apply(bytes, start, end);
     },

@@ -67,6 +67,8 @@ export interface CheckpointOwner {
   readonly minCheckpointBytes: number;
   /** The next checkpoint may be delayed for this long after the last snapshot, even if the log is large enough. */
   readonly checkpointRestMs: number;
+  /** The parameter `log-retention-bytes`. */
+  readonly logRetentionBytes: number;
   /** The disk is almost too full for writes. */
   readonly spaceIsShort: boolean;
   /** Proposes the open batch. Returns false if some effects were not accepted. */
@@ -130,6 +132,7 @@ export class Checkpoints {
 
   tick(nowMs: number): void {
     this.#parts.ports.disk.holdFree(this.#heldBytes);
+    this.#retainLog();
     this.snapshots.tick(nowMs);
     if (!this.#owner.serves) return;
     this.#proposeDigest(nowMs);
@@ -166,6 +169,15 @@ export class Checkpoints {
     const file = ports.snapshots.files.find((candidate) => candidate.index === index) ?? null;
     invariant(file !== null || index === 0, 'the snapshot that precedes the log exists');
     return file === null ? null : new Restore(ports.snapshots, file, keyspace, this.#owner.vectors);
+  }
+
+  /** Keeps compacted log for the change feed in the space that neither the log nor the next snapshot needs soon. */
+  #retainLog(): void {
+    const { disk } = this.#parts.ports;
+    const { logRetentionBytes, caughtUpOnce } = this.#owner;
+    // During startup the parameter is unknown or outdated, so it must not delete anything.
+    const wantedBytes = Math.max(logRetentionBytes, caughtUpOnce ? 0 : disk.retainedBytes);
+    disk.retain(wantedBytes, this.#nextBytes + this.#headroomBytes);
   }
 
   #events(): SnapshotsEvents {

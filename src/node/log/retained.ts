@@ -1,0 +1,166 @@
+/**
+ * Keeps segments that compaction has dropped, for readers of the change feed (rule F27 in ./FORMAT.md). The member
+ * itself never needs them: recovery reads only their headers, and one that is unreadable is deleted.
+ *
+ * Invariant: the retained entries are consecutive and end with the entry that the log follows, by index and term. They
+ * are therefore committed.
+ */
+import path from 'node:path';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import type { Entry } from '#node/raft/entry.ts';
+import { LogCorruptionError } from './errors.ts';
+import { alignUp, BATCH_ALIGNMENT, SEGMENT_HEADER_BYTES, visitRecords } from './format.ts';
+import { LogIndex, type SegmentSpan } from './log-index.ts';
+import { readEntries } from './read.ts';
+import { openSegment, type Segment, type SegmentLocation, SegmentReader } from './segment.ts';
+import type { SegmentSupply } from './segment-supply.ts';
+
+const RETAINED_NAME = /^retained-(\d{12})-(\d{1,16})-(\d{1,16})-(\d{1,16})$/;
+/** The bytes of a segment that are indexed in one event-loop iteration. */
+const SLICE_BYTES = 256 << 10;
+/** The indexes kept in memory: enough for two readers that each cross from one segment to the next. */
+const CACHED_INDEXES = 4;
+
+interface Retained extends SegmentSpan {
+  readonly segment: Segment;
+}
+
+export class RetainedSegments {
+  sizeBytes = 0;
+  readonly #location: SegmentLocation;
+  readonly #supply: SegmentSupply;
+  /** Oldest first. */
+  readonly #retained: Retained[];
+  /** An index is built when its segment is first read. It is null if the segment was released meanwhile. */
+  readonly #indexes = new Map<Retained, Promise<LogIndex | null>>();
+  #wantedBytes: number;
+
+  /** Opens the retained segments that `log` follows, and deletes the others. */
+  constructor(location: SegmentLocation, supply: SegmentSupply, log: LogIndex) {
+    this.#location = location;
+    this.#supply = supply;
+    this.#retained = openRetained(location, log);
+    for (const { segment } of this.#retained) this.sizeBytes += segment.header.sizeBytes;
+    this.#wantedBytes = this.sizeBytes;
+  }
+
+  /** Infinity if no entry is retained. */
+  get firstIndex(): number {
+    return this.#retained[0]?.firstIndex ?? Infinity;
+  }
+
+  /** Takes the log's oldest segment. `span` is null if the log has no entry in it. */
+  add(segment: Segment, span: SegmentSpan | null): void {
+    if (span === null || this.#wantedBytes === 0) {
+      this.#supply.retire(segment);
+      return;
+    }
+    const ordinal = String(segment.header.ordinal).padStart(12, '0');
+    const name = `retained-${ordinal}-${span.firstIndex}-${span.lastIndex}-${span.lastTerm}`;
+    const renamed = { ...segment, path: path.join(this.#location.directory, name) };
+    this.#supply.rename(segment, renamed.path);
+    this.#retained.push({ ...span, segment: renamed });
+    this.sizeBytes += segment.header.sizeBytes;
+  }
+
+  /** Releases the oldest segments while the rest has `wantedBytes`, or less than `minFreeBytes` are free. */
+  trim(wantedBytes: number, minFreeBytes: number): void {
+    this.#wantedBytes = wantedBytes;
+    while (this.#retained.length > 0) {
+      const restBytes = this.sizeBytes - this.#retained[0].segment.header.sizeBytes;
+      if (restBytes < wantedBytes && this.#supply.hasSpaceFor(minFreeBytes)) return;
+      this.#release(1);
+    }
+  }
+
+  clear(): void {
+    this.#release(this.#retained.length);
+  }
+
+  /** Like `readEntries`, within one segment. A damaged segment is released with all older ones, and the read rejects. */
+  async read(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
+    const retained = this.#retained.find(({ lastIndex }) => from <= lastIndex);
+    if (retained === undefined || from < retained.firstIndex) return [];
+    try {
+      const index = await this.#indexOf(retained);
+      if (index === null || !this.#retained.includes(retained)) return [];
+      // A later segment may have truncated entries that are still in this file.
+      const end = Math.min(toExclusive, retained.lastIndex + 1);
+      return readEntries(this.#location.files, [retained.segment], index, from, end, maxBytes);
+    } catch (error) {
+      this.#release(this.#retained.indexOf(retained) + 1);
+      throw error;
+    }
+  }
+
+  close(): void {
+    for (const { segment } of this.#retained.splice(0)) this.#location.files.close(segment.file);
+  }
+
+  #release(count: number): void {
+    for (const retained of this.#retained.splice(0, count)) {
+      this.sizeBytes -= retained.segment.header.sizeBytes;
+      this.#indexes.delete(retained);
+      this.#supply.release(retained.segment);
+    }
+  }
+
+  #indexOf(retained: Retained): Promise<LogIndex | null> {
+    const index = this.#indexes.get(retained) ?? this.#buildIndex(retained);
+    this.#indexes.set(retained, index);
+    const [oldest] = this.#indexes.keys();
+    if (this.#indexes.size > CACHED_INDEXES) this.#indexes.delete(oldest);
+    return index;
+  }
+
+  async #buildIndex(retained: Retained): Promise<LogIndex | null> {
+    const { segment, firstIndex, lastIndex, lastTerm } = retained;
+    const reader = new SegmentReader(this.#location.files, segment, SLICE_BYTES);
+    let index: LogIndex | null = null;
+    let at = SEGMENT_HEADER_BYTES;
+    let sliceEnd = SLICE_BYTES;
+    for (let batch = reader.header(at); batch !== null; batch = reader.header(at)) {
+      if (reader.firstBadRecord(at, batch) !== -1) break;
+      index ??= new LogIndex(batch.lastIndex, batch.lastTerm);
+      index.startBatch(segment.header.ordinal, reader.start, at, batch.length);
+      visitRecords(reader.view, at - reader.start, batch.recordCount, index);
+      at = alignUp(at + batch.length, BATCH_ALIGNMENT);
+      if (at < sliceEnd) continue;
+      sliceEnd = at + SLICE_BYTES;
+      await nextIteration();
+      if (!this.#retained.includes(retained)) return null;
+    }
+    const hasSpan =
+      index !== null && index.firstIndex <= firstIndex && index.lastIndex >= lastIndex;
+    if (hasSpan && index?.terms.termAt(lastIndex) === lastTerm) return index;
+    throw new LogCorruptionError(segment.path, at, 'a retained segment is damaged');
+  }
+}
+
+function openRetained(location: SegmentLocation, log: LogIndex): Retained[] {
+  const { files, directory } = location;
+  const kept: Retained[] = [];
+  for (const name of files.list(directory).sort().reverse()) {
+    const match = RETAINED_NAME.exec(name);
+    if (match === null) continue;
+    const [ordinal, firstIndex, lastIndex, lastTerm] = match.slice(1).map(Number);
+    const isAdjacent =
+      kept.length > 0
+        ? lastIndex === kept[0].firstIndex - 1
+        : lastIndex === log.firstIndex - 1 && lastTerm === log.terms.termBefore;
+    const file = path.join(directory, name);
+    const segment = isAdjacent ? openIfReadable(location, ordinal, file) : null;
+    if (segment === null) files.remove(file);
+    else kept.unshift({ segment, firstIndex, lastIndex, lastTerm });
+  }
+  return kept;
+}
+
+/** Returns null if the header is damaged or the encryption key was removed. Neither may prevent a start. */
+function openIfReadable(location: SegmentLocation, ordinal: number, file: string): Segment | null {
+  try {
+    return openSegment(location, ordinal, file);
+  } catch {
+    return null;
+  }
+}
