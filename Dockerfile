@@ -39,7 +39,8 @@ COPY --from=packages /holdfast/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY --from=programs /holdfast/dist ./dist
 # Pod specs and the Helm chart start the programs by these paths.
-RUN mkdir -p src/backup src/gateway src/node src/operator .compile-cache \
+RUN mkdir -p src/backup/archiver src/gateway src/node src/operator .compile-cache \
+    && ln -s ../../../dist/backup/archiver/main.js src/backup/archiver/main.ts \
     && ln -s ../../dist/backup/main.js src/backup/main.ts \
     && ln -s ../../dist/gateway/main.js src/gateway/main.ts \
     && ln -s ../../dist/node/main.js src/node/main.ts \

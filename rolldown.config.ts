@@ -36,6 +36,7 @@ const HOT_MODULES = [
 
 /** Entry points that keep their path in dist/, because they or files next to them are located by path. */
 const PROGRAMS = [
+  'backup/archiver/main',
   'backup/main',
   'cli/main',
   'gateway/main',

@@ -76,6 +76,8 @@ export interface MemberStatus {
   readonly seed?: HeldInitialSnapshot | null;
   /** Slot migrations from or to this shard, as its primary reports them. Versions without slot migration omit it. */
   readonly moves?: MigrationStatus | null;
+  /** The shard owns no slots and accepts none again. */
+  readonly retired?: boolean;
   readonly lastFailover?: {
     readonly cause: string;
     readonly refusedWriteMs: number;

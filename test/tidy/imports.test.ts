@@ -220,6 +220,36 @@ const MODULES: Record<string, Module> = {
     ],
   },
   'src/backup/catalog': { pure: true, may: ['#base'] },
+  'src/backup/timeline': {
+    pure: true,
+    may: ['#backup/catalog', '#node/feed', '#node/migration/entries.ts'],
+  },
+  'src/backup/archive': {
+    pure: false,
+    may: [
+      '#backup/catalog',
+      '#backup/job',
+      '#backup/store',
+      '#backup/timeline',
+      '#node/feed',
+      '#node/migration/entries.ts',
+      '#node/raft/entry.ts',
+      'node:',
+    ],
+  },
+  'src/backup/archiver': {
+    pure: false,
+    may: [
+      '#base',
+      '#admin-client',
+      '#backup',
+      '#node/feed',
+      'node:',
+      'pino',
+      'prom-client',
+      'valibot',
+    ],
+  },
   'src/backup/convert': {
     pure: true,
     may: [

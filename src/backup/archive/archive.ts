@@ -87,7 +87,8 @@ export class Archive implements ArchiveId {
     const read = async (first: number): Promise<Pick<Range, 'header'>> => ({
       header: await this.readHeader(chain, first),
     });
-    for await (const { header } of this.#follow(chain, index, PREFETCHED_HEADERS, read)) yield header;
+    for await (const { header } of this.#follow(chain, index, PREFETCHED_HEADERS, read))
+      yield header;
   }
 
   async *#follow<Read extends Pick<Range, 'header'>>(

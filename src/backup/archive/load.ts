@@ -45,7 +45,9 @@ export async function loadTimeline(archive: Archive): Promise<LoadedTimeline> {
   const load = (id: ChainId): Promise<Chain | null> => loadChain(archive, id, unreadable);
   // A shard may be added while the tails are read, and these may already release slots to it.
   for (;;) {
-    const added = (await listChains(archive)).filter((id) => !chainIds.some((one) => isSameChain(one, id)));
+    const added = (await listChains(archive)).filter(
+      (id) => !chainIds.some((one) => isSameChain(one, id)),
+    );
     if (added.length === 0) return { bases, chains, chainIds, unreadable };
     chainIds.push(...added);
     for await (const chain of prefetched(added, CONCURRENT_CHAINS, load)) {
@@ -60,7 +62,8 @@ export async function loadBases(archive: Archive, unreadable: Error[]): Promise<
   for await (const { name } of archive.store.list(basesPrefix(archive))) {
     if (!isBaseManifestName(name)) continue;
     const manifest = await findManifest(archive.store, name).catch(collectInto(unreadable));
-    if (manifest?.archive === undefined || manifest.cluster.clusterId !== archive.clusterId) continue;
+    if (manifest?.archive === undefined || manifest.cluster.clusterId !== archive.clusterId)
+      continue;
     bases.push({ object: name, manifest, binding: manifest.archive });
   }
   return bases;
@@ -81,7 +84,11 @@ async function listChains({ store, cluster, clusterId }: Archive): Promise<Chain
   return ids.sort((one, other) => one.number - other.number);
 }
 
-async function loadChain(archive: Archive, id: ChainId, unreadable: Error[]): Promise<Chain | null> {
+async function loadChain(
+  archive: Archive,
+  id: ChainId,
+  unreadable: Error[],
+): Promise<Chain | null> {
   for (const first of (await archive.listRanges(id)).slice(-TAIL_ATTEMPTS).reverse()) {
     const tail = await archive.readHeader(id, first).catch(collectInto(unreadable));
     if (tail !== null) return chainEndingAt(tail);

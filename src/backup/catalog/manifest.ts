@@ -61,6 +61,8 @@ export interface ArchiveBinding {
   readonly chains: Readonly<Record<string, number>>;
   /** The newest chains when the backup began, including those of removed shards. */
   readonly highest: Readonly<Record<string, number>>;
+  /** No write in the parts is later. The `shardTimeMs` of a part can be earlier than its last write. */
+  readonly timeMs: number;
 }
 
 export interface Totals {
@@ -138,6 +140,7 @@ function isPart(part: Partial<Part>): boolean {
 function isBinding(binding: Partial<ArchiveBinding> | null, parts: readonly Part[]): boolean {
   const chains = binding?.chains ?? {};
   return (
+    isCount(binding?.timeMs) &&
     Object.keys(chains).length === parts.length &&
     parts.every(({ shard }) => isCount(chains[shard]) && isCount(binding?.highest?.[shard]))
   );

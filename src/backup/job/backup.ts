@@ -68,7 +68,8 @@ export async function backUp(
   try {
     const transferred = await transferShards(sources, store, object, emit, bind !== undefined);
     const unbound = manifestOf(task, transferred, startedAt, store.keyId);
-    const manifest = bind === undefined ? unbound : { ...unbound, archive: await bind(unbound.parts) };
+    const manifest =
+      bind === undefined ? unbound : { ...unbound, archive: await bind(unbound.parts) };
     emit({ type: 'backup', object, manifest: await completeBackup(store, object, manifest) });
     // A failed cleanup of other runs' leftovers must not fail this backup.
     await sweep(store, object, Date.now()).catch(() => undefined);
@@ -91,7 +92,9 @@ async function transferShards(
     const runId = randomBytes(6).toString('hex');
     // Later rounds report no progress, which keeps slot migration paused until the end. One more round is then enough.
     const progress = new Progress(round === 1 ? emit : () => undefined);
-    const waiting = cuts.filter((cut) => (includesSlotless || cut.slots.length > 0) && !transferred.has(cut));
+    const waiting = cuts.filter(
+      (cut) => (includesSlotless || cut.slots.length > 0) && !transferred.has(cut),
+    );
     const carry = async (): Promise<void> => {
       for (let cut = waiting.shift(); cut !== undefined; cut = waiting.shift()) {
         const name = partName(object, runId, cut.source.name);

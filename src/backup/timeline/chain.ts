@@ -4,6 +4,7 @@
  */
 import type { Gap } from '#backup/catalog/archiver.ts';
 import type { ArchiveBinding, Manifest } from '#backup/catalog/manifest.ts';
+import type { CheckpointDigest } from '#node/feed/payload.ts';
 import type { Position } from '#node/feed/position.ts';
 import type { MigrationEntry } from '#node/migration/entries.ts';
 
@@ -33,19 +34,12 @@ export interface ArchivedMigration {
   readonly entry: MigrationEntry;
 }
 
-/** The content of a DIGEST entry. */
-export interface ArchivedDigest {
-  /** The index of the checkpoint. */
-  readonly index: number;
-  readonly digest: string;
-}
-
 export interface RangeHeader {
   /** Repeated in every range, so that a chain stays readable without the encryption key that it began with. */
   readonly chain: ChainStart;
   /** Counts the ranges of the chain, from 1. */
   readonly sequence: number;
-  /** The highest format level of the entries. */
+  /** The highest format level in the chain up to `last`. */
   readonly formatLevel: number;
   /** The position before the first entry. */
   readonly after: Position;
@@ -54,7 +48,7 @@ export interface RangeHeader {
   /** The latest shard time in the chain up to `last`; 0 if there is no effects entry yet. */
   readonly timeMs: number;
   readonly migrations: readonly ArchivedMigration[];
-  readonly digests: readonly ArchivedDigest[];
+  readonly digests: readonly CheckpointDigest[];
   /** The shard is retired, so no range follows. */
   readonly isClosing: boolean;
 }

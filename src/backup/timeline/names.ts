@@ -28,7 +28,10 @@ export function parseChainName(name: string): (ChainId & { readonly clusterId: s
   return match === null ? null : { clusterId: match[1], shard: match[2], number: Number(match[3]) };
 }
 
-export function rangesFolder({ cluster, clusterId }: ArchiveId, { shard, number }: ChainId): string {
+export function rangesFolder(
+  { cluster, clusterId }: ArchiveId,
+  { shard, number }: ChainId,
+): string {
   return `${cluster}/log-ranges/${clusterId}/${shard}-${number}/`;
 }
 

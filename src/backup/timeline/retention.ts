@@ -1,5 +1,5 @@
 /** Decides which parts of an archive have expired. It keeps the newest base before the window and all that follows. */
-import { type Base, type ChainId, isSameChain, type Timeline } from './chain.ts';
+import { type Base, type ChainId, type ChainStart, isSameChain, type Timeline } from './chain.ts';
 import { coveragesOf, isAfterBase, isBoundTo } from './windows.ts';
 
 export interface ExpiredRanges {
@@ -35,12 +35,15 @@ export function expiredOf({ timeline, current, retentionMs, nowMs }: RetentionIn
   const ranges = timeline.chains
     .map((chain) => ({ chain, keepFrom: Math.min(...kept.map((base) => neededFrom(base, chain))) }))
     .filter(({ chain, keepFrom }) =>
-      keepFrom === Infinity ? !current.some((one) => isSameChain(one, chain)) : keepFrom > 0,
+      keepFrom === Infinity
+        ? !current.some((one) => isSameChain(one, chain))
+        : keepFrom > chain.after.index + 1,
     );
   return { bases: timeline.bases.filter((base) => !kept.includes(base)), ranges };
 }
 
-function neededFrom(base: Base, chain: ChainId): number {
-  if (!isBoundTo(base, chain)) return isAfterBase(base, chain) ? 0 : Infinity;
+/** Returns the first index of the chain that a base may need; Infinity for none. */
+export function neededFrom(base: Base, chain: ChainStart): number {
+  if (!isBoundTo(base, chain)) return isAfterBase(base, chain) ? chain.after.index + 1 : Infinity;
   return base.manifest.parts.find(({ shard }) => shard === chain.shard)?.index ?? 0;
 }

@@ -28,9 +28,9 @@ interface Limit {
 }
 
 /** Returns the earliest time that a base can restore. */
-export function startTimeOf({ manifest }: Base): number {
+export function startTimeOf({ manifest, binding }: Base): number {
   const times = manifest.parts.map(({ shardTimeMs }) => shardTimeMs);
-  return Math.max(Date.parse(manifest.startedAt), ...times);
+  return Math.max(Date.parse(manifest.startedAt), binding.timeMs, ...times);
 }
 
 export function isBoundTo({ binding }: Base, { shard, number }: ChainId): boolean {
@@ -93,8 +93,12 @@ function merged(coverages: readonly Coverage[]): Coverage[] {
  * restorable. With several, the log has forked and the user must choose.
  */
 export function historiesAt(timeline: Timeline, timeMs: number): Coverage[] {
-  const covering = coveragesOf(timeline).filter((one) => one.fromMs <= timeMs && timeMs <= one.toMs);
-  return covering.filter((one, at) => !covering.slice(at + 1).some(({ base }) => leadsTo(one, base)));
+  const covering = coveragesOf(timeline).filter(
+    (one) => one.fromMs <= timeMs && timeMs <= one.toMs,
+  );
+  return covering.filter(
+    (one, at) => !covering.slice(at + 1).some(({ base }) => leadsTo(one, base)),
+  );
 }
 
 function leadsTo({ chains }: Coverage, { binding }: Base): boolean {
@@ -107,7 +111,11 @@ function leadsTo({ chains }: Coverage, { binding }: Base): boolean {
  * Returns a chain that keeps the coverage from growing, or null if it grows as the current chains do.
  * @param current the chain that each shard of the cluster is archived to.
  */
-export function blockerOf({ base, chains }: Coverage, timeline: Timeline, current: readonly Chain[]): ChainId | null {
+export function blockerOf(
+  { base, chains }: Coverage,
+  timeline: Timeline,
+  current: readonly Chain[],
+): ChainId | null {
   const isIncomplete = (chain: Chain): boolean =>
     chain.reason === 'New' && chain.after.index > 0 && isAfterBase(base, chain);
   const lacks = (list: readonly ChainId[], id: ChainId): boolean =>

@@ -1,0 +1,36 @@
+/** Proves that a part of a base backup belongs to a chain. Forks reuse indexes and terms, so the digest must match too. */
+import type { Part } from '#backup/catalog/manifest.ts';
+import type { Chain, Range } from '#backup/timeline/chain.ts';
+import { FrameCursor } from '#node/feed/frames.ts';
+import { KIND_CHECKPOINT } from '#node/feed/payload.ts';
+import type { Archive } from './archive.ts';
+
+type Checkpoint = Pick<Part, 'index' | 'term' | 'digest'>;
+
+/** Returns a time that no entry before the checkpoint exceeds, or null if the chain does not contain the checkpoint. */
+export async function findCheckpoint(
+  archive: Archive,
+  chain: Chain,
+  checkpoint: Checkpoint,
+): Promise<number | null> {
+  if (checkpoint.index <= chain.after.index) return null;
+  let firstIndex: number | undefined;
+  for await (const { after, digests } of archive.headers(chain, checkpoint.index)) {
+    firstIndex ??= after.index + 1;
+    const logged = digests.find(({ index }) => index === checkpoint.index);
+    if (logged === undefined) continue;
+    if (logged.digest !== checkpoint.digest) return null;
+    return timeAt(await archive.readRange(chain, firstIndex), checkpoint);
+  }
+  return null;
+}
+
+function timeAt({ header, entries }: Range, { index, term }: Checkpoint): number | null {
+  const cursor = new FrameCursor(entries);
+  let timeMs = 0;
+  while (cursor.index < index && cursor.next()) timeMs = Math.max(timeMs, cursor.timeMs);
+  if (cursor.term !== term || cursor.kind !== KIND_CHECKPOINT) return null;
+  // If the previous effects entry is in an earlier range, the next one bounds its time.
+  while (timeMs === 0 && cursor.next()) timeMs = cursor.timeMs;
+  return timeMs === 0 ? header.timeMs : timeMs;
+}

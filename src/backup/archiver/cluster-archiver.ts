@@ -1,0 +1,156 @@
+/** Archives all shards of a cluster into one store with one set of keys. */
+import type { Logger } from 'pino';
+import { Archive } from '#backup/archive/archive.ts';
+import { loadTimeline } from '#backup/archive/load.ts';
+import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ShardAccess } from '#backup/catalog/task.ts';
+import { openStore } from '#backup/store/open.ts';
+import { type Chain, isClosed, lastTimeOf } from '#backup/timeline/chain.ts';
+import { coveragesOf, gapsOf, windowsOf } from '#backup/timeline/windows.ts';
+import { BaseScheduler, type SchedulerHost } from './base-scheduler.ts';
+import { ChainWriter } from './chain-writer.ts';
+import type { LoadedConfig } from './config.ts';
+import { type RangeLimits, ShardArchiver } from './shard-archiver.ts';
+import { ShardMembers } from './shard-members.ts';
+import { TimelineCache } from './timeline-cache.ts';
+
+/** The shards divide this size among their open ranges. */
+const OPEN_RANGES_BYTES = 32 << 20;
+const MIN_RANGE_BYTES = 256 << 10;
+const MAX_RANGE_BYTES = 4 << 20;
+
+export interface Observers {
+  readonly log: Logger;
+  readonly onStored: (sizeBytes: number) => void;
+}
+
+export class ClusterArchiver implements SchedulerHost {
+  readonly archive: Archive;
+  readonly timeline: TimelineCache;
+  config: LoadedConfig;
+  shards: readonly ShardArchiver[] = [];
+  readonly #observers: Observers;
+  readonly #scheduler: BaseScheduler;
+  readonly #scheduling: Promise<void>;
+  /** The last run for each shard name. The next one waits for it, because both would write the same chains. */
+  readonly #runs = new Map<string, Promise<void>>();
+
+  /** Loads the archive and starts archiving. Rejects if the store cannot be read. */
+  static async start(config: LoadedConfig, observers: Observers): Promise<ClusterArchiver> {
+    const store = await openStore(config);
+    try {
+      const { name: cluster, clusterId } = config.cluster;
+      const archive = new Archive(store, { cluster, clusterId });
+      const loaded = await loadTimeline(archive);
+      for (const { message } of loaded.unreadable)
+        observers.log.warn({ error: message }, 'ignoring an unreadable object');
+      return new ClusterArchiver(archive, new TimelineCache(loaded), config, observers);
+    } catch (error) {
+      store.close();
+      throw error;
+    }
+  }
+
+  private constructor(
+    archive: Archive,
+    timeline: TimelineCache,
+    config: LoadedConfig,
+    observers: Observers,
+  ) {
+    this.archive = archive;
+    this.timeline = timeline;
+    this.config = config;
+    this.#observers = observers;
+    this.#scheduler = new BaseScheduler(this, observers.log);
+    this.configure(config);
+    this.#scheduling = this.#scheduler.run();
+  }
+
+  get currentChains(): readonly Chain[] {
+    return this.config.cluster.shards.flatMap(({ name }) => this.timeline.newestChain(name) ?? []);
+  }
+
+  /** Applies a configuration with the same `archiveVersion`. */
+  configure(config: LoadedConfig): void {
+    const before = this.shards;
+    this.config = config;
+    this.shards = config.cluster.shards.map((access) => {
+      const shard = before.find(
+        ({ name, members }) => name === access.name && members.overlaps(access),
+      );
+      shard?.members.configure(config, access);
+      return shard ?? this.#startShard(access);
+    });
+    const removed = before.filter((shard) => !this.shards.includes(shard));
+    for (const shard of removed) shard.stop();
+    // The backup would wait for a removed shard, or for slots that have moved to a shard that it does not know.
+    const { running } = this.#scheduler;
+    const hasGrown = this.shards.length > before.length;
+    if (removed.length > 0 || (hasGrown && running?.awaitsCheckpoints === true)) running?.cancel();
+  }
+
+  status(): ArchiverStatus {
+    const { timeline, shards } = this;
+    const { running, baseError, maintenanceError } = this.#scheduler;
+    const errors = [...shards.map(({ error }) => error), baseError, maintenanceError];
+    return {
+      clusterId: this.archive.clusterId,
+      windows: windowsOf(timeline),
+      gaps: gapsOf(timeline, this.currentChains),
+      lagMs: Math.max(0, ...shards.map((shard) => shard.lagMs(Date.now()))),
+      shards: shards.map(({ status }) => status),
+      base: coveragesOf(timeline).at(-1)?.base.object ?? '',
+      pauseMigrations: running?.awaitsCheckpoints === true,
+      error: errors.find(({ value }) => value !== null)?.value ?? null,
+    };
+  }
+
+  /** Makes every committed write restorable, on the shards that respond before the signal is aborted. */
+  async drain(signal: AbortSignal): Promise<void> {
+    const { shards } = this;
+    const nowMs = Date.now();
+    const results = await Promise.allSettled(shards.map((shard) => shard.flush(signal)));
+    const flushed = shards.filter((_, at) => results[at].status === 'fulfilled');
+    const timeMs = Math.max(nowMs, ...flushed.map(({ status }) => status.timeMs));
+    await Promise.all(flushed.map((shard) => shard.flushPast(timeMs, signal)));
+  }
+
+  /** Resolves when the requests in flight have ended. */
+  async stop(): Promise<void> {
+    this.#scheduler.stop();
+    for (const shard of this.shards) shard.stop();
+    await Promise.all([this.#scheduling, ...this.#runs.values()]);
+    this.archive.store.close();
+  }
+
+  #startShard(access: ShardAccess): ShardArchiver {
+    const { name } = access;
+    const times = this.currentChains
+      .filter((chain) => !isClosed(chain))
+      .map(lastTimeOf)
+      .filter((timeMs) => timeMs > 0);
+    const shard = new ShardArchiver({
+      name,
+      members: new ShardMembers(this.config, access),
+      writer: new ChainWriter(this.archive, this.timeline, name),
+      limits: () => rangeLimitsOf(this.config),
+      absentUntilMs: times.length === 0 ? 0 : Math.min(...times),
+      onStored: this.#observers.onStored,
+      log: this.#observers.log.child({ shard: name }),
+    });
+    const previous = this.#runs.get(name) ?? Promise.resolve();
+    this.#runs.set(
+      name,
+      previous.then(() => shard.run()),
+    );
+    return shard;
+  }
+}
+
+function rangeLimitsOf({ cluster, intervalMs }: LoadedConfig): RangeLimits {
+  const shareBytes = Math.floor(OPEN_RANGES_BYTES / cluster.shards.length);
+  return {
+    sizeBytes: Math.max(MIN_RANGE_BYTES, Math.min(shareBytes, MAX_RANGE_BYTES)),
+    ageMs: intervalMs,
+  };
+}

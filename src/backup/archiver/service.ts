@@ -1,0 +1,93 @@
+/** Keeps a {@link ClusterArchiver} running as the configuration file describes. An invalid file changes nothing. */
+import { isDeepStrictEqual } from 'node:util';
+import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
+import { loadConfig, type LoadedConfig } from './config.ts';
+import { LastError } from './errors.ts';
+import { pause } from './wait.ts';
+
+/** The files are polled, because Kubernetes replaces them through a symbolic link. */
+const POLL_MS = 250;
+const RETRY_MS = 1000;
+export const DRAIN_MS = 6000;
+
+export class ArchiverService {
+  config: LoadedConfig;
+  readonly #path: string;
+  readonly #observers: Observers;
+  readonly #configError: LastError;
+  readonly #startError: LastError;
+  #archiver: ClusterArchiver | null = null;
+  #stoppedMs = Date.now();
+
+  /** Throws if the configuration is invalid. */
+  constructor(path: string, observers: Observers) {
+    this.config = loadConfig(path);
+    this.#path = path;
+    this.#observers = observers;
+    this.#configError = new LastError(observers.log, 'reading the configuration');
+    this.#startError = new LastError(observers.log, 'opening the archive');
+  }
+
+  /** Archives until the signal is aborted, and then stores the remaining entries. Never rejects. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      if (this.#archiver === null) await this.#start();
+      await pause(this.#archiver === null ? RETRY_MS : POLL_MS, signal);
+      this.#reload();
+    }
+    await this.#archiver?.drain(AbortSignal.timeout(DRAIN_MS));
+    await this.#archiver?.stop();
+  }
+
+  /** Returns null while the archive is being loaded. */
+  status(): ArchiverStatus | null {
+    const error = this.#configError.value ?? this.#startError.value;
+    const status = this.#archiver?.status();
+    if (status !== undefined) return { ...status, error: status.error ?? error };
+    if (error === null) return null;
+    const { clusterId, shards } = this.config.cluster;
+    return {
+      clusterId,
+      windows: [],
+      gaps: [],
+      lagMs: Math.max(0, Date.now() - this.#stoppedMs),
+      shards: shards.map(({ name }) => ({ name, state: 'starting', index: 0, timeMs: 0 })),
+      base: '',
+      pauseMigrations: false,
+      error,
+    };
+  }
+
+  async #start(): Promise<void> {
+    try {
+      this.#archiver = await ClusterArchiver.start(this.config, this.#observers);
+      this.#startError.clear();
+    } catch (error) {
+      this.#startError.set(error);
+    }
+  }
+
+  #reload(): void {
+    try {
+      const config = loadConfig(this.#path);
+      this.#configError.clear();
+      if (!isDeepStrictEqual(config, this.config)) this.#apply(config);
+    } catch (error) {
+      this.#configError.set(error);
+    }
+  }
+
+  #apply(config: LoadedConfig): void {
+    this.#observers.log.info('the configuration has changed');
+    if (config.archiveVersion === this.config.archiveVersion) {
+      this.#archiver?.configure(config);
+    } else {
+      // The old store may be unreachable, and overlapping archivers are harmless, so the next one does not wait.
+      void this.#archiver?.stop();
+      this.#archiver = null;
+      this.#stoppedMs = Date.now();
+    }
+    this.config = config;
+  }
+}

@@ -1,0 +1,43 @@
+/** Keeps the timeline of the archive in memory, so that the status needs no request to the store. */
+import type { LoadedTimeline } from '#backup/archive/load.ts';
+import {
+  type Base,
+  type Chain,
+  type ChainId,
+  highestNumbers,
+  type Timeline,
+} from '#backup/timeline/chain.ts';
+
+export class TimelineCache implements Timeline {
+  bases: readonly Base[];
+  /** The highest chain number of each shard name, including unreadable chains. */
+  readonly highest: Record<string, number>;
+  readonly #chains = new Map<string, Chain>();
+
+  constructor({ bases, chains, chainIds }: LoadedTimeline) {
+    this.bases = bases;
+    this.highest = highestNumbers(chainIds);
+    for (const chain of chains) this.update(chain);
+  }
+
+  get chains(): readonly Chain[] {
+    return [...this.#chains.values()];
+  }
+
+  newestChain(shard: string): Chain | null {
+    return this.#chains.get(keyOf({ shard, number: this.highest[shard] ?? 0 })) ?? null;
+  }
+
+  update(chain: Chain): void {
+    this.#chains.set(keyOf(chain), chain);
+    this.highest[chain.shard] = Math.max(this.highest[chain.shard] ?? 0, chain.number);
+  }
+
+  forget(chain: ChainId): void {
+    this.#chains.delete(keyOf(chain));
+  }
+}
+
+function keyOf({ shard, number }: ChainId): string {
+  return `${shard}-${number}`;
+}
