@@ -5,6 +5,7 @@
  */
 import { hasLocation } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
+import { archiveSettings } from './point-in-time.ts';
 
 /** For each field path, a function that returns whether the field is set but has no effect. */
 const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> = {
@@ -16,6 +17,7 @@ const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> =
   snapshotTimeZone: (spec) => spec.snapshotTimeZone !== '' && spec.snapshotSchedule === '',
   backupCopies: (spec) => hasLocation(spec.backupCopies) && !makesSnapshots(spec),
   snapshotVerifyDays: (spec) => spec.snapshotVerifyDays > 0 && !makesSnapshots(spec),
+  pointInTimeRecovery: (spec) => archiveSettings(spec) !== null && !hasLocation(spec.backups),
   finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !hasLocation(spec.backups),
 };
 

@@ -6,6 +6,7 @@
  * depend on it. `effective` holds the last accepted values and the operator's one-time choices. If it is lost, the
  * operator derives the image, the resources and the zone policy from the members' StatefulSets.
  */
+import { optionalBackupLocation } from './backups.ts';
 import { archiveStatus, recoveryPoint } from './point-in-time.ts';
 import {
   conditions,
@@ -239,14 +240,16 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     ),
   }),
   pointInTimeRecovery: archiveStatus,
+  suspendRequestedAt: timestamp('The time since which a suspension waits for the log to be archived.'),
   restore: object('The backup that the cluster was restored from.', {
     place: required(text('The location of the backup.', { maxLength: 1024 })),
-    manifest: required(text('The name of the backup manifest.', { maxLength: 1024 })),
+    manifest: required(text('The name of the backup manifest. Empty until the replay of an archive is complete.', { maxLength: 1024 })),
     progressPercentage: integer('The progress of the restore, in percent.', {
       minimum: 0,
       maximum: 100,
     }),
     recoveryPoint,
+    backups: { ...optionalBackupLocation, description: 'The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.' },
     leftOut: list(
       'Unsupported data that the restore skipped, such as the data of Redis modules.',
       text('A kind of skipped data.', reference),

@@ -26,7 +26,7 @@ export function externalPort(clientPort: number): number {
 }
 
 /** The names of Holdfast's containers. Admission may add others to a pod, at any position. */
-export const CONTAINERS = { member: 'holdfast', backupJob: 'courier' } as const;
+export const CONTAINERS = { member: 'holdfast', backupJob: 'courier', archiver: 'archiver' } as const;
 
 export const LABELS = {
   name: 'app.kubernetes.io/name',
@@ -44,6 +44,8 @@ export const LABELS = {
   backupJob: 'holdfast.dev/courier',
   /** On backup job pods: the cluster whose members accept their connections. */
   backupJobOf: 'holdfast.dev/courier-of',
+  /** On the pod of an archiver: its cluster. */
+  archiver: 'holdfast.dev/archiver',
   /** On Snapshots that the operator creates: `automated` or `final`. */
   source: 'holdfast.dev/source',
   /** On a shard's bootstrap record that was recreated from adopted volumes. */
@@ -69,6 +71,8 @@ export const ANNOTATIONS = {
   sentBy: 'holdfast.dev/sent-by',
   /** On a backup job's pod that the operator stopped: the error of that attempt. */
   stopped: 'holdfast.dev/stopped',
+  /** On the bootstrap record of an empty shard: when its removal began to wait for the archiver. */
+  retiredAt: 'holdfast.dev/retired-at',
   /** On pods: the container that `kubectl logs` and `kubectl exec` select. */
   defaultContainer: 'kubectl.kubernetes.io/default-container',
   /** With the value {@link MANAGED_BY_GATEWAY}, the AWS gateway may change the object. */
@@ -101,6 +105,7 @@ export const COMMANDS = [
 export const FINALIZERS = {
   deletionProtection: 'holdfast.dev/deletion-protection',
   finalSnapshot: 'holdfast.dev/final-snapshot',
+  archive: 'holdfast.dev/archive',
   objectStore: 'holdfast.dev/object-store',
 } as const;
 
@@ -189,8 +194,21 @@ export function disruptionBudgetName(cluster: string, shard: string): string {
   return `${cluster}-${shard}`;
 }
 
+/** The archiver's Deployment, and the Secret with its configuration and certificate. */
+export function archiverName(cluster: string): string {
+  return `${cluster}-archiver`;
+}
+
+/** The key of the configuration in the archiver's Secret. */
+export const ARCHIVER_CONFIG_FILE = 'config.json';
+
+/** The archiver's NetworkPolicy. The dot keeps it apart from the policy of a cluster named `<cluster>-archiver`. */
+export function archiverPolicyName(cluster: string): string {
+  return `${cluster}.archiver`;
+}
+
 /** The tasks that a backup job can run. */
-export type BackupTaskKind = 'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'restore';
+export type BackupTaskKind = 'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'plan' | 'replay' | 'restore';
 
 /**
  * Returns the name of a backup job's Job, Secret and NetworkPolicy. The name is stable across reconciles of the owning
@@ -312,6 +330,7 @@ export function peerDnsNames(
 export const PATHS = {
   entry: '/holdfast/src/node/main.ts',
   backupJobEntry: '/holdfast/src/backup/main.ts',
+  archiverEntry: '/holdfast/src/backup/archiver/main.ts',
   data: '/data',
   clientTls: '/tls/client',
   peerTls: '/tls/peer',

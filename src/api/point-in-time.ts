@@ -46,6 +46,7 @@ export function archiveSettings(spec: {
   return settings !== undefined && settings.retentionDays > 0 ? settings : null;
 }
 
+export const GAP_REASONS = ['Compacted', 'Diverged', 'Recovered', 'Unclosed', 'Damaged'] as const;
 export const MAX_GAPS = 20;
 const OBJECT_NAME = { maxLength: 1024 };
 const shardName = required(text('The name of the shard, such as 0001.', { maxLength: 63 }));
@@ -57,8 +58,9 @@ const gap = object('A period that cannot be restored.', {
   reason: required(
     choice(
       'Compacted: the members deleted log entries before they were archived. Diverged: their log differs from the ' +
-        'archive. Recovered: unsafe-recover was used. Unclosed: the shard was removed before its last entries were archived.',
-      ['Compacted', 'Diverged', 'Recovered', 'Unclosed'],
+        'archive. Recovered: unsafe-recover was used. Unclosed: the shard was removed before its last entries were archived. ' +
+'Damaged: an archive file is missing or unreadable.',
+      GAP_REASONS,
     ),
   ),
 });

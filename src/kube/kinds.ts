@@ -20,6 +20,7 @@ export const KINDS = {
   ParameterGroup: row('ParameterGroup', 'holdfast.dev/v1alpha1', 'parametergroups'),
   SubnetGroup: row('SubnetGroup', 'holdfast.dev/v1alpha1', 'subnetgroups'),
   StatefulSet: row('StatefulSet', 'apps/v1', 'statefulsets'),
+  Deployment: row('Deployment', 'apps/v1', 'deployments'),
   Job: row('Job', 'batch/v1', 'jobs'),
   Pod: row('Pod', 'v1', 'pods'),
   PersistentVolumeClaim: row('PersistentVolumeClaim', 'v1', 'persistentvolumeclaims'),

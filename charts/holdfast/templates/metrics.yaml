@@ -74,6 +74,38 @@ spec:
     interval: {{ .interval }}
     # Members set their own namespace label.
     honorLabels: true
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}-archivers
+  namespace: {{ $.Release.Namespace | quote }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+    {{- with .labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  namespaceSelector:
+    {{- if $.Values.watchNamespaces }}
+    matchNames:
+      {{- toYaml $.Values.watchNamespaces | nindent 6 }}
+    {{- else }}
+    any: true
+    {{- end }}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: holdfast-archiver
+      app.kubernetes.io/managed-by: holdfast-operator
+  podMetricsEndpoints:
+  - port: http-metrics
+    interval: {{ .interval }}
+    # Archivers set their own namespace label.
+    honorLabels: true
+    # The series `up` needs the cluster's name for the alert on an archiver that is down.
+    relabelings:
+    - sourceLabels: [__meta_kubernetes_pod_label_holdfast_dev_archiver]
+      targetLabel: memorycluster
 {{- end }}
 {{- end }}
 {{- with .Values.metrics.prometheusRule }}

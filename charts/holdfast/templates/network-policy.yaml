@@ -26,5 +26,11 @@ spec:
       podSelector:
         matchExpressions:
         - {key: holdfast.dev/cluster, operator: Exists}
+  - ports: [{port: 9121}]
+    to:
+    - namespaceSelector: {}
+      podSelector:
+        matchExpressions:
+        - {key: holdfast.dev/archiver, operator: Exists}
   {{- end }}
 {{- end }}

@@ -29,7 +29,7 @@ export const ARCHIVE_HEALTHY = {
     ],
     NoPlace: ['No backup location is configured.', 'Set `spec.backups`.'],
     ClaimNotShared: [
-      'The claim in `spec.backups` is not `ReadWriteMany`, so the archiver would keep backup jobs from mounting it.',
+      'The claim in `spec.backups` does not exist or is not `ReadWriteMany`. The archiver would keep backup jobs from mounting any other claim.',
       'Use a bucket or a `ReadWriteMany` claim.',
     ],
     MembersOutdated: [

@@ -109,6 +109,10 @@ export const CLUSTER_CONDITIONS = {
         'The Snapshot named in `snapshotName` does not exist or is not complete. A new cluster waits for it.',
         'Create or fix the Snapshot. To restore a backup that has no Snapshot, create the cluster again with `restoreFrom`.',
       ],
+      NoPlace: [
+        'The location of the archive in `restoreFrom` is unknown, because neither cluster has `spec.backups`.',
+        'Set `restoreFrom.backups`.',
+      ],
       ShardsWait: [
         '`numShards` was changed, but resharding cannot start yet.',
         'Wait for the operation in the message. If a member is too old, upgrade the cluster to the newest image.',
@@ -323,6 +327,7 @@ export const CLUSTER_CONDITIONS = {
     reasons: {
       Creating: BEING_FORMED,
       Updating: 'Users are being applied.',
+      AwaitingArchive: 'A suspension waits until the log is archived, for at most a minute beyond the archive interval.',
       ReplacingMember: 'A member that lost its disk is being replaced.',
       ChangingMembers: [
         'Members are being added or removed because `numReplicasPerShard` or `transactionLog.copies` was changed.',

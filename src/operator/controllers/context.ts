@@ -72,6 +72,8 @@ export const INDEX = {
   refers: 'refers',
   /** Pods of backup jobs, by the Job's `namespace/name`. */
   backupJob: 'backupJob',
+  /** Pods of archivers, by `namespace/cluster`. */
+  archiver: 'archiver',
   /** MemoryClusters, Users and foreign policies, by namespace. */
   namespace: 'namespace',
 } as const;

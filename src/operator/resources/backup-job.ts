@@ -4,7 +4,7 @@
  * If the pod fails, Kubernetes retries it a few times with backoff. Its pods pass Pod Security `restricted`.
  */
 import type { BackupPods } from '#api/backup-pods.ts';
-import { type BackupLocation, bucketOf } from '#api/backups.ts';
+import type { BackupLocation } from '#api/backups.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {
@@ -19,12 +19,11 @@ import {
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
-import { locationLabels, locationParts } from './backup-location.ts';
+import { locationLabels } from './backup-location.ts';
+import { backupEgress, backupPodSpec, backupResources } from './backup-pod.ts';
 import { contentHash } from './content-hash.ts';
-import { clusterSelector, withoutEmpty } from './manifest.ts';
+import { withoutEmpty } from './manifest.ts';
 import type { Manifest, ManifestMetadata } from './manifest.ts';
-import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
-import { DNS_EGRESS } from './policies.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
@@ -42,6 +41,8 @@ const SECOND_STORE_MIB = 128;
 /** A value is copied while its buffer grows. */
 const HELD_COPIES = 3;
 const MAX_HELD_MIB = 4096;
+/** A replay accepts keys beyond `maxmemory` by this factor, as a member does. */
+const KEYS_TOLERANCE = 1.25;
 const TASK_FILE = 'task.json';
 
 export interface BackupJobRequest {
@@ -52,7 +53,7 @@ export interface BackupJobRequest {
   readonly sender: OwnerReference;
   readonly task: Task;
   readonly backups: BackupLocation;
-  /** The source location of a copy; absent for other tasks. */
+  /** The source location of a copy or a replay; absent for other tasks. */
   readonly source?: BackupLocation;
   /** The size of the largest value that the job may have to hold in memory; absent if it holds none. */
   readonly heldBytes?: number;
@@ -178,20 +179,8 @@ function taskSecret(request: BackupJobRequest): Manifest {
   };
 }
 
-/** A bucket and its identity provider may be anywhere, so egress is unrestricted by default. A volume needs none. */
 function backupJobPolicy(request: BackupJobRequest): Manifest {
-  const { name, visits, backups, source, storeEgress } = request;
-  const members =
-    visits === null
-      ? []
-      : [
-          {
-            ports: [{ port: ADMIN_PORT, protocol: 'TCP' }],
-            to: [{ podSelector: { matchLabels: clusterSelector(visits.cluster) } }],
-          },
-        ];
-  const local = [DNS_EGRESS, ...members];
-  const remote = storeEgress === undefined ? [{}] : [...local, ...storeEgress];
+  const { name, visits, storeEgress } = request;
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
@@ -199,7 +188,7 @@ function backupJobPolicy(request: BackupJobRequest): Manifest {
     spec: {
       podSelector: { matchLabels: { [LABELS.backupJob]: name } },
       policyTypes: ['Ingress', 'Egress'],
-      egress: (bucketOf(backups) ?? (source && bucketOf(source))) === undefined ? local : remote,
+      egress: backupEgress(request, visits?.cluster ?? null, storeEgress),
     },
   };
 }
@@ -246,100 +235,29 @@ function job(request: BackupJobRequest): Manifest {
 }
 
 function podSpec(request: BackupJobRequest): object {
-  const { name, backups, source, image, settings, userId } = request;
-  const locations =
-    source === undefined
-      ? [locationParts(backups, 'only')]
-      : [locationParts(backups, 'target'), locationParts(source, 'source', backups)];
+  const container = {
+    name: CONTAINERS.backupJob,
+    args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],
+    resources: resourcesFor(request),
+  };
   return {
     restartPolicy: 'Never',
-    ...withoutEmpty({ serviceAccountName: identitiesOf(request)[0] }),
-    automountServiceAccountToken: false,
-    enableServiceLinks: false,
     terminationGracePeriodSeconds: 10,
-    securityContext: podSecurity(userId),
-    ...withoutEmpty({
-      imagePullSecrets: settings?.imagePullSecrets.filter((secret) => secret.name !== ''),
-      nodeSelector: settings?.scheduling.nodeSelector,
-      tolerations: settings?.scheduling.tolerations.map(withoutEmpty),
-      priorityClassName: settings?.scheduling.priorityClassName,
-    }),
-    containers: [
-      {
-        name: CONTAINERS.backupJob,
-        image,
-        imagePullPolicy: 'IfNotPresent',
-        args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],
-        ...withoutEmpty({
-          env: withUserVariables(
-            locations.flatMap(({ environment }) => environment),
-            settings,
-          ),
-        }),
-        resources: resourcesFor(request),
-        securityContext: CONTAINER_SECURITY,
-        // Captures the output of a job that exits before it writes a report.
-        terminationMessagePolicy: 'FallbackToLogsOnError',
-        volumeMounts: [
-          mount('errand', PATHS.task, true),
-          mount('temporary', PATHS.temporary, false),
-          ...locations.flatMap(({ mounts }) => mounts),
-        ],
-      },
-    ],
-    volumes: [
-      secretVolume('errand', name),
-      { name: 'temporary', emptyDir: { sizeLimit: '64Mi' } },
-      ...locations.flatMap(({ volumes }) => volumes),
-    ],
+    ...backupPodSpec(request, container),
   };
 }
 
-/**
- * Returns the distinct ServiceAccounts that the job needs to authenticate to its stores. A pod has only one, so if
- * there are two, one of the locations must use credentials instead.
- */
-export function identitiesOf({
-  backups,
-  source,
-}: Pick<BackupJobRequest, 'backups' | 'source'>): readonly string[] {
-  if (source === undefined) return [bucketOf(backups)?.serviceAccountName ?? ''];
-  const names = [backups, source].flatMap((location) => {
-    const { secretName = '', serviceAccountName = '' } = bucketOf(location) ?? {};
-    return secretName !== '' || serviceAccountName === '' ? [] : [serviceAccountName];
-  });
-  return [...new Set(names)];
-}
-
-/** Adds the variables of `settings` that the locations do not set. */
-function withUserVariables(
-  own: readonly object[],
-  settings: BackupPods | undefined,
-): readonly object[] {
-  const taken = new Set(own.map((variable) => ('name' in variable ? variable.name : '')));
-  return [
-    ...own,
-    ...(settings?.env ?? []).filter(({ name }) => !taken.has(name)).map(withoutEmpty),
-  ];
-}
-
-/** A default is adjusted so that no request exceeds its limit. */
 function resourcesFor({ task, source, settings, heldBytes = 0 }: BackupJobRequest): object {
   const shards = task.task === 'restore' ? task.cluster.shards.length : 0;
   const heldMib = Math.min(MAX_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
   const secondMib = source === undefined ? 0 : SECOND_STORE_MIB;
-  const limit = `${BASE_MIB + secondMib + shards * SHARD_MIB + heldMib}Mi`;
-  const { requests = {}, limits = {} } = settings?.resources ?? {};
-  return {
-    requests: {
-      cpu: requests.cpu ?? ascending('50m', limits.cpu)[0],
-      memory: requests.memory ?? ascending('128Mi', limits.memory)[0],
-    },
-    limits: { ...limits, memory: limits.memory ?? ascending(limit, requests.memory)[1] },
-  };
+  const keysMib = task.task === 'replay' ? Math.ceil((KEYS_TOLERANCE * task.memoryBytes) / 2 ** 20) : 0;
+  return backupResources(settings, BASE_MIB + secondMib + shards * SHARD_MIB + heldMib, keysMib);
 }
 
-function ascending(quantity: string, other = quantity): readonly [string, string] {
-  const isLess = (parseQuantity(other) ?? 0) < (parseQuantity(quantity) ?? 0);
-  return isLess ? [other, quantity] : [quantity, other];
+/** Returns the memory for the keys of a replay: that of a data member, unless the pod's memory limit is set. */
+export function replayMemoryBytes(maxmemoryBytes: number, settings: BackupPods | undefined): number {
+  const limitBytes = parseQuantity(settings?.resources.limits.memory ?? '');
+  if (limitBytes === undefined) return maxmemoryBytes;
+  return Math.floor(Math.max(limitBytes - BASE_MIB * 2 ** 20, limitBytes / 4) / KEYS_TOLERANCE);
 }

@@ -123,6 +123,12 @@ export const METRICS = {
     unit: '',
     labels: ['namespace', 'memorycluster'],
   },
+  memorycluster_archive_healthy: {
+    type: 'gauge',
+    help: '1 if the log archive is up to date, 0 if not. Absent if archiving is off or is starting.',
+    unit: '',
+    labels: ['namespace', 'memorycluster'],
+  },
   memorycluster_backup_timestamp_seconds: {
     type: 'gauge',
     help: 'Unix time at which the newest backup of the cluster completed; 0 if there is none. Only backups that have a Snapshot count.',

@@ -25,6 +25,7 @@ import {
   hasEnded,
   hasSucceeded,
   initFailure,
+  isRefusedTarget,
   isRunning,
   lastActivity,
   lastReport,
@@ -75,8 +76,15 @@ export class BackupJobs {
       const result = await this.#resultOf(pods);
       return { job: result === null ? { state: 'speechless' } : { state: 'done', result } };
     }
-    if (end === null) return this.#runningState(job, pods);
     const pod = pods.find((one) => failureOf(one) !== '');
+    if (end === null) {
+      const running = await this.#runningState(job, pods);
+      const code = pod && failureCode(pod);
+      if (pod === undefined || !isRefusedTarget(code)) return running;
+      // The user should not wait minutes for the remaining attempts, which help only if the archive lags.
+      const refusal = { code, message: failureOf(pod), endedAt: lastActivity(pod) };
+      return { ...running, job: { state: 'failed', ...refusal, isRetried: true } };
+    }
     const error =
       pod === undefined
         ? { message: end.message }

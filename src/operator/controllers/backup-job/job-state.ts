@@ -32,6 +32,8 @@ export type BackupJobState =
       readonly code?: string | undefined;
       /** RFC 3339. */
       readonly endedAt: string;
+      /** True if the Job will make another attempt. */
+      readonly isRetried?: boolean;
     };
 
 export interface ObservedBackupJob {
@@ -69,6 +71,11 @@ export function needsOtherPod(
 ): boolean {
   const hasProblem = job.state === 'failed' || (job.state === 'busy' && job.problem !== '');
   return hasProblem && podHash !== undefined && podHash !== (wanted() ?? podHash);
+}
+
+/** Returns true if the error code means that an archive does not have exactly one state for the requested target. */
+export function isRefusedTarget(code: string | undefined): boolean {
+  return ['NotRestorable', 'NoArchive', 'Ambiguous', 'NoFlush'].includes(code ?? '');
 }
 
 /** Returns how a Job ended, or null while it is running. */

@@ -244,6 +244,7 @@ function evaluateEncryption(
 /** Blocks a new cluster while the backup to restore is not available. */
 function evaluateRestoreSource({ restore }: Observed, isNew: boolean): readonly Refusal[] {
   if (!isNew || restore === null || restore.origin !== null) return [];
+  if (restore.archive !== undefined) return [{ reason: 'NoPlace', message: restore.problem }];
   return [{ reason: 'SnapshotNotReady', message: `snapshotName: ${restore.problem}` }];
 }
 

@@ -6,6 +6,7 @@ import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { act } from './act.ts';
 import type { Outcome } from './act.ts';
+import { ArchiverObjects } from './archive/archiver-objects.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { plan } from './plan.ts';
@@ -69,7 +70,9 @@ async function reconcile(observed: Observed): Promise<Outcome> {
     () => undefined,
   );
   const backupJobs = new BackupJobs(env);
-  return act({ env, certificates, members, backupJobs, applyErrors }, context, observed, actions);
+  const archiverObjects = new ArchiverObjects(env, certificates);
+  const tools = { env, certificates, members, backupJobs, archiverObjects, applyErrors };
+  return act(tools, context, observed, actions);
 }
 
 /** Returns a cluster whose objects are in the API server and whose second data member is now the primary. */

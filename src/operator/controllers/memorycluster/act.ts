@@ -29,6 +29,7 @@ import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { divide } from '#operator/topology/slot-assignment.ts';
 import type { Action, CertificateAction, CommandRun } from './actions.ts';
 import { phaseOf } from './actions.ts';
+import type { ArchiverObjects } from './archive/archiver-objects.ts';
 import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
 import { memberListOf } from './membership/member-list.ts';
@@ -45,6 +46,7 @@ export interface ActTools {
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
   readonly backupJobs: BackupJobs;
+  readonly archiverObjects: ArchiverObjects;
   /** This cluster's apply errors, kept between reconciles. */
   readonly applyErrors: ApplyErrorTracker;
 }
@@ -224,6 +226,12 @@ class Run implements Outcome {
       case 'delete-backup-job':
         await this.#tools.backupJobs.delete(namespace, restoreJobName(this.#context));
         return;
+      case 'apply-archiver':
+        await this.#tools.archiverObjects.apply(this.#context, action);
+        return;
+      case 'delete-archiver':
+        await this.#tools.archiverObjects.delete(this.#context);
+        return;
       case 'delete-snapshot':
         await env.client.delete('Snapshot', namespace, action.name, action.uid);
         return;
@@ -289,15 +297,10 @@ class Run implements Outcome {
       case 'put-moves':
         await client.putMigrations({ to: action.to });
         return;
-      case 'retire-shard': {
+      case 'retire-shard':
         await client.retire();
-        const { record, uid } = action;
-        const labels = { [LABELS.retired]: 'true' };
-        const { namespace } = this.#context;
-        await env.applier.patchMetadata('ConfigMap', namespace, record, { uid, labels });
-        env.log.info({ cluster: this.#key, record }, 'shard retired');
+        await this.#markRetired(action);
         return;
-      }
       case 'recover': {
         const { command, request, member } = action;
         const result = await client.recover({ ...request, orderedMs: Date.now() }).then(
@@ -323,6 +326,16 @@ class Run implements Outcome {
         this.progressed = true;
       }
     }
+  }
+
+  async #markRetired({ record, uid, waitsSince }: Extract<Action, { type: 'retire-shard' }>): Promise<void> {
+    const { applier, log } = this.#tools.env;
+    const mark =
+      waitsSince === undefined
+        ? { labels: { [LABELS.retired]: 'true' } }
+        : { annotations: { [ANNOTATIONS.retiredAt]: waitsSince } };
+    await applier.patchMetadata('ConfigMap', this.#context.namespace, record, { uid, ...mark });
+    if (waitsSince === undefined) log.info({ cluster: this.#key, record }, 'shard retired');
   }
 
   #progress(member: string, what: string): void {
@@ -375,7 +388,7 @@ class Run implements Outcome {
       name: restoreJobName(this.#context),
       namespace,
       sender: senderReference('MemoryCluster', { name, uid }),
-      visits: { cluster: name, identity },
+      visits: jobRequest.task.task === 'restore' ? { cluster: name, identity } : null,
       image: spec.image || this.#observed.operator.image,
       settings: podSettings(spec),
       userId,

@@ -12,6 +12,7 @@ import type {
   Settings,
 } from '#admin-client/wire.ts';
 import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
+import type { ArchiverRequest } from '#operator/resources/archiver.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import type { Owner } from '#operator/topology/balance.ts';
@@ -40,8 +41,16 @@ export type CertificateAction =
   /** Apply or delete the cert-manager Certificate. */
   | { readonly type: 'request-certificate' | 'withdraw-certificate' };
 
+export interface ApplyArchiver extends ArchiverRequest {
+  readonly type: 'apply-archiver';
+  /** The rotation phase of the peer CA. Each phase needs another certificate or trust bundle. */
+  readonly caPhase: string;
+}
+
 export type Action =
   | CertificateAction
+  | ApplyArchiver
+  | { readonly type: 'delete-archiver' }
   /** Annotate the pod, so that the kubelet updates its mounted Secrets. */
   | {
       readonly type: 'refresh-pod';
@@ -105,6 +114,8 @@ export type Action =
       /** The name of the record's ConfigMap. */
       readonly record: string;
       readonly uid: string;
+      /** If set, the record only gets this time (RFC 3339), because the archiver still needs the shard. */
+      readonly waitsSince?: string;
     }
   | {
       readonly type: 'remove-object';
@@ -136,7 +147,7 @@ export type Action =
        */
       readonly unless: string;
     }
-  /** Start the backup job that uploads the initial snapshots to the first members. */
+  /** Start the backup job for the current step of a restore. */
   | {
       readonly type: 'start-backup-job';
       readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups' | 'heldBytes'>;
@@ -209,6 +220,9 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'remove-object': 6,
   'remove-member': 6,
   'restart-pod': 7,
+  // The archiver comes last, so that its failures block no other action.
+  'apply-archiver': 8,
+  'delete-archiver': 8,
 };
 
 export function phaseOf(action: Action): number {

@@ -9,6 +9,7 @@ import type { KubeObject } from '#kube/object.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { logStorageSize, planMemory, smallestStorageBytes } from '#operator/resources/memory.ts';
 import type { MemoryPlan } from '#operator/resources/memory.ts';
+import { archivePause } from '#operator/topology/archiving.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { planResharding, unownedSlots } from '#operator/topology/resharding.ts';
 import type { Resharding } from '#operator/topology/resharding.ts';
@@ -17,8 +18,10 @@ import type { ShardView } from '#operator/topology/shard.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
 import { accept } from './accept.ts';
 import type { DesiredState } from './accept.ts';
+import { isArchived } from './archive/blockers.ts';
+import { type ArchiveWait, isWaiting, suspensionWait } from './archive/waits.ts';
 import { planRestoration } from './backups/restore.ts';
-import type { Restoration } from './backups/restore.ts';
+import type { Restoration } from './backups/restoration.ts';
 import { type ExternalAccess, externalAccess } from './external/addresses.ts';
 import { whyUnreachableByClients } from './membership/addresses.ts';
 import { memberListOf } from './membership/member-list.ts';
@@ -51,6 +54,8 @@ export interface ClusterView {
   readonly memory: MemoryPlan;
   /** null if the cluster starts empty or is already restored. */
   readonly restoration: Restoration | null;
+  /** While a suspension waits for the archiver, `context.spec.suspend` is false. */
+  readonly suspension: ArchiveWait | null;
   readonly logStorageSize: string;
   /** null if clients outside Kubernetes have no access. */
   readonly external: ExternalAccess | null;
@@ -60,7 +65,9 @@ export interface ClusterView {
 export function viewCluster(observed: Observed, now: string): ClusterView | null {
   const { cluster, object, operator } = observed;
   if (!cluster.ok) return null;
-  const intent = accept(observed, cluster.value.spec);
+  const written = cluster.value.spec;
+  const suspension = suspensionWait(observed, written, now);
+  const intent = accept(observed, isWaiting(suspension) ? { ...written, suspend: false } : written);
   const { spec } = intent;
   const { name, namespace = '', uid = '' } = object.metadata;
   const context: ClusterContext = {
@@ -105,7 +112,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const members = memberList.filter((member) => !departed.includes(member));
   const external = externalAccess(observed, members);
   const pause =
-    pauseOf(observed) || whyUnreachableByClients({ observed, context, external }, shards, now);
+    pauseOf(observed) || whyUnreachableByClients({ observed, context, external }, shards, now) || (isArchived({ observed, context, shards }) ? archivePause(observed.archiver?.status ?? null, shards) : '');
   return {
     observed,
     intent,
@@ -122,6 +129,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     claimGenerations,
     memory,
     restoration,
+    suspension,
     logStorageSize: logStorageSize(spec),
     external,
   };

@@ -11,6 +11,8 @@ import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { wantedShards } from '#operator/topology/capacity.ts';
 import { act } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
+import { ArchiverObjects } from './archive/archiver-objects.ts';
+import { ArchiverObserver } from './archive/archiver-observer.ts';
 import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import { NodeReader } from './membership/nodes.ts';
@@ -36,6 +38,8 @@ export class MemoryClusterController {
   readonly #nodes: NodeReader;
   readonly #podFailures: PodFailureFinder;
   readonly #backupJobs: BackupJobs;
+  readonly #archiverObserver: ArchiverObserver;
+  readonly #archiverObjects: ArchiverObjects;
   readonly #tokenKeys: TokenKeyReader;
   readonly #gauges: ClusterGauges;
   readonly #applyErrors = new Map<string, ApplyErrorTracker>();
@@ -52,6 +56,8 @@ export class MemoryClusterController {
     );
     this.#nodes = new NodeReader(env.client);
     this.#backupJobs = new BackupJobs(env);
+    this.#archiverObserver = new ArchiverObserver(env);
+    this.#archiverObjects = new ArchiverObjects(env, this.#certificates);
     this.#tokenKeys = new TokenKeyReader(env.client);
     this.#gauges = new ClusterGauges(env.metrics);
     this.#podFailures = new PodFailureFinder(new Warnings(env.client));
@@ -138,6 +144,7 @@ export class MemoryClusterController {
       members: this.#members,
       nodes: this.#nodes,
       podFailures: this.#podFailures,
+      archiverObserver: this.#archiverObserver,
       tokenKeys: this.#tokenKeys,
       backupJobs: this.#backupJobs,
     };
@@ -155,6 +162,7 @@ export class MemoryClusterController {
       certificates: this.#certificates,
       members: this.#members,
       backupJobs: this.#backupJobs,
+      archiverObjects: this.#archiverObjects,
       applyErrors: this.#applyErrorsOf(key),
     };
     return act(tools, context, observed, actions);
@@ -197,6 +205,8 @@ export class MemoryClusterController {
     this.#ran.delete(key);
     this.#fleet.forget(key);
     this.#members.forget(key);
+    this.#archiverObserver.forget(key);
+    this.#archiverObjects.forget(key);
     this.#podFailures.forget(key);
     this.#certificates.forget(key);
   }

@@ -17,6 +17,9 @@ import { parseMemberName } from '#operator/topology/members.ts';
 import type { Action } from './actions.ts';
 import { settingsSecretName } from './security/settings-secret.ts';
 
+/** Represents all objects of a cluster's archiver. */
+export const ARCHIVER_OBJECT = 'Deployment/archiver';
+
 /** An object, as `Kind/name`, that an action requires. */
 export interface Need {
   readonly object: string;
@@ -53,6 +56,9 @@ export function objectOf(action: Action, cluster: string): string {
       return `Pod/${action.pod}`;
     case 'start-backup-job':
       return `BackupJob/${cluster}`;
+    case 'apply-archiver':
+    case 'delete-archiver':
+      return ARCHIVER_OBJECT;
     case 'mark-retired':
     case 'remove-object':
       return `${action.kind}/${action.name}`;

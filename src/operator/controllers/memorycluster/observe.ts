@@ -8,7 +8,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { fieldAt, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
@@ -18,8 +18,11 @@ import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryp
 import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
 import { isEligible } from '#operator/topology/eligible-nodes.ts';
 import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
+import type { ArchiverObserver } from './archive/archiver-observer.ts';
+import { isArchiverDeployed } from './archive/archiver-plan.ts';
 import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';
+import { ARCHIVER_OBJECT } from './dependencies.ts';
 import { observeGroups } from './groups/observe-groups.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
@@ -62,6 +65,7 @@ export interface ObserveTools {
   readonly nodes: NodeReader;
   readonly podFailures: PodFailureFinder;
   readonly backupJobs: BackupJobs;
+  readonly archiverObserver: ArchiverObserver;
   readonly tokenKeys: TokenKeyReader;
 }
 
@@ -145,7 +149,24 @@ export async function observe(
         ? []
         : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
     outages,
-    applyErrors,
+    ...(await observeArchiver(tools, { cluster, live, object, applyErrors })),
+  };
+}
+
+/** Reports a rejected object of the archiver as its problem, so that the cluster does not count as stalled. */
+async function observeArchiver(
+  { archiverObserver }: ObserveTools,
+  known: Pick<Observed, 'cluster' | 'live' | 'object' | 'applyErrors'>,
+): Promise<Pick<Observed, 'archiver' | 'applyErrors'>> {
+  const { cluster, applyErrors } = known;
+  const archiver = cluster.ok
+    ? await archiverObserver.observe(keyOf(known.object), cluster.value, isArchiverDeployed(known))
+    : null;
+  const refusal = applyErrors.find(({ object }) => object === ARCHIVER_OBJECT);
+  if (archiver === null || refusal === undefined) return { archiver, applyErrors };
+  return {
+    archiver: { ...archiver, problem: refusal.message },
+    applyErrors: applyErrors.filter((other) => other !== refusal),
   };
 }
 

@@ -7,8 +7,11 @@ import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { SecurityGroupTable } from '#api/network-tables.ts';
+import type { RecoveryPoint } from '#api/point-in-time.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { SubnetTable } from '#api/subnet-group.ts';
+import type { ArchiveSource, RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
 import type {
@@ -183,6 +186,28 @@ export interface RestoreState {
   readonly backupJob: ObservedBackupJob;
   /** True if objects of a backup job remain to be deleted. */
   readonly hasBackupJob: boolean;
+  /** Present if a past time is restored. The manifest in `origin` is then '' until the replay is complete. */
+  readonly archive?: {
+    readonly source: ArchiveSource;
+    readonly target: RecoveryTarget;
+    /** The earliest time for the plan job. */
+    readonly startMs: number;
+    /** The value of the archived cluster; 0 if it no longer exists. */
+    readonly maxmemoryBytes: number;
+    /** The recorded result of the plan job. */
+    readonly point: RecoveryPoint | undefined;
+  };
+}
+
+export interface ObservedArchiver {
+  /** null if the archiver does not respond. */
+  readonly status: ArchiverStatus | null;
+  /** True if it has a pod that is not terminating. */
+  readonly hasPod: boolean;
+  /** Why the archiver does not run as specified; '' if it does, or may still be starting. */
+  readonly problem: string;
+  /** Why the claim in `spec.backups` cannot hold an archive; '' if it can, or if there is none. */
+  readonly claimProblem: string;
 }
 
 /** A Snapshot of the cluster, or the Snapshot that `finalSnapshotName` names. */
@@ -204,7 +229,7 @@ export interface SnapshotSummary {
   readonly message: string;
   /** The Snapshot that this one is a copy of; '' if it is not a copy. */
   readonly copyOf: string;
-  /** True once the backup job reports progress, which it does after it has captured every shard. */
+  /** True once the backup job has captured every shard and reports progress. Always true for a past time. */
   readonly isCut: boolean;
   /** True if verification is requested. */
   readonly verify: boolean;
@@ -235,6 +260,8 @@ export interface Observed {
   /** null if the spec names no backup to restore. */
   readonly restore: RestoreState | null;
   readonly snapshots: readonly SnapshotSummary[];
+  /** null if archiving is off. */
+  readonly archiver: ObservedArchiver | null;
   /** Bootstrap records by shard. */
   readonly records: ReadonlyMap<string, BootstrapRecord>;
   /** Shards in `records` that are committed to removal, even if the spec has changed since. */

@@ -5,6 +5,7 @@
  */
 import { checkParameters, effectiveParameters } from '#node/config/parameters.ts';
 import { PARAMETER_NAMES } from '#operator/controllers/groups/evaluate.ts';
+import { LOG_RETENTION_PARAMETER } from '#operator/topology/archiving.ts';
 import type { Observed } from './observed.ts';
 
 type Parameters = Readonly<Record<string, string>>;
@@ -38,7 +39,7 @@ export function decideParameters(
       !PARAMETER_NAMES.has(name) &&
       previous?.inactiveFields.includes(`parameters.${name}`) !== true,
   );
-  const dropped = Object.keys(applied).filter((name) => !Object.hasOwn(wanted, name));
+  const dropped = Object.keys(applied).filter((name) => !Object.hasOwn(wanted, name) && name !== LOG_RETENTION_PARAMETER);
   if (unknown.length > 0 && dropped.length > 0) {
     for (const name of unknown) parameters.delete(name);
     for (const name of dropped) parameters.set(name, applied[name]);

@@ -9,6 +9,9 @@ import type { ClusterContext } from '#operator/resources/manifest.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import { phaseOf } from './actions.ts';
 import type { Action } from './actions.ts';
+import { archiveEvents, archiverActions, reportArchive } from './archive/archiver-plan.ts';
+import { expiredWaitEvents } from './archive/waits.ts';
+import { archiveRestoreEvents } from './backups/archive-restore.ts';
 import { restoreActions } from './backups/restore.ts';
 import { automaticSnapshots } from './backups/snapshots.ts';
 import { viewCluster } from './cluster-view.ts';
@@ -58,7 +61,7 @@ const INACTIVE_MS = 30_000;
 /** @param now RFC 3339 */
 export function plan(observed: Observed, now: string): Plan {
   const view = viewCluster(observed, now);
-  const deletion = planDeletion(observed, view);
+  const deletion = planDeletion(observed, view, now);
   const { finalizers, heldBy } = deletion;
   if (view === null) {
     const status = reportUnreadable(observed, now);
@@ -79,24 +82,26 @@ export function plan(observed: Observed, now: string): Plan {
   const upgrade = planUpgrade(view, rollout, now);
   const upgradeState = upgradeStateOf(view, rollout, upgrade);
   const rotation = planRotation(view, now);
+  const archive = reportArchive(view, now);
   const status = report(
-    { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion, rotation },
+    { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion, rotation, archive },
     now,
   );
   const follows = upgrade.image !== view.intent.image;
-  const events = [...statusEvents(observed, status), ...rollout.events];
+  const reported = [...statusEvents(observed, status), ...expiredWaitEvents(view, now)];
+  const events = [...reported, ...rollout.events];
   if (follows) {
     const note = `upgrading members one at a time to the operator's image ${upgrade.image}`;
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
   }
   const { context } = view;
-  const deleting = observed.object.metadata.deletionTimestamp !== undefined && heldBy === null;
+  const deleting = observed.object.metadata.deletionTimestamp !== undefined && (heldBy === null || heldBy === 'archive');
   if (deleting || context.spec.paused || view.intent.waits) {
-    const events = statusEvents(observed, status);
     // The spec may be waiting for a Secret, and Secrets are not watched.
-    const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? MIN_IDLE_MS : INACTIVE_MS;
+    const isPolling = view.intent.waits || heldBy === 'snapshot' || heldBy === 'archive';
+    const requeueAfterMs = isPolling ? MIN_IDLE_MS : INACTIVE_MS;
     const { actions } = deletion;
-    return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
+    return { actions, status, events: reported, context, requeueAfterMs, finalizers, upgradeState };
   }
   const gone = goneVolumes(view, now);
   const volumes = planVolumes(view, rollout, operations);
@@ -110,13 +115,14 @@ export function plan(observed: Observed, now: string): Plan {
     ...restoreActions(observed, view.restoration, now),
     ...formationActions(view),
     ...membershipActions(view, now),
-    ...migrationActions(view, rollout),
+    ...migrationActions(view, rollout, now),
     ...peerActions(view),
     ...externalActions(view, rollout, now),
     ...roleActions(view),
     ...commandActions(view),
     ...recoveryActions(view),
     ...rollout.actions,
+    ...archiverActions(view, status),
     ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const requeueAfterMs = follows ? BUSY_MS : requeueAfter(view, status);
@@ -156,6 +162,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   TLSReady: 'True',
   ExternalReady: 'True',
   BackupHealthy: 'True',
+  ArchiveHealthy: 'True',
   Stalled: 'False',
   NodesDown: 'False',
   ProtectionIncomplete: 'False',
@@ -172,6 +179,7 @@ const QUIET: ReadonlySet<string> = new Set([
   'ZonesUnknown',
   'NotConfigured',
   'NotYet',
+  'ArchiveStarting',
 ]);
 
 function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly EventInput[] {
@@ -190,6 +198,7 @@ function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly
   });
   events.push(...reshardingEvents(observed.previous, status));
   events.push(...rotationEvents(observed.previous, status));
+  events.push(...archiveEvents(observed.previous, status), ...archiveRestoreEvents(observed, status));
   const notBefore = status.pendingUpdates?.notBefore;
   if (notBefore !== undefined && notBefore !== observed.previous?.pendingUpdates?.notBefore) {
     const note = `restarts are deferred until the maintenance window at ${notBefore}; set the annotation holdfast.dev/apply-now to start them now`;

@@ -7,7 +7,8 @@ import { viewShard } from '#operator/topology/shard.ts';
 import type { SeenMember, ShardView } from '#operator/topology/shard.ts';
 import type { PlannedShard } from '#operator/topology/shards.ts';
 import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
-import { hasServed, type Restoration } from './backups/restore.ts';
+import type { Restoration } from './backups/restoration.ts';
+import { hasServed } from './backups/restore.ts';
 import type { Observed } from './observed.ts';
 import { REMOVE_CLAIMS } from './storage/adoption.ts';
 

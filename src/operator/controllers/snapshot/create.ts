@@ -1,9 +1,13 @@
-/** Plans the next step in creating a Snapshot's backup, from a cluster or as a copy of another backup. Pure. */
+/** Plans the next step in creating a Snapshot's backup, from a cluster, its archive or another backup. Pure. */
 import { describeLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
+import { toleratingLag } from '#operator/controllers/backup-job/recovery.ts';
+import { recoveryPointOf } from '#operator/topology/archive-status.ts';
+import { recoveryTarget } from '#operator/topology/archiving.ts';
+import { pastTimeJobInput } from './past-time.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
 import type { ObservedSnapshot, ConditionOf, JobInput, Step } from './step.ts';
 import { backupJobInput, copyJobInput } from './task.ts';
@@ -12,17 +16,17 @@ import type { Blocker } from './task.ts';
 const WAITING_MS = 10_000;
 
 export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: string): Step {
-  const { backupJob, refusal } = observed;
+  const { refusal } = observed;
+  const target = recoveryTarget(snapshot.spec);
+  const backupJob = target === null ? observed.backupJob : toleratingLag(observed.backupJob, target);
   const startedAt = snapshot.status?.startedAt ?? now;
   switch (backupJob.state) {
     case 'absent': {
-      const { cluster, source, clusterDomain } = observed;
-      const jobInput =
-        snapshot.spec.copyOf === ''
-          ? backupJobInput(snapshot, cluster, clusterDomain)
-          : copyJobInput(snapshot, source, cluster);
-      if (isBlocker(jobInput))
-        return { ready: { status: 'False', ...jobInput }, requeueAfterMs: WAITING_MS };
+      const jobInput = jobInputOf(observed, snapshot, now);
+      if (isBlocker(jobInput)) {
+        const requeueAfterMs = jobInput.reason === 'Creating' ? BUSY_MS : WAITING_MS;
+        return { ready: { status: 'False', ...jobInput }, requeueAfterMs };
+      }
       const { backups } = jobInput;
       const fields = { startedAt, backups, place: describeLocation(backups) };
       if (refusal !== '') return { ready: refused(refusal), fields, requeueAfterMs: REFUSED_MS };
@@ -38,6 +42,10 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
       };
     }
     case 'done':
+      if (backupJob.result.type === 'plan' && snapshot.status?.recoveryPoint === undefined) {
+        const fields = { recoveryPoint: recoveryPointOf(backupJob.result) };
+        return { ready: CREATING, fields, requeueAfterMs: SOON_MS };
+      }
       if (backupJob.result.type === 'backup') {
         const { object, manifest } = backupJob.result;
         return { ready: COMPLETE, fields: fieldsOf(object, manifest), requeueAfterMs: SOON_MS };
@@ -54,6 +62,14 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
     default:
       return backupJob satisfies never;
   }
+}
+
+function jobInputOf({ cluster, source, clusterDomain }: ObservedSnapshot, snapshot: Snapshot, now: string): JobInput | Blocker {
+  const target = recoveryTarget(snapshot.spec);
+  if (target !== null) return pastTimeJobInput(snapshot, target, cluster, now);
+  return snapshot.spec.copyOf === ''
+    ? backupJobInput(snapshot, cluster, clusterDomain)
+    : copyJobInput(snapshot, source, cluster);
 }
 
 function isBlocker(jobInput: JobInput | Blocker): jobInput is Blocker {

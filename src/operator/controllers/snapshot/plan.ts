@@ -100,6 +100,8 @@ function nextStep(observed: ObservedSnapshot, snapshot: Snapshot, now: string): 
   switch (task) {
     case 'backup':
     case 'copy':
+    case 'plan':
+    case 'replay':
       return backUp(observed, snapshot, now);
     case 'verify':
       return verify(observed, snapshot, now);

@@ -1,17 +1,18 @@
 /**
- * Chooses a Snapshot's next task (backup, copy, verify, export or remove) and builds the backup job's input for it.
- * Pure.
+ * Chooses a Snapshot's next task and builds the backup job's input for it. Pure.
  */
 import type { BackupPods } from '#api/backup-pods.ts';
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { BackupTaskKind } from '#api/names.ts';
+import { hasTarget } from '#api/point-in-time.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
-import { clusterAccess, identitiesOf, podSettings } from '#operator/resources/backup-job.ts';
+import { clusterAccess, podSettings } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
+import { identitiesOf, type Locations } from '#operator/resources/backup-pod.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
 
@@ -29,6 +30,7 @@ export function nextTask(snapshot: Snapshot): SnapshotTask | null {
   }
   if (!isComplete) {
     if (status?.phase === 'failed') return null;
+    if (hasTarget(spec)) return status?.recoveryPoint === undefined ? 'plan' : 'replay';
     return spec.copyOf === '' ? 'backup' : 'copy';
   }
   if (spec.verify && verifiedCondition(snapshot, true).reason === 'NotAsked') return 'verify';
@@ -40,6 +42,7 @@ export interface Blocker {
   readonly reason:
     | 'ClusterNotFound'
     | 'ClusterNotReady'
+    | 'Creating'
     | 'NoPlace'
     | 'SourceNotFound'
     | 'SourceNotReady'
@@ -117,11 +120,6 @@ export function copyJobInput(
   }
   const serviceAccountName = cluster?.ok === true ? cluster.value.spec.serviceAccountName : '';
   const locations = { backups: withIdentity(spec.backups, serviceAccountName), source: from };
-  const [one, other] = identitiesOf(locations);
-  if (other !== undefined) {
-    const message = `the two backup locations need different ServiceAccounts (${one} and ${other}), but a pod has only one: set secretName for one location`;
-    return { reason: 'TwoIdentities', message };
-  }
   const task: CopyTask = {
     task: 'copy',
     ...accessTo(locations.backups, 'target'),
@@ -129,7 +127,15 @@ export function copyJobInput(
     manifest,
     backup: backupName(metadata),
   };
-  return { task, ...locations };
+  return identityBlocker(locations) ?? { task, ...locations };
+}
+
+/** Returns null if one pod can authenticate to both locations. */
+export function identityBlocker(locations: Locations): Blocker | null {
+  const [one, other] = identitiesOf(locations);
+  if (other === undefined) return null;
+  const message = `the two backup locations need different ServiceAccounts (${one} and ${other}), but a pod has only one: set secretName for one location`;
+  return { reason: 'TwoIdentities', message };
 }
 
 /** Returns the name of the backup's cluster; '' while it is unknown. */

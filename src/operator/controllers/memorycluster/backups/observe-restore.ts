@@ -1,29 +1,48 @@
 /** Observes the backup that a new cluster is restored from, and the backup job that restores it. */
 import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { hasLocation } from '#api/backups.ts';
+import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { restoreJobName } from '#api/names.ts';
 import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import type { RestoreState } from '#operator/controllers/memorycluster/observed.ts';
+import type { OperatorConfig, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
+import { archiveOrigin } from './archive-restore.ts';
 import { isRestoredFromBackup, hasServed } from './restore.ts';
 
+interface RestoreTools {
+  readonly env: ControllerEnv;
+  readonly operator: OperatorConfig;
+  readonly backupJobs: BackupJobs;
+}
+
 export async function observeRestore(
-  { env, backupJobs }: { readonly env: ControllerEnv; readonly backupJobs: BackupJobs },
-  { spec, status, metadata }: MemoryCluster,
+  tools: RestoreTools,
+  cluster: MemoryCluster,
   records: ReadonlyMap<string, BootstrapRecord>,
 ): Promise<RestoreState | null> {
+  const { env, backupJobs } = tools;
+  const { spec, status, metadata } = cluster;
   if (!isRestoredFromBackup(spec)) return null;
   const { name, namespace = '', uid = '' } = metadata;
   const jobName = restoreJobName({ name, uid });
-  const hasBegun = records.size >= spec.numShards || hasServed(status);
+  const hasTemporaryBackup = status?.restore?.backups !== undefined;
+  const needsJob = hasServed(status) ? hasTemporaryBackup : records.size < spec.numShards;
   return {
-    ...originOf(env, spec, namespace),
-    backupJob: hasBegun ? NO_BACKUP_JOB : await backupJobs.observe(namespace, jobName),
+    ...(archiveOrigin(cluster, archivedCluster(tools, cluster)) ?? originOf(env, spec, namespace)),
+    backupJob: needsJob ? await backupJobs.observe(namespace, jobName) : NO_BACKUP_JOB,
     hasBackupJob: backupJobs.exists(namespace, jobName),
   };
+}
+
+function archivedCluster({ env, operator }: RestoreTools, { spec, metadata }: MemoryCluster): MemoryCluster | null {
+  const name = spec.restoreFrom?.clusterName ?? '';
+  const object = env.caches.MemoryCluster.get(`${metadata.namespace ?? ''}/${name}`);
+  if (object === undefined || name === metadata.name) return null;
+  const cluster = withDefaultLocation(parsed('MemoryCluster', object), operator.backups);
+  return cluster.ok ? cluster.value : null;
 }
 
 function originOf(

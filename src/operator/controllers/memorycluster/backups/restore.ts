@@ -1,7 +1,8 @@
 /**
  * Plans the restore of a new cluster from a backup. A backup job uploads an initial snapshot to every member of each
  * new shard. No shard is formed until the job reports that all uploads are complete, so partly restored data is never
- * served. For RDB files, an earlier job checks the source, and no member is created until that check has passed. Pure.
+ * served. For RDB files, an earlier job checks the source, and no member is created until that check has passed.
+ * archive-restore.ts adds the steps for a past time. Pure.
  */
 import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -18,19 +19,8 @@ import { commonInitialSnapshot } from '#operator/topology/formation.ts';
 import { memberCounts, shardMembers, shardNames } from '#operator/topology/members.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
-
-export type RestoreRequest = Extract<Action, { readonly type: 'start-backup-job' }>['jobRequest'];
-
-export interface Restoration {
-  /** The backup job to run; null if no job is needed yet, or any longer. */
-  readonly jobRequest: RestoreRequest | null;
-  /** The digest of the initial snapshot of each unformed shard; null if not known yet. */
-  readonly snapshotDigests: ReadonlyMap<string, string | null>;
-  /** Why the restore is blocked; '' if it is not. */
-  readonly problem: string;
-  /** True until the source has passed its check. No member is created meanwhile. */
-  readonly isChecking?: boolean;
-}
+import { cleanupJob, planReplay, reportCleanup, reportReplay } from './archive-restore.ts';
+import type { Restoration, RestoreRequest } from './restoration.ts';
 
 /** Delay before a failed restore is retried. */
 const RETRY_MS = 300_000;
@@ -78,8 +68,13 @@ export function planRestoration(
   const unknown = snapshotDigests(() => null);
   if (restore.origin === null)
     return { jobRequest: null, snapshotDigests: unknown, problem: restore.problem };
+  const replay = planReplay(restore, context, inputs);
+  if (replay !== null) return { ...replay, snapshotDigests: unknown };
   const check = planCheck(observed, context, shards, inputs);
-  if (check !== null) return { ...check, snapshotDigests: unknown, isChecking: true };
+  if (check !== null) {
+ const preparation = 'the RDB files are being checked before the members are created';
+ return { ...check, snapshotDigests: unknown, preparation };
+}
   const waits = shards.some(({ members }) => members.some(({ status }) => status === null));
   if (inputs.clusterId === '' || waits)
     return { jobRequest: null, snapshotDigests: unknown, problem: '' };
@@ -196,21 +191,23 @@ function jobRequestOf(
 
 /** @param now RFC 3339 */
 export function restoreActions(
-  { restore, live, cluster, operator }: Observed,
+  observed: Observed,
   restoration: Restoration | null,
   now: string,
 ): readonly Action[] {
+  const { restore, live, cluster, operator, previous } = observed;
   if (restore === null) return [];
   const dismiss: Action = { type: 'delete-backup-job' };
+  const cleanup = hasServed(previous) ? cleanupJob(observed) : null;
   // All shards are formed.
-  if (restoration === null) return restore.hasBackupJob ? [dismiss] : [];
-  const { jobRequest } = restoration;
+  if (restoration === null && cleanup === null) return restore.hasBackupJob ? [dismiss] : [];
+  const jobRequest = restoration?.jobRequest ?? cleanup;
   const { job, taskHash: runningHash, repair } = restore.backupJob;
   if (repair !== undefined) return [{ type: 'repair-backup-job', repair }];
   if (jobRequest === null) {
-    // The members record that the check has passed. A sidecar in its pod would otherwise keep using their quota.
-    const isChecked = job.state === 'done' && job.result.type === 'checked';
-    return isChecked && [...live.keys()].some((key) => key.startsWith('StatefulSet/'))
+    // The members record that the source is prepared. A sidecar in the job's pod would otherwise keep using their quota.
+    const isPrepared = job.state === 'done' && ['checked', 'backup'].includes(job.result.type);
+    return isPrepared && [...live.keys()].some((key) => key.startsWith('StatefulSet/'))
       ? [dismiss]
       : [];
   }
@@ -228,13 +225,11 @@ export function restoreActions(
 }
 
 /** Returns `status.restore`, which identifies the restored backup. It is kept after the restore has ended. */
-export function reportRestore({
-  restore,
-  previous,
-}: Observed): Pick<MemoryClusterStatus, 'restore'> {
+export function reportRestore(observed: Observed, restoration: Restoration | null): Pick<MemoryClusterStatus, 'restore'> {
+  const { restore, previous } = observed;
   const origin = restore?.origin ?? null;
   if (restore === null || origin === null || hasServed(previous)) {
-    return previous?.restore === undefined ? {} : { restore: previous.restore };
+    return previous?.restore === undefined ? {} : { restore: reportCleanup(observed, previous.restore) };
   }
   const { job } = restore.backupJob;
   const percentage = job.state === 'busy' ? job.percentage : null;
@@ -244,6 +239,7 @@ export function reportRestore({
     restore: {
       place: describeLocation(origin.backups),
       manifest: origin.manifest,
+      ...reportReplay(restore, restoration?.jobRequest ?? null),
       ...(percentage === null ? {} : { progressPercentage: percentage }),
       ...(leftOut.length === 0 ? {} : { leftOut }),
     },

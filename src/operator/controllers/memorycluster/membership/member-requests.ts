@@ -8,6 +8,7 @@ import { effectiveParameters } from '#node/config/parameters.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { identityConfigMap } from '#operator/resources/secrets.ts';
+import { withLogRetention } from '#operator/topology/archiving.ts';
 import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
 import { clientHostOf } from './addresses.ts';
 
@@ -98,7 +99,7 @@ export function planSettings(view: ClusterView): SettingsPlan {
   const { namespace, name: clusterName } = view.context;
   const { settings, changed } = settingsFor(
     observed.acl,
-    effectiveParameters(view.context.spec.parameters),
+    withLogRetention(effectiveParameters(view.context.spec.parameters), view.context.spec, shards),
     observed.settings,
     shards,
     signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },

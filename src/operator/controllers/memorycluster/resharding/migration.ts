@@ -7,6 +7,8 @@ import { disruptionBudgetName, identityConfigMapName, primaryServiceName } from 
 import { truncatedList } from '#api/truncated-list.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { isArchived } from '#operator/controllers/memorycluster/archive/blockers.ts';
+import { isWaiting, removalWait } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { reshardingOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
@@ -19,19 +21,21 @@ type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding']
 export function migrationActions(
   view: ClusterView,
   { holdsSlots }: RolloutPlan,
+  now: string,
 ): readonly Action[] {
   const { shards, resharding, context } = view;
   if (context.spec.suspend) return [];
-  if (holdsSlots) return exportActions({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) });
+  if (holdsSlots) return exportActions({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) }, now);
   const { toDivide } = resharding;
   if (toDivide !== undefined) {
     const members = shards.flatMap(({ primary }) => primary?.name ?? []);
-    return [...exportActions(view), { type: 'divide-slots', members, shards: toDivide }];
+    return [...exportActions(view, now), { type: 'divide-slots', members, shards: toDivide }];
   }
-  return exportActions(view);
+  return exportActions(view, now);
 }
 
-function exportActions({ shards, resharding, context, observed }: ClusterView): readonly Action[] {
+function exportActions(view: ClusterView, now: string): readonly Action[] {
+  const { shards, resharding, context, observed } = view;
   return shards.flatMap(({ name, primary }): readonly Action[] => {
     const to = resharding.goals.get(name);
     if (primary === undefined) return [];
@@ -39,9 +43,11 @@ function exportActions({ shards, resharding, context, observed }: ClusterView): 
     if (!resharding.empty.includes(name)) return [];
     const record = identityConfigMapName(context.name, name);
     const uid = observed.live.get(`ConfigMap/${record}`)?.metadata.uid ?? '';
+    const wait = removalWait(view, name, now);
+    const waiting = isWaiting(wait) ? { waitsSince: wait.since } : {};
     // Commit to the removal first, because a retired shard never accepts slots again.
     return observed.retiring.has(name)
-      ? [{ type: 'retire-shard', member: primary.name, record, uid }]
+      ? [{ type: 'retire-shard', member: primary.name, record, uid, ...waiting }]
       : [{ type: 'mark-retired', kind: 'ConfigMap', name: record, uid, state: 'soon' }];
   });
 }
@@ -110,6 +116,7 @@ export function describeResharding(view: ClusterView): string {
   const parts = [
     ...(added.length > 0 ? [`shard ${names(added)} is being formed`] : []),
     ...(leaving.length > 0 ? [`shard ${names(leaving)} is being emptied`] : []),
+    ...(isArchived(view) && view.observed.retiring.size > 0 ? ['waiting for the last log entries to be archived'] : []),
     ...(gone.length > 0 ? [`shard ${truncatedList(gone)} is being removed`] : []),
     ...(resharding.blocker === '' ? [] : [resharding.blocker]),
   ];

@@ -141,7 +141,9 @@ function blockerOf(
 
 /** A backup job keeps the certificate and the CAs that it started with, so it survives only one change of phase. */
 function olderBackupJob({ observed }: ClusterView, { since }: ObservedCa): string | null {
-  if (observed.restore?.hasBackupJob === true) return 'the restore to finish';
+  // The job that removes a temporary backup calls no member.
+  const isCleanup = observed.restore?.archive !== undefined && hasServed(observed.previous);
+  if (observed.restore?.hasBackupJob === true && !isCleanup) return 'the restore to finish';
   const older = observed.snapshots.find(
     ({ phase, copyOf, createdAt }) =>
       phase === 'creating' &&

@@ -176,6 +176,20 @@ export class CertificateStore {
     return { ...pair, ca: trustBundle(ca) };
   }
 
+  /**
+   * Returns the archiver's certificate: the one in `secret`, or a new one if that is due. It has the permissions of a
+   * backup job and the lifetime of a member's certificate, so that it outlasts an operator outage.
+   */
+  async archiverIdentity(owner: Owner, secret: KubeObject | null): Promise<PemIdentity | null> {
+    const ca = await this.#validPeerCa(owner);
+    if (ca === null) return null;
+    const names = { uris: [backupJobUri(ca.clusterId)] };
+    const kept = pairOf(secret);
+    const isGood = kept !== null && renewalReason(kept.certificate, names, ca.current.certificate, Date.now()) === null;
+    const pair = isGood ? kept : await issue({ ca: ca.current, commonName: 'holdfast-archiver', ...names });
+    return { ...pair, ca: trustBundle(ca) };
+  }
+
   forget(cluster: string): void {
     this.#identities.delete(cluster);
     this.#owners.delete(cluster);

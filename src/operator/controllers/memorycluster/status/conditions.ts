@@ -5,6 +5,7 @@
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { truncatedList } from '#api/truncated-list.ts';
+import type { ArchiveHealth } from '#operator/topology/archive-status.ts';
 import { describeForeign } from '#operator/topology/formation.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
@@ -12,6 +13,7 @@ import { slotRangeText } from '#operator/topology/slots.ts';
 import { evaluateSpread } from '#operator/topology/zones.ts';
 import type { SpreadResult } from '#operator/topology/zones.ts';
 
+import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {
@@ -60,6 +62,7 @@ export interface Findings {
   readonly upgrade: UpgradePlan;
   readonly deletion: DeletionPlan;
   readonly rotation: RotationPlan;
+  readonly archive: ArchiveHealth | null;
 }
 
 /** Returns the conditions for a spec that cannot be parsed. */
@@ -89,8 +92,9 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     externalReady(view),
     reachable(findings),
     { type: 'BackupHealthy', ...backupHealth(view, now) },
+    findings.archive?.condition ?? null,
     paused(findings),
-    withHeldSlots(reconciling(findings), findings),
+    awaitingArchive(findings) ?? withHeldSlots(reconciling(findings), findings),
     stalled(findings, quorumHealthy),
     nodesDown(view.observed.outages),
     cpuLimited(findings),
@@ -155,9 +159,7 @@ export function ready({ view, settings }: Findings): ClusterIntent {
   }
   if (!wasReady(view)) {
     const message =
-      view.restoration?.isChecking === true
-        ? 'the RDB files are being checked before the members are created'
-        : 'the backup is being restored to the members';
+      view.restoration?.preparation ?? 'the backup is being restored to the members';
     return view.restoration === null
       ? { type, status: 'False', reason: 'Creating', message: 'the cluster is being formed' }
       : { type, status: 'False', reason: 'Restoring', message };
@@ -426,6 +428,12 @@ function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | 
 function describeApplyError({ object, message }: ApplyError): string {
   const [kind, name] = object.split('/');
   return message.includes(name) ? message : `${kind} ${name}: ${message}`;
+}
+
+function awaitingArchive({ view }: Findings): ClusterIntent | null {
+  if (!isWaiting(view.suspension)) return null;
+  const message = 'the cluster is suspended as soon as its log is archived';
+  return { type: 'Reconciling', status: 'True', reason: 'AwaitingArchive', message };
 }
 
 function cpuLimited({ view }: Findings): ClusterIntent | null {

@@ -103,6 +103,11 @@ function expected(status: MemoryClusterStatus, labels: Labels): Series[] {
     const value = backup === 'True' ? 1 : 0;
     series.push({ name: 'memorycluster_backup_healthy', labels, value });
   }
+  const archive = conditionOf(status, 'ArchiveHealthy');
+  if (archive !== undefined && archive.reason !== 'ArchiveStarting') {
+    const value = archive.status === 'True' ? 1 : 0;
+    series.push({ name: 'memorycluster_archive_healthy', labels, value });
+  }
   return series;
 }
 

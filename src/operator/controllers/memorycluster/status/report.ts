@@ -1,6 +1,6 @@
 /**
  * Builds the status of a MemoryCluster from the observed state and the plan. The status has no values that change
- * continuously, so an idle cluster causes no updates. Pure.
+ * continuously, so an idle cluster causes no updates unless it is archived. Pure.
  */
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
@@ -8,6 +8,7 @@ import { inactiveFields } from '#api/inactive.ts';
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { clientHost, connectionSecretName } from '#api/names.ts';
 import { inactiveParameters } from '#node/config/parameters.ts';
+import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -49,7 +50,7 @@ export function reportUnreadable(observed: Observed, now: string): MemoryCluster
 
 /** @param now RFC 3339 */
 export function report(findings: Findings, now: string): MemoryClusterStatus {
-  const { view, settings, operations, rollout, spread, deletion } = findings;
+  const { view, settings, operations, rollout, spread, deletion, archive } = findings;
   const { observed, context, intent } = view;
   const { spec } = context;
   const { previous } = observed;
@@ -84,7 +85,9 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...reportParameterGroup(view, settings),
     certificates: reportCertificates(view, findings.rotation),
     ...pendingUpdates(findings, now),
-    ...reportRestore(observed),
+    ...reportRestore(observed, view.restoration),
+    ...(archive?.status === undefined ? {} : { pointInTimeRecovery: archive.status }),
+    ...(isWaiting(view.suspension) ? { suspendRequestedAt: view.suspension.since } : {}),
     inactiveFields: inactive(view),
     commands: commandsRun(findings, now),
     ...(operations.running.length === 0 ? {} : { runningCommands: operations.running }),

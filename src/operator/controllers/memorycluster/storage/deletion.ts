@@ -1,14 +1,16 @@
 /**
- * Decides when the deletion of a cluster may complete. Two finalizers can keep the cluster running: one while
- * `deletionProtection` is set, and one until its final Snapshot is complete. The chart's admission policy normally
- * refuses the deletion of a protected cluster; the finalizer covers the cases that admission does not see, such as the
- * deletion of the CRD. Pure.
+ * Decides when the deletion of a cluster may complete. Three finalizers can keep the cluster running: one while
+ * `deletionProtection` is set, one until its final Snapshot is complete, and one until its log is archived. The chart's
+ * admission policy normally refuses the deletion of a protected cluster; the finalizer covers the cases that admission
+ * does not see, such as the deletion of the CRD. Pure.
  */
 import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { FINALIZERS } from '#api/names.ts';
+import { archiveSettings } from '#api/point-in-time.ts';
 import { fieldAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { deletionWait, isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -21,7 +23,7 @@ export interface DeletionPlan {
   readonly finalizers: readonly string[] | null;
   readonly actions: readonly Action[];
   /** Why a deleted cluster keeps running; null if it is not deleted or nothing blocks the deletion. */
-  readonly heldBy: 'protection' | 'snapshot' | null;
+  readonly heldBy: 'protection' | 'snapshot' | 'archive' | null;
   /** The condition to report if the deletion needs an administrator. */
   readonly stalled: Intent | null;
 }
@@ -38,7 +40,7 @@ const SNAPSHOT_FAULTS = [
 ];
 
 /** @param view null if the spec cannot be parsed */
-export function planDeletion(observed: Observed, view: ClusterView | null): DeletionPlan {
+export function planDeletion(observed: Observed, view: ClusterView | null, now: string): DeletionPlan {
   const { object } = observed;
   const { finalizers = [], deletionTimestamp } = object.metadata;
   // An invalid field elsewhere in the spec must not switch off either safeguard.
@@ -50,6 +52,7 @@ export function planDeletion(observed: Observed, view: ClusterView | null): Dele
     const wanted = [
       ...(isProtected ? [FINALIZERS.deletionProtection] : []),
       ...(name === '' ? [] : [FINALIZERS.finalSnapshot]),
+      ...(view === null || archiveSettings(view.context.spec) === null ? [] : [FINALIZERS.archive]),
     ];
     return view === null ? NOTHING : { ...NOTHING, finalizers: withOurs(finalizers, wanted) };
   }
@@ -61,7 +64,9 @@ export function planDeletion(observed: Observed, view: ClusterView | null): Dele
   }
   const isDue = name !== '' && finalizers.includes(FINALIZERS.finalSnapshot);
   const pending = isDue ? pendingSnapshot(view, name, deletionTimestamp) : null;
-  return pending ?? { ...NOTHING, finalizers: withOurs(finalizers, []) };
+  if (pending !== null) return pending;
+  if (view !== null && isWaiting(deletionWait(view, now))) return { ...NOTHING, heldBy: 'archive' };
+  return { ...NOTHING, finalizers: withOurs(finalizers, []) };
 }
 
 /** Returns null if the cluster need not wait for its final Snapshot any longer. */
@@ -124,7 +129,7 @@ function isFinalOf(snapshot: SnapshotSummary, view: ClusterView, deletedAt: stri
 
 /** Returns the finalizers with Holdfast's own set to exactly `wanted`; null if nothing changes. */
 function withOurs(present: readonly string[], wanted: readonly string[]): readonly string[] | null {
-  const ours: readonly string[] = [FINALIZERS.deletionProtection, FINALIZERS.finalSnapshot];
+  const ours: readonly string[] = [FINALIZERS.deletionProtection, FINALIZERS.finalSnapshot, FINALIZERS.archive];
   const kept = present.filter((one) => !ours.includes(one) || wanted.includes(one));
   const added = wanted.filter((one) => !present.includes(one));
   return kept.length === present.length && added.length === 0 ? null : [...kept, ...added];

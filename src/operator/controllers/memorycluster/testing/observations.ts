@@ -91,6 +91,7 @@ export function created(input: ClusterInput = {}): Observed {
     encryption: null,
     restore: null,
     snapshots: [],
+    archiver: null,
     records: new Map(),
     retiring: new Set(),
     retired: new Map(),
@@ -284,6 +285,7 @@ function unformed(member: Member): MemberStatus {
     kind: member.kind,
     version: '0.1.0',
     formed: false,
+    hasFeed: true,
     disk: { everFormed: false, healthy: true, freeBytes: 1e9, totalBytes: 2e9 },
     role: 'unformed',
     ready: false,
@@ -365,6 +367,8 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'repair-backup-job':
       case 'delete-backup-job':
       case 'divide-slots':
+      case 'apply-archiver':
+      case 'delete-archiver':
       case 'request-certificate':
       case 'withdraw-certificate':
         return action.type;

@@ -1,0 +1,77 @@
+/**
+ * Builds the two jobs that turn an archive into a backup, for a restored cluster and for a Snapshot. The `plan` job
+ * resolves the target to a recovery point, which is stored in the status. The `replay` job is given exactly that point,
+ * so every attempt builds the same data although the archive keeps growing. Pure.
+ */
+import type { BackupPods } from '#api/backup-pods.ts';
+import type { BackupLocation } from '#api/backups.ts';
+import type { MemoryCluster } from '#api/kinds.ts';
+import { archiveSettings } from '#api/point-in-time.ts';
+import type { RecoveryPoint } from '#api/point-in-time.ts';
+import type { ArchiveSource, RecoveryTarget, ReplayTask } from '#backup/catalog/archive-tasks.ts';
+import { replayMemoryBytes } from '#operator/resources/backup-job.ts';
+import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
+import { accessTo } from '#operator/resources/backup-location.ts';
+import type { BackupJobState } from './job-state.ts';
+
+type RecoveryJob = Pick<BackupJobRequest, 'task' | 'backups' | 'source'>;
+
+/** The time for an idle shard to log an entry, and for the upload of its range. */
+const UPLOAD_MS = 3000;
+/** A time this recent may still reach the archive. The attempts of a Job span more than two minutes. */
+const LAG_MS = 60_000;
+const CLOCK_SKEW_MS = 10_000;
+
+/**
+ * Returns when the plan job may start: one archive interval after the target or the request. An earlier job would miss
+ * the last writes, and `beforeFlush` could select an older flush.
+ * @param archived the archived cluster; null if it no longer exists
+ * @param requestedAt RFC 3339
+ */
+export function planStartMs({ time }: RecoveryTarget, archived: MemoryCluster | null, requestedAt: string | undefined): number {
+  const settings = archived === null ? null : archiveSettings(archived.spec);
+  if (settings === null || requestedAt === undefined) return 0;
+  const neededMs = Math.min(Date.parse(requestedAt), typeof time === 'number' ? time : Infinity);
+  return neededMs + settings.intervalSeconds * 1000 + UPLOAD_MS;
+}
+
+/** Treats the refusal of a very recent time as a running job, because the Job's next attempt may succeed. */
+export function toleratingLag(job: BackupJobState, { time }: RecoveryTarget): BackupJobState {
+  if (job.state !== 'failed' || job.isRetried !== true || typeof time !== 'number') return job;
+  const ageMs = Date.parse(job.endedAt) - time;
+  const mayArrive = job.code === 'NotRestorable' && ageMs > -CLOCK_SKEW_MS && ageMs < LAG_MS;
+  return mayArrive ? { state: 'busy', percentage: null, problem: '' } : job;
+}
+
+export function planJob(backups: BackupLocation, source: ArchiveSource, target: RecoveryTarget): RecoveryJob {
+  return { task: { task: 'plan', ...accessTo(backups), ...source, target }, backups };
+}
+
+interface ReplayInputs extends Pick<ReplayTask, 'cluster' | 'backup'> {
+  readonly point: RecoveryPoint;
+  readonly maxmemoryBytes: number;
+  readonly settings: BackupPods | undefined;
+}
+
+/** @param locations without `source`, the backup is stored in the location of the archive */
+export function replayJob(
+  locations: Omit<RecoveryJob, 'task'>,
+  { cluster, backup, point, maxmemoryBytes, settings }: ReplayInputs,
+): RecoveryJob {
+  const { backups, source } = locations;
+  const task: ReplayTask = {
+    task: 'replay',
+    ...accessTo(backups, source === undefined ? 'only' : 'target'),
+    from: source === undefined ? accessTo(backups) : accessTo(source, 'source'),
+    cluster,
+    clusterId: point.clusterId,
+    target: {
+      time: Date.parse(point.time),
+      base: point.base,
+      indexes: Object.fromEntries(point.cuts.map(({ shard, index }) => [shard, index])),
+    },
+    backup,
+    memoryBytes: replayMemoryBytes(maxmemoryBytes, settings),
+  };
+  return { task, ...locations };
+}
