@@ -5,6 +5,7 @@ import { backup } from '#cli/commands/backup.ts';
 import { connect } from '#cli/commands/connect.ts';
 import { webConsole } from '#cli/commands/console.ts';
 import { failover } from '#cli/commands/failover.ts';
+import { history } from '#cli/commands/history.ts';
 import { local } from '#cli/commands/local.ts';
 import { backups, exportRdb } from '#cli/commands/local-backups.ts';
 import { logs } from '#cli/commands/logs.ts';
@@ -42,11 +43,12 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['report', report],
   ['failover', failover],
   ['restart', restart],
-  ['rebuild', rebuild],
   ['backup', backup],
   ['backups', backups],
   ['restore', restore],
+  ['history', history],
   ['export', exportRdb],
+  ['rebuild', rebuild],
   ['apply-now', applyNow],
   ['rotate-ca', rotateCa],
   ['token', token],

@@ -100,7 +100,8 @@ async function names(
   await withKube(options, async (kube) => {
     // A flag whose value is still missing is parsed as a boolean.
     const isModel = options['like'] === true;
-    if (synopsis.includes('SNAPSHOT') && given.length === 0 && !isModel) {
+    const hasTarget = 'at' in options || 'before-flush' in options;
+    if (synopsis.includes('SNAPSHOT') && given.length === 0 && !isModel && !hasTarget) {
       const { items } = await kube.client.list('Snapshot', kube.namespace);
       const restorable = items.filter((one) => whyNotRestorable(one) === null);
       found = restorable.map(({ metadata }) => metadata.name);

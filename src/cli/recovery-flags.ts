@@ -4,12 +4,11 @@ import {
   ALL_TIME,
   DEFAULT_HISTORY_LIMIT,
   type HistoryQuery,
+  MAX_DATABASE,
   MAX_HISTORY_LIMIT,
 } from '#management/model/recovery/history.ts';
 import { parseTargetTime, parseTime } from '#management/model/recovery/time.ts';
 import { type Flags, type ParsedFlags, UsageError } from './subcommand.ts';
-
-const MAX_DATABASE = 65_535;
 
 export const TIME_HELP =
   '`TIME` is an RFC 3339 time with a zone, such as `2026-03-01T14:30:00Z` or `"2026-03-01 15:30:00+01:00"`, or an age such as `10m` or `1h30m`.';

@@ -2,6 +2,7 @@
 import type { KubeObject } from '#kube/object.ts';
 import type { Kube } from '#management/kube.ts';
 import { waitUntilReady } from '#management/wait.ts';
+import { planLines } from './format/recovery.ts';
 import { wantsJson, writeJson } from './kube.ts';
 import { CommandError, type Flags, type ParsedFlags, UsageError } from './subcommand.ts';
 
@@ -51,8 +52,9 @@ export async function follow(
     else process.stdout.write(`${what} was created; ${hint}\n`);
     return;
   }
-  const { object, progress } = await waitUntilReady(kube, kind, made, timeoutMs, (text) => {
-    process.stderr.write(`${what}: ${text}\n`);
+  const { object, progress } = await waitUntilReady(kube, kind, made, timeoutMs, {
+ onProgress: (text) => void process.stderr.write(`${what}: ${text}\n`),
+ onPlan: (plan) => void process.stderr.write(`${planLines(plan).join('\n')}\n`),
   });
   const { state, text } = progress;
   if (asJson) writeJson(object);

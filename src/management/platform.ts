@@ -6,6 +6,7 @@ import type { KubeObject } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
 import type { ObservedCluster } from '#management/model/cluster.ts';
 import type { Denials, NamedObject } from '#management/model/permissions.ts';
+import type { HistoryQuery, HistoryReport } from '#management/model/recovery/history.ts';
 import type { Objects } from './kube.ts';
 
 /** The access to clusters that data operations need. */
@@ -41,6 +42,8 @@ export interface Platform extends DataPlatform {
   metrics(cluster: KubeObject, member: string): Promise<string>;
   /** Returns the last lines of a member's log, without redaction. */
   log(cluster: KubeObject, member: string, lines: number): Promise<string>;
+  /** Searches the cluster's log archive. The cluster ID '' in the query means the cluster's own ID. */
+  history(cluster: KubeObject, query: HistoryQuery, signal: AbortSignal): Promise<HistoryReport>;
   /** Returns the path at which clients find the cluster's CA certificate. */
   caFile(cluster: KubeObject): string;
 }

@@ -1,9 +1,10 @@
 /**
- * Plans a new cluster that starts from a Snapshot. The ACL is copied from a cluster or named explicitly; it never
- * defaults to open access.
+ * Plans a new cluster that starts from a Snapshot or a log archive. The ACL is copied from a cluster or named
+ * explicitly; it never defaults to open access.
  */
 import { API_VERSION } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
+import type { TargetFields } from '#api/point-in-time.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { inheritance } from '#management/model/inheritance.ts';
@@ -13,8 +14,24 @@ import { findCluster, listClusters, nameTaken, type Objects, tryRead } from './k
 
 const MAX_SUGGESTIONS = 10;
 
+interface PastState extends Partial<TargetFields> {
+  readonly clusterName: string;
+  /** With '', the cluster that now has the name is used, if there is one. */
+  readonly clusterId: string;
+}
+
+/** The cluster that the data comes from. It may no longer exist. */
+interface Origin {
+  readonly name: string;
+  /** '' if unknown. */
+  readonly clusterId: string;
+  /** The part of its spec that is known without the cluster. */
+  readonly spec: object;
+  readonly restoreFrom: object;
+}
+
 export interface RestoreRequest {
-  readonly snapshotName: string;
+  readonly source: { readonly snapshotName: string } | PastState;
   /** The name of the new cluster. */
   readonly name: string;
   readonly expiry: 'keep' | 'shift';
@@ -34,26 +51,44 @@ export interface RestorePlan {
 
 /** Validates the request and builds the MemoryCluster. It writes nothing. */
 export async function planRestore(kube: Objects, request: RestoreRequest): Promise<RestorePlan> {
-  const { snapshotName, name, expiry, like: _, ...overrides } = request;
+  const { source, name, expiry, like: _, ...overrides } = request;
   // The operator would treat an empty name as the open default.
   if (request.aclName === '')
     throw new ManagementError('invalid-argument', 'the ACL name must not be empty');
   const clusters = await listClusters(kube, kube.namespace);
-  const snapshot = await findSnapshot(kube, snapshotName);
+  const origin = 'snapshotName' in source ? snapshotOrigin(await findSnapshot(kube, source.snapshotName)) : archiveOrigin(source, clusters);
   // This also applies to a dry run: applying its manifest would modify the existing cluster.
   const taken = clusters.find(({ metadata }) => metadata.name === name);
   if (taken !== undefined) throw nameTaken('MemoryCluster', name);
-  const { spec, note } = await baseSpec(kube, snapshot, clusters, request);
+  const { spec, note } = await baseSpec(kube, origin, clusters, request);
   const cluster = {
     apiVersion: API_VERSION,
     kind: 'MemoryCluster',
     metadata: { name, namespace: kube.namespace },
-    spec: { ...spec, ...overrides, restoreFrom: { snapshotName, expiry } },
+    spec: { ...spec, ...overrides, restoreFrom: { ...origin.restoreFrom, expiry } },
   };
   const parsed = parseManifest('MemoryCluster', cluster, { unknownFields: 'ignore' });
   if (!parsed.ok) throw new ManagementError('invalid-spec', describeErrors(parsed.errors));
   await refuseOldClaims(kube.client, kube.namespace, name);
   return { cluster, note };
+}
+
+function snapshotOrigin(snapshot: KubeObject): Origin {
+  const [name, clusterId = ''] = stringAt(snapshot, 'status', 'manifest').split('/');
+  return {
+    name,
+    clusterId,
+    spec: { numShards: listAt(snapshot, 'status', 'shards').length },
+    restoreFrom: { snapshotName: snapshot.metadata.name },
+  };
+}
+
+/** Sets the ID, so that the data of an earlier cluster never gets the ACL of the current one by default. */
+function archiveOrigin(source: PastState, clusters: readonly KubeObject[]): Origin {
+  const name = source.clusterName;
+  const current = clusters.find(({ metadata }) => metadata.name === name);
+  const clusterId = source.clusterId || stringAt(current, 'status', 'clusterId');
+  return { name, clusterId, spec: {}, restoreFrom: { ...source, clusterId } };
 }
 
 async function findSnapshot({ client, namespace }: Objects, name: string): Promise<KubeObject> {
@@ -81,15 +116,14 @@ async function findSnapshot({ client, namespace }: Objects, name: string): Promi
 /** Returns the spec that the overrides are applied to, and a phrase that describes its origin. */
 async function baseSpec(
   kube: Objects,
-  snapshot: KubeObject,
+  { name: origin, clusterId, spec: knownSpec }: Origin,
   clusters: readonly KubeObject[],
   { like, aclName }: RestoreRequest,
 ): Promise<{ readonly spec: object; readonly note: string }> {
   // Match by ID, because a newer cluster with the same name may admit different users.
-  const [origin, clusterId] = stringAt(snapshot, 'status', 'manifest').split('/');
   const model =
     like === undefined
-      ? clusters.find((one) => stringAt(one, 'status', 'clusterId') === clusterId)
+      ? clusters.find((one) => clusterId !== '' && stringAt(one, 'status', 'clusterId') === clusterId)
       : await findCluster(kube, like);
   if (model !== undefined) {
     const { spec, leftOut } = inheritance(model['spec']);
@@ -107,7 +141,7 @@ async function baseSpec(
     );
   }
   return {
-    spec: { numShards: listAt(snapshot, 'status', 'shards').length },
+    spec: knownSpec,
     note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no encryption at rest, no nightly backups`,
   };
 }

@@ -46,7 +46,9 @@ test('the first load transfers less than 500 kB', async () => {
 test('a form creates a cluster after it has shown the YAML', async () => {
   await tab.click('button', 'Create cluster');
   await audit('create-cluster', 'Review');
-  await tab.review({ Name: 'shop' });
+  await tab.click('button', 'Point-in-time recovery');
+  await tab.find('switch', /^Archive the log/).press('Space');
+  await tab.review({ Name: 'shop', 'Seconds between uploads': '1' });
   await audit('review', /kind: MemoryCluster/);
   await tab.apply();
   await tab.waitUntilSettled();
@@ -107,6 +109,8 @@ test.each([
 });
 
 test('a backup is restored as a new cluster with the same data', async () => {
+  // The archiver stores this deletion meanwhile, for the next test.
+  expect(await tab.run('DEL cart')).toBe('(integer) 1');
   await tab.click('button', 'Back up');
   await tab.review({ Name: 'monday' });
   await tab.apply();
@@ -119,6 +123,22 @@ test('a backup is restored as a new cluster with the same data', async () => {
   expect(await tab.run(`GET "${MARKUP}"`)).toBe(`"value ${MARKUP}"`);
   await tab.click('link', 'Clusters');
   await audit('clusters', /of 2 healthy/);
+});
+
+test('a deletion is found in the history, and the moment before it is restored', async () => {
+  await tab.click('link', 'shop');
+  await tab.click('tab', 'Recovery');
+  await tab.waitForText('Restorable to');
+  await tab.click('button', 'Search history');
+  await tab.waitForText('No events found');
+  await tab.find('textbox', 'Key').fill('cart');
+  await tab.click('button', 'Search history');
+  await audit('recovery', 'delete');
+  await tab.click('button', /^Restore to before/);
+  await tab.review({ Name: 'earlier', Shards: '1' });
+  await tab.apply();
+  await tab.waitUntilSettled();
+  expect(await tab.run('JSON.GET cart $.total')).toBe('"[5]"');
 });
 
 test('the password of a new user is never displayed', async () => {

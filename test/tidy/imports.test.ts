@@ -324,7 +324,7 @@ const MODULES: Record<string, Module> = {
       'prom-client',
     ],
   },
-  'src/cli/format': { pure: true, may: ['#base', '#backup/catalog', '#management/model'] },
+  'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
   'src/management': {
     pure: false,
     may: ['#base', '#api', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],

@@ -1,16 +1,25 @@
-/** Formats the plan of a point-in-time restore and the history of an archive. */
-import type { ShardCut } from '#backup/catalog/archive-tasks.ts';
+/** Formats the state and the history of a log archive, and the plan of a replay. */
+import type { ArchiveView } from '#management/model/recovery/archive.ts';
 import { EVENT_NAMES, type HistoryView } from '#management/model/recovery/history.ts';
+import type { ReplayPlan } from '#management/model/recovery/target.ts';
 import { formatTime } from '#management/model/recovery/time.ts';
+import { ago, duration } from '#management/model/units.ts';
 import { columns } from './styles.ts';
 
-interface Plan {
-  readonly timeMs: number;
-  readonly base: string;
-  readonly cuts: readonly ShardCut[];
+export function archiveLines(archive: ArchiveView, nowMs: number): string[] {
+  const { window: period, lagSeconds, gaps, observedAt } = archive;
+  const age = observedAt === null ? '' : `, measured ${ago(observedAt, nowMs)} ago`;
+  return columns([
+    ['window', period === null ? 'no time is restorable yet' : `${period.from} to ${period.to}`],
+    ...(lagSeconds === null ? [] : [['lag', `${duration(lagSeconds)}${age}`]]),
+    ...gaps.map(({ from, to = 'the next base backup', shard, reason }) => [
+      'gap',
+      `${from} to ${to} (shard ${shard}: ${reason})`,
+    ]),
+  ]);
 }
 
-export function planLines({ timeMs, base, cuts }: Plan): string[] {
+export function planLines({ timeMs, base, cuts }: ReplayPlan): string[] {
   const rows = cuts.map((cut) => [cut.shard, String(cut.index), formatTime(cut.timeMs)]);
   return [
     `replaying to ${formatTime(timeMs)} from the base backup ${base}`,

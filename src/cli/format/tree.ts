@@ -1,6 +1,7 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
 import type { ClusterView, Finding, MemberView } from '#management/model/cluster.ts';
 import { ago, size } from '#management/model/units.ts';
+import { archiveLines } from './recovery.ts';
 import { columns, type Styles } from './styles.ts';
 
 export interface TreeOptions {
@@ -13,6 +14,7 @@ export interface TreeOptions {
 export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
   const { styles, withNamespace, nowMs } = options;
   const name = withNamespace ? `${cluster.namespace}/${cluster.name}` : cluster.name;
+  const archive = cluster.pointInTimeRecovery;
   const color = cluster.healthy ? styles.good : styles.bad;
   return [
     `${styles.strong(name)} ${color(cluster.summary)}`,
@@ -20,6 +22,7 @@ export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
     ...section('problems', cluster.problems.flatMap(findingLines)),
     ...section('in progress', cluster.underWay),
     ...section('warnings', cluster.advice.flatMap(findingLines)),
+    ...section('point-in-time recovery', archive === null ? [] : archiveLines(archive, nowMs)),
     ...section('to connect', connectionLines(cluster)),
     ...section(
       'recent events',

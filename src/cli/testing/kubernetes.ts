@@ -5,8 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { CONTAINERS } from '#api/names.ts';
 import { invariant } from '#base/invariant.ts';
-import type { ParsedFlags, Subcommand } from '#cli/subcommand.ts';
+import { readCommandLine } from '#cli/command-line.ts';
+import type { CommandForm, ParsedFlags } from '#cli/subcommand.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { FakeApiServer, type SeenRequest } from '#kube/testing/fake-api-server.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -60,7 +62,8 @@ export class Kubernetes {
       /\/pods\/([^/]+?)(:9121\/proxy\/metrics|\/log)$/.exec(request.path) ?? [];
     if (pod === '') return null;
     // The API server requires the container name if a pod has a sidecar.
-    if (what === '/log' && request.query.get('container') !== 'holdfast') {
+    const container = pod.includes('-history-') ? CONTAINERS.backupJob : CONTAINERS.member;
+    if (what === '/log' && request.query.get('container') !== container) {
       response.writeHead(400, { 'content-type': 'text/plain' });
       response.end(`a container name must be specified for pod ${pod}`);
       return 'handled';
@@ -97,9 +100,16 @@ export class Kubernetes {
     this.server.put(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, spec, status });
   }
 
+  /** Like {@link run}, for a command line without quotes. */
+  runLine(text: string): Promise<CommandOutput> {
+    const line = readCommandLine(text.replace('kubectl holdfast ', '').trim().split(' '));
+    invariant('options' in line, 'the line runs a subcommand');
+    return this.run(line.wants, line.operands, line.options);
+  }
+
   /** Runs a subcommand in this process and captures its output and exit code. */
   async run(
-    subcommand: Subcommand,
+    subcommand: CommandForm,
     operands: readonly string[],
     options: ParsedFlags = {},
   ): Promise<CommandOutput> {

@@ -3,6 +3,7 @@ import type { ChartPoint } from '#management/model/chart-point.ts';
 import type { EventView } from '#management/model/cluster.ts';
 import type { LiveView } from '#management/model/live/view.ts';
 import type { LogLine } from '#management/model/log.ts';
+import type { HistoryView } from '#management/model/recovery/history.ts';
 import type { ObjectName, Scope } from './objects.ts';
 
 export interface Environment {
@@ -26,6 +27,15 @@ export interface Snippet {
   readonly code: string;
 }
 
+export interface HistorySearch extends ObjectName {
+  /** Escaped text; '' to list flushes and mass deletions. */
+  readonly key: string;
+  readonly database: number;
+  /** A time or an age; '' for no bound. */
+  readonly since: string;
+  readonly until: string;
+}
+
 export interface ClusterProcedures {
   environment(input: object): Environment;
   /** Lists unhealthy clusters first. The namespace '' means all namespaces. */
@@ -37,6 +47,8 @@ export interface ClusterProcedures {
   events(input: ObjectName): readonly EventView[];
   /** Returns the latest lines of a member or shard, oldest first. */
   logs(input: ObjectName & { source: string }): readonly LogLine[];
+  /** Runs a backup job, which can take minutes. */
+  history(input: HistorySearch): HistoryView;
   connection(input: ObjectName): { notes: readonly string[]; snippets: readonly Snippet[] };
   /** Resolves after the switchover. The target is a shard or a replica. `confirmation` must be the cluster's name. */
   failover(input: ObjectName & { target: string; confirmation: string }): { message: string };

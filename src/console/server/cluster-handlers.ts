@@ -9,6 +9,7 @@ import type { LiveView } from '#management/model/live/view.ts';
 import { failOver, requestRestart } from '#management/operations.ts';
 import { objectsIn, type Platform } from '#management/platform.ts';
 import { type Handlers, NAME, OBJECT_NAME, requireConfirmation, SCOPE } from './handler.ts';
+import { historyHandler } from './history-handler.ts';
 
 const CLUSTER = v.object(OBJECT_NAME);
 const CONFIRMED = { ...OBJECT_NAME, confirmation: v.string() };
@@ -40,6 +41,7 @@ export function clusterHandlers(
       input: v.object({ ...OBJECT_NAME, source: NAME }),
       run: async (input) => observer.logs(await observer.find(input), input.source),
     },
+    history: historyHandler(platform, closed),
     connection: {
       input: CLUSTER,
       run: async (id) => describeConnection(platform, await observer.find(id)),

@@ -21,6 +21,7 @@ const CHANGE = {
     v.object({ type: v.literal('create'), password: v.exactOptional(v.string()) }),
     v.object({ type: v.literal('update'), version: VERSION }),
     v.object({ type: v.literal('restore'), snapshotName: NAME }),
+    v.object({ type: v.literal('restore'), clusterName: NAME }),
   ]),
 };
 

@@ -12,9 +12,11 @@ import { openMemberStream } from '#management/connection/member-stream.ts';
 import { listMemberPods, metricsText } from '#management/members.ts';
 import type { Denials, NamedObject } from '#management/model/permissions.ts';
 import { podView } from '#management/model/pods.ts';
+import type { HistoryQuery, HistoryReport } from '#management/model/recovery/history.ts';
 import { inspectOperator } from '#management/operator.ts';
 import type { Infrastructure, Platform } from '#management/platform.ts';
 import { AccessReviews } from './access-reviews.ts';
+import { searchHistory } from './history.ts';
 
 const NAMESPACES_INTERVAL_MS = 60_000;
 const DEFAULT_PORT = 6379;
@@ -92,6 +94,11 @@ export class KubernetesPlatform implements Platform {
 
   log({ metadata }: KubeObject, member: string, lines: number): Promise<string> {
     return this.store.log(metadata.namespace ?? '', podName(member), CONTAINERS.member, lines);
+  }
+
+  history(cluster: KubeObject, query: HistoryQuery, signal: AbortSignal): Promise<HistoryReport> {
+    const { namespace = '' } = cluster.metadata;
+    return searchHistory({ ...this.#kube, namespace }, cluster, query, signal);
   }
 
   caFile(): string {

@@ -10,6 +10,7 @@ import { withOutageFirst } from './causes.ts';
 import { fullMemory, nearlyFullDisks, nearlyFullMemory, slowDisks } from './metric-findings.ts';
 import type { MemberMetrics } from './metrics.ts';
 import type { PodView } from './pods.ts';
+import { archiveView, type ArchiveView } from './recovery/archive.ts';
 
 /** The parts of a MemoryCluster that the view uses. Any status field may be missing. */
 export interface ClusterObject {
@@ -92,6 +93,8 @@ export interface ClusterView {
   readonly underWay: readonly string[];
   /** Warnings that do not make the cluster unhealthy. */
   readonly advice: readonly Finding[];
+  /** Null if point-in-time recovery is off. */
+  readonly pointInTimeRecovery: ArchiveView | null;
   readonly shards: readonly ShardView[];
   readonly events: readonly EventView[];
   readonly hidden: readonly string[];
@@ -109,14 +112,17 @@ export const PROBLEMS = [
   'TLSReady',
   'ExternalReady',
   'BackupHealthy',
+  'ArchiveHealthy',
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread', 'ParameterGroupSynced'];
 /** Reasons that are transient or expected, and therefore not problems. */
-const TRANSIENT_REASONS = new Set(['Applying', 'Exposing', 'Issuing', 'Bootstrapping']);
+const TRANSIENT_REASONS = new Set(['Applying', 'Exposing', 'Issuing', 'Bootstrapping', 'ArchiveStarting']);
 
 /** The reasons of problem conditions whose remedy is to wait. Waiting does not help while the cluster is stalled. */
 export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'Applying',
+  'ArchiveGap',
+  'ArchiveStarting',
   'Bootstrapping',
   'Creating',
   'Electing',
@@ -174,6 +180,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     problems,
     underWay: underWay(object, conditions),
     advice: [...nearlyFullMemory(observed), ...nearlyFullDisks(observed), ...adviceOf(conditions)],
+    pointInTimeRecovery: archiveView(status),
     shards,
     events,
     hidden,

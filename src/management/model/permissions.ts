@@ -9,6 +9,7 @@ export type Action =
   | 'failover'
   | 'restart'
   | 'logs'
+  | 'history'
   | 'data';
 
 /** The reason for each action that the caller cannot take. */
@@ -50,6 +51,8 @@ export function requiredPermissions(
     ['failover', custom('patch', 'MemoryCluster')],
     ['restart', custom('patch', 'MemoryCluster')],
     ['logs', { ...pods, verb: 'get', subresource: 'log' }],
+    ['history', { namespace, verb: 'get', group: '', resource: 'secrets' }],
+    ['history', { namespace, verb: 'create', group: 'batch', resource: 'jobs' }],
     // A WebSocket starts with a GET request. Recent API servers also check `create`.
     ['data', { ...pods, verb: 'get', subresource: 'portforward' }],
     ['data', { ...pods, verb: 'create', subresource: 'portforward' }],

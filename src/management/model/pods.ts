@@ -1,4 +1,4 @@
-/** Summarizes the state of a member's pod. */
+/** Summarizes the state of the pod of a member or a backup job. */
 import { CONTAINERS } from '#api/names.ts';
 import {
   fieldAt,
@@ -18,8 +18,8 @@ export interface PodView {
   readonly problem: string;
 }
 
-export function podView(pod: KubeObject): PodView {
-  const container = itemNamed(CONTAINERS.member, pod, 'status', 'containerStatuses');
+export function podView(pod: KubeObject, containerName: string = CONTAINERS.member): PodView {
+  const container = itemNamed(containerName, pod, 'status', 'containerStatuses');
   const ready = conditionOf(pod, 'Ready');
   const isReady = stringAt(ready, 'status') === 'True';
   return {

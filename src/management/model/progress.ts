@@ -1,6 +1,7 @@
 /** Derives the progress of a backup or a restore from the status of its Snapshot or MemoryCluster. */
 import { connectionSecretName } from '#api/names.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { selectsPast } from './recovery/target.ts';
 import { size } from './units.ts';
 
 export interface Progress {
@@ -55,6 +56,10 @@ export function restoreProgress(cluster: KubeObject): Progress {
   }
   const stalled = conditionOf(cluster, 'Stalled');
   if (stalled.isTrue) {
+    if (stalled.reason === 'RestoreFailed' && selectsPast(fieldAt(cluster, 'spec', 'restoreFrom'))) {
+      const remedy = 'To restore another time, delete this cluster or choose another name.';
+      return { state: 'failed', text: `${stalled.message}\n${remedy}` };
+    }
     // A cluster autoscaler takes minutes to add a node.
     const lacksNode = ['Unschedulable', 'ZoneUnavailable'].includes(stalled.reason);
     return { state: lacksNode ? 'busy' : 'stuck', text: stalled.message };

@@ -2,12 +2,12 @@
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import { isNotFound } from '#kube/errors.ts';
-import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
 import { checkBackup } from '#management/backup.ts';
 import { ManagementError } from '#management/errors.ts';
 import { findCluster } from '#management/kube.ts';
-import type { Change, InputError, SpecVersion } from '#management/model/objects/change.ts';
+import type { Change, InputError, RestoreOperation, SpecVersion } from '#management/model/objects/change.ts';
 import { type Manifest, redactedManifest, unredact } from '#management/model/objects/redaction.ts';
 import { OPEN_ACCESS_RISK, risksOf } from '#management/model/objects/risks.ts';
 import {
@@ -37,7 +37,7 @@ export interface Plan {
 export async function planChange(platform: Platform, change: Change): Promise<Plan> {
   const { operation } = change;
   if (operation.type === 'update') return planUpdate(platform, change, operation.version);
-  if (operation.type === 'restore') return planRestored(platform, change, operation.snapshotName);
+  if (operation.type === 'restore') return planRestored(platform, change, operation);
   return operation.password === undefined
     ? planCreation(platform, change)
     : planUserWithPassword(platform, change, operation.password);
@@ -83,7 +83,7 @@ async function planCreation(platform: Platform, change: Change): Promise<Plan> {
   if (errors.length === 0) errors.push(...engineErrors(spec));
   const clusterName = stringAt(spec, 'clusterName');
   if (kind === 'Snapshot' && clusterName !== '' && errors.length === 0) {
-    checkBackup(await findCluster(objectsIn(platform, namespace), clusterName));
+    checkBackup(await findCluster(objectsIn(platform, namespace), clusterName), spec);
   }
   const warnings = kind === 'MemoryCluster' && isOpen(spec) ? [OPEN_ACCESS_RISK] : [];
   return startsWithData(object.spec)
@@ -125,7 +125,7 @@ async function planUserWithPassword(
 async function planRestored(
   platform: Platform,
   change: Change,
-  snapshotName: string,
+  operation: RestoreOperation,
 ): Promise<Plan> {
   const { kind, namespace, name } = change;
   if (kind !== 'MemoryCluster')
@@ -135,13 +135,25 @@ async function planRestored(
   const errors = inputErrors(kind, requested, null);
   if (errors.length > 0) return { object: requested, errors, notes: [], risks: [] };
   const expiry = stringAt(restoreFrom, 'expiry') === 'shift' ? 'shift' : 'keep';
-  const request: RestoreRequest = { ...overrides, snapshotName, name, expiry };
+  const source = restoreSource(operation, restoreFrom);
+  const request: RestoreRequest = { ...overrides, source, name, expiry };
   const { cluster, note } = await planRestore(objectsIn(platform, namespace), request);
   return {
     object: newObject(platform, change, cluster['spec']),
     errors,
     notes: [`The new cluster uses ${note}.`],
     risks: 'aclName' in overrides && isOpen(overrides) ? [OPEN_ACCESS_RISK] : [],
+  };
+}
+
+function restoreSource(operation: RestoreOperation, restoreFrom: unknown): RestoreRequest['source'] {
+  if ('snapshotName' in operation) return { snapshotName: operation.snapshotName };
+  return {
+    clusterName: operation.clusterName,
+    clusterId: '',
+    time: stringAt(restoreFrom, 'time').trim(),
+    base: stringAt(restoreFrom, 'base').trim(),
+    ...(fieldAt(restoreFrom, 'beforeFlush') === true ? { beforeFlush: true } : {}),
   };
 }
 

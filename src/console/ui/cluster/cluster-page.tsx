@@ -12,6 +12,7 @@ import { IndexesTab } from '#console/ui/data/indexes-tab.tsx';
 import { KeysTab } from '#console/ui/data/keys-tab.tsx';
 import { PromptTab } from '#console/ui/data/prompt-tab.tsx';
 import { SlowLogTab } from '#console/ui/data/slow-log-tab.tsx';
+import { RecoveryTab } from '#console/ui/recovery/recovery-tab.tsx';
 import {
   BackupsTab,
   ClusterActions,
@@ -38,6 +39,7 @@ const TABS: readonly { path: string; title: string; Content: (props: TabProps) =
   { path: 'connect', title: 'Connect', Content: ConnectTab },
   { path: 'users', title: 'Users', Content: UsersTab },
   { path: 'backups', title: 'Backups', Content: BackupsTab },
+  { path: 'recovery', title: 'Recovery', Content: RecoveryTab },
   { path: 'configuration', title: 'Configuration', Content: ConfigurationTab },
 ];
 

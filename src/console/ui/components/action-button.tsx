@@ -5,7 +5,9 @@ import type { ReactNode } from 'react';
 interface Props extends ButtonProps {
   /** The reason that the action is unavailable, or null. */
   readonly denial: string | null;
-  readonly onClick: () => void;
+  readonly onClick?: () => void;
+  /** The form of a submit button must also check the denial. */
+  readonly type?: 'submit';
 }
 
 export function ActionButton({ denial, onClick, ...button }: Props): ReactNode {

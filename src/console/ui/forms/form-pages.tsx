@@ -1,16 +1,19 @@
 /** The pages that create, edit, scale, back up and restore. They differ only in their fields and initial values. */
+import { Stack } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { KINDS, type Kind } from '#api/kinds.ts';
 import type { ObjectName } from '#console/protocol/objects.ts';
 import { useRead } from '#console/ui/api/hooks.ts';
 import { Page } from '#console/ui/components/page.tsx';
 import { ErrorAlert, Loading } from '#console/ui/components/states.tsx';
+import { ArchiveSummary } from '#console/ui/recovery/archive-summary.tsx';
 import { NOUNS } from '#console/ui/resources/nouns.ts';
 import { listPath, objectPath } from '#console/ui/shell/paths.ts';
 import type { ObjectId } from '#management/model/objects/change.ts';
 import { ChangeForm } from './change-form.tsx';
-import { LAYOUTS, RESTORE_LAYOUT, SCALE_LAYOUT } from './layouts.ts';
+import { LAYOUTS, RESTORE_LAYOUT, RESTORE_TO_TIME_LAYOUT, SCALE_LAYOUT } from './layouts.ts';
 
+const RESTORE_NOTE = 'A restore creates a new cluster. Existing clusters are not modified.';
 const NEW_USER = { accessString: 'on ~* &* +@all', authenticationMode: { type: 'password' } };
 
 export function CreatePage({ kind, namespace }: { kind: Kind; namespace: string }): ReactNode {
@@ -68,7 +71,7 @@ export function RestorePage({ backup }: { backup: ObjectName }): ReactNode {
   return (
     <Page
       title={`Restore ${snapshotName}`}
-      description="A restore creates a new cluster. Existing clusters are not modified."
+      description={RESTORE_NOTE}
     >
       <ChangeForm
         initial={{
@@ -80,6 +83,27 @@ export function RestorePage({ backup }: { backup: ObjectName }): ReactNode {
         }}
         layout={RESTORE_LAYOUT}
         cancelPath={objectPath('Snapshot', backup)}
+      />
+    </Page>
+  );
+}
+
+export function RestoreToTimePage({ cluster, time }: { cluster: ObjectName; time: string | undefined }): ReactNode {
+  const { namespace, name: clusterName } = cluster;
+  const archive = useRead('cluster', cluster).data?.pointInTimeRecovery;
+  return (
+    <Page title={`Restore ${clusterName} to a time`} description={RESTORE_NOTE}>
+      <Stack maw={860}>{archive && <ArchiveSummary archive={archive} />}</Stack>
+      <ChangeForm
+        initial={{
+          kind: 'MemoryCluster',
+          namespace,
+          name: '',
+          spec: { restoreFrom: { time } },
+          operation: { type: 'restore', clusterName },
+        }}
+        layout={RESTORE_TO_TIME_LAYOUT}
+        cancelPath={objectPath('MemoryCluster', cluster, 'recovery')}
       />
     </Page>
   );

@@ -22,6 +22,11 @@ export const RESTORE_LAYOUT: Layout = {
   sections: {},
 };
 
+export const RESTORE_TO_TIME_LAYOUT: Layout = {
+  essentials: ['restoreFrom.time', 'restoreFrom.beforeFlush', ...RESTORE_LAYOUT.essentials],
+  sections: { Forks: ['restoreFrom.base'] },
+};
+
 export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
   MemoryCluster: complete('MemoryCluster', [...SIZE, 'aclName', 'tlsEnabled'], {
     'Engine and parameters': [
@@ -49,6 +54,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
       'backupCopies',
       'backupPods',
     ],
+    'Point-in-time recovery': ['pointInTimeRecovery'],
     'Network and certificates': [
       'port',
       'securityGroupIds',
@@ -76,7 +82,8 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
       'suspend',
     ],
   }),
-  Snapshot: complete('Snapshot', ['clusterName', 'deletionPolicy', 'verify']),
+  Snapshot: complete('Snapshot', ['clusterName', 'deletionPolicy', 'verify'], {
+ 'A past time': ['time', 'beforeFlush', 'base', 'indexes'] }),
   User: complete('User', ['accessString', 'authenticationMode.type'], {
     'Existing Secrets and ServiceAccounts': ['authenticationMode'],
   }),

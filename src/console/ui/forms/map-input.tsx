@@ -7,12 +7,13 @@ import { type InputProps, textOf } from './form-state.ts';
 
 type Row = readonly [key: string, value: unknown];
 
-export function MapInput({ value, onChange, error, ...texts }: InputProps): ReactNode {
+export function MapInput({ value, onChange, error, hasIntegers, ...texts }: InputProps & { hasIntegers: boolean }): ReactNode {
   const [rows, setRows] = useState<readonly Row[]>(isRecord(value) ? Object.entries(value) : []);
   const update = (next: readonly Row[]): void => {
     setRows(next);
     onChange(mapOf(next));
   };
+  const valueOf = (text: string): unknown => (hasIntegers && /^\d+$/.test(text) ? Number(text) : text);
   const problem = Array.isArray(value) ? 'each entry needs a unique key' : error;
   return (
     <Input.Wrapper {...texts} labelElement="div" error={problem} className={classes.wide}>
@@ -30,7 +31,7 @@ export function MapInput({ value, onChange, error, ...texts }: InputProps): Reac
             aria-label={`${texts.label}: value ${at + 1}`}
             placeholder="Value"
             value={textOf(item)}
-            onChange={({ target }) => update(rows.with(at, [key, target.value]))}
+            onChange={({ target }) => update(rows.with(at, [key, valueOf(target.value)]))}
           />
           <CloseButton
             aria-label={`${texts.label}: remove entry ${at + 1}`}

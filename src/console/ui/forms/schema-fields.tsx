@@ -35,6 +35,11 @@ const REFERENCES: Readonly<Record<string, Kind>> = {
   'restoreFrom.snapshotName': 'Snapshot',
 };
 
+/** The first values of optional objects that have no effect while they are empty. */
+const INITIAL_OBJECTS: Readonly<Record<string, object>> = {
+  pointInTimeRecovery: { retentionDays: 7 },
+};
+
 interface FieldProps {
   readonly form: FormState;
   readonly path: string;
@@ -74,7 +79,7 @@ function ObjectField({ form, path, node }: FieldProps): ReactNode {
           label={labelOf(path)}
           description={node.description}
           checked={isSet}
-          onChange={() => form.set(path, isSet ? undefined : {})}
+          onChange={() => form.set(path, isSet ? undefined : (INITIAL_OBJECTS[path] ?? {}))}
         />
       )}
       {(isSet || !isOptional) && (
@@ -102,7 +107,7 @@ function ValueField({ form, path, node }: FieldProps): ReactNode {
     value: valueAt(spec, path),
     onChange: (value) => form.set(path, value),
   };
-  if (schema.type === 'map') return <MapInput {...input} />;
+  if (schema.type === 'map') return <MapInput {...input} hasIntegers={schema.value.schema.type === 'integer'} />;
   if (schema.type === 'list') {
     if (schema.item.schema.type !== 'string') return <YamlInput {...input} item={schema.item} />;
     const tags = {
@@ -151,7 +156,8 @@ function ScalarInput({
     const data = [{ value: '', label: unset || 'Not set' }, ...choices];
     return <NativeSelect {...field} data={data} onChange={({ target }) => set(target.value)} />;
   }
-  const placeholder = change.operation.type === 'restore' ? 'Same as the source cluster' : unset;
+  const isInherited = change.operation.type === 'restore' && !path.startsWith('restoreFrom.');
+  const placeholder = isInherited ? 'Same as the source cluster' : unset;
   const typed = { ...field, placeholder, onChange: set };
   if (schema.type === 'integer' || schema.type === 'number') {
     return (

@@ -4,7 +4,7 @@ import { useRoute } from 'wouter';
 import { ClusterPage } from '#console/ui/cluster/cluster-page.tsx';
 import { ClustersPage } from '#console/ui/clusters/clusters-page.tsx';
 import { Page } from '#console/ui/components/page.tsx';
-import { BackUpPage, CreatePage, RestorePage, UpdatePage } from '#console/ui/forms/form-pages.tsx';
+import { BackUpPage, CreatePage, RestorePage, RestoreToTimePage, UpdatePage } from '#console/ui/forms/form-pages.tsx';
 import { ListPage } from '#console/ui/resources/list-page.tsx';
 import { ObjectPage } from '#console/ui/resources/object-page.tsx';
 import type { ObjectId } from '#management/model/objects/change.ts';
@@ -17,15 +17,17 @@ interface Props {
 }
 
 export function Routes({ namespace, defaultNamespace }: Props): ReactNode {
-  const [, parameters] = useRoute<Partial<Record<'section' | 'name' | 'page', string>>>(
-    '/:namespace/:section/:name?/:page?',
+  const [, parameters] = useRoute<Partial<Record<'section' | 'name' | 'page' | 'time', string>>>(
+    '/:namespace/:section/:name?/:page?/:time?',
   );
-  const { section, name, page } = parameters ?? {};
+  const { section, name, page, time } = parameters ?? {};
   const kind = SECTION_KINDS.find((one) => SECTIONS[one].path === section);
   const createIn = namespace || defaultNamespace;
   if (kind === undefined)
     return <Page title="Page not found">Choose a page in the navigation.</Page>;
   if (name === '_new') return <CreatePage key={kind} kind={kind} namespace={createIn} />;
+  if (kind === 'MemoryCluster' && name !== undefined && page === 'restore')
+    return <RestoreToTimePage key={`${name}/${time}`} cluster={{ namespace, name }} time={time} />;
   if (name !== undefined)
     return <ObjectRoutes key={`${kind}/${name}`} id={{ kind, namespace, name }} page={page} />;
   if (kind === 'MemoryCluster') return <ClustersPage namespace={namespace} createIn={createIn} />;

@@ -18,11 +18,16 @@ export type Operation =
   /** The password of a new User is stored in a new Secret. */
   | { readonly type: 'create'; readonly password?: string }
   | { readonly type: 'update'; readonly version: SpecVersion }
-  | { readonly type: 'restore'; readonly snapshotName: string };
+  | RestoreOperation;
+
+/** Restores a Snapshot, or the log archive of a cluster. */
+export type RestoreOperation =
+  | { readonly type: 'restore'; readonly snapshotName: string }
+  | { readonly type: 'restore'; readonly clusterName: string };
 
 export interface Change extends ObjectId {
   readonly operation: Operation;
-  /** The whole spec. For a restore, only the ACL, the numbers of shards and replicas, and the expiry mode. */
+  /** The whole spec. For a restore, only the ACL, the numbers of shards and replicas, the expiry mode and the target. */
   readonly spec: Spec;
 }
 

@@ -38,6 +38,7 @@ const RISKS: Readonly<Partial<Record<Kind, readonly Risk[]>>> = {
     ['clusterMode', becomes(true), 'Clients must support Redis Cluster. You cannot undo this.'],
     ['engineVersion', changes, 'You cannot return to an older engine version.'],
     ['snapshotRetentionLimit', mayShrink, 'Fewer automatic backups are kept.'],
+    ['pointInTimeRecovery.retentionDays', mayShrink, 'Fewer points in time will be restorable.'],
     ['storage.reclaimPolicy', becomes('Delete'), 'Deleting the cluster will delete its data.'],
     ['deletionProtection', becomes(false), 'The cluster is no longer protected from deletion.'],
   ],
