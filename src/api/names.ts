@@ -25,6 +25,9 @@ export function externalPort(clientPort: number): number {
   return clientPort === 6380 ? 6381 : 6380;
 }
 
+/** The value of {@link LABELS.name} on backup jobs. */
+export const BACKUP_JOB_APP = 'holdfast-courier';
+
 /** The names of Holdfast's containers. Admission may add others to a pod, at any position. */
 export const CONTAINERS = { member: 'holdfast', backupJob: 'courier', archiver: 'archiver' } as const;
 

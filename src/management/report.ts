@@ -14,6 +14,7 @@ import { inspectCluster } from './status.ts';
 /** The kinds that are selected by the cluster label. */
 const LABELED_KINDS: readonly KindName[] = [
   'StatefulSet',
+  'Deployment',
   'Pod',
   'PersistentVolumeClaim',
   'Service',
@@ -83,6 +84,15 @@ export async function collectReport(
       metricsText(kube, pod.metadata),
     );
     if (metrics !== null) add(`metrics/${member}.txt`, metrics);
+  }
+  for (const pod of await list('Pod', `${LABELS.archiver}=${name}`)) {
+    const { name: podName, labels } = pod.metadata;
+    if (labels?.[LABELS.archiver] !== name) continue;
+    addObjects([pod]);
+    const log = await tryRead(`log of ${podName}`, hidden, () =>
+      client.log(namespace, podName, CONTAINERS.archiver, LOG_LINES),
+    );
+    if (log !== null) add(`logs/${podName}.log`, log);
   }
   if (hidden.length > 0) add('not-there.txt', `${hidden.join('\n')}\n`);
   return { files, hidden };

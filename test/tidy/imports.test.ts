@@ -327,7 +327,7 @@ const MODULES: Record<string, Module> = {
   'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
   'src/management': {
     pure: false,
-    may: ['#base', '#api', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],
+    may: ['#base', '#api', '#backup/catalog', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],
   },
   'src/management/model': {
     pure: true,

@@ -10,6 +10,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {
   ADMIN_PORT,
   ANNOTATIONS,
+  BACKUP_JOB_APP,
   CONTAINERS,
   LABELS,
   memberHost,
@@ -27,7 +28,6 @@ import type { Manifest, ManifestMetadata } from './manifest.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
-const BACKUP_JOB_APP = 'holdfast-courier';
 /** The number of retries. The delay between them starts at 10 s and grows. */
 const MAX_RETRIES = 4;
 /** The job's deadline. Its certificate is valid for longer. */
