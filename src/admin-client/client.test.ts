@@ -199,3 +199,15 @@ test('a response of an unexpected shape is MalformedReply', async () => {
     await expect(made.status()).rejects.toMatchObject({ code: 'MalformedReply' });
   }
 });
+
+test.each([
+  { refused: '/v1/log', code: 'MemberTooOld' },
+  { refused: '/v1/', code: 'WrongIdentity' },
+])('reading the log fails with $code if the member refuses $refused', async ({ refused, code }) => {
+  const port = await serve((request, response) => {
+    const isRefused = request.url?.startsWith(refused);
+    response.statusCode = isRefused ? 403 : 200;
+    response.end(isRefused ? '{"error":"WrongIdentity"}' : '{"memberId":"a","formed":true}');
+  });
+  await expect(client(port).readLog(0, 1)).rejects.toMatchObject({ code });
+});

@@ -95,6 +95,8 @@ export class FeedReader {
 
   async #readFromAny(after: Position): Promise<FeedEntries | FeedFailure> {
     const poll = await this.#sources.poll(this.#options.members());
+    if (poll.isRolledBack)
+      return this.#failure('diverged', 'all members have returned to an earlier generation');
     this.#polledMs = this.#options.monotonicMs();
     const errors = [...poll.errors];
     const heads: PageHead[] = [];

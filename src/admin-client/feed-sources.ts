@@ -2,7 +2,8 @@
  * Finds the members of a shard from which the change feed can be read, and orders them by preference.
  *
  * Invariants:
- * - After a member of a generation has responded, members of earlier generations are never used again.
+ * - After a member of a generation has responded, members of earlier generations are not used, unless all members
+ *   report one.
  * - A member that does not respond delays one poll. Later polls do not wait for it while another member responds.
  */
 import { generationOf } from '#base/generation.ts';
@@ -24,6 +25,8 @@ export interface Poll {
   readonly sources: readonly FeedSource[];
   /** The errors of the members that cannot be used. */
   readonly errors: readonly Error[];
+  /** Every member has an earlier generation than before: the shard was rolled back, or its name was reused. */
+  readonly isRolledBack: boolean;
 }
 
 const ROLES: readonly PageHead['role'][] = ['log', 'replica', 'primary'];
@@ -61,7 +64,13 @@ export class FeedSources {
     const sources = found.filter(({ head }) => generationOf(head.term) === this.generation);
     sources.sort((a, b) => this.#rank(a) - this.#rank(b));
     this.#expectedIndex = Math.max(0, ...sources.map(({ head }) => head.lastIndex));
-    return { sources, errors: members.flatMap((member) => this.#failed.get(member) ?? []) };
+    const errors = members.flatMap((member) => this.#failed.get(member) ?? []);
+    const outdated = errors.filter(
+      (error) => error instanceof NodeClientError && error.code === 'Outdated',
+    );
+    const isRolledBack = members.length > 0 && outdated.length === members.length;
+    if (isRolledBack) this.generation = 0;
+    return { sources, errors, isRolledBack };
   }
 
   /** Reads a page. If that fails, later polls prefer other members, even if this one still responds to probes. */

@@ -280,6 +280,7 @@ function adminOf(node: SimMember): { admin: MemberAdmin; gone: string[] } {
     clusterId: '',
     record: null,
     damage: null,
+    feedLog: null,
     member: node.member,
     ready: true,
     everFormed: true,

@@ -83,6 +83,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     // Some shards are in the middle of an upgrade. A member that restarts runs the newest version.
     formatLevel: seed % 4 === 2 ? 0 : FORMAT_LEVEL,
     database: seed % 8 === 5 ? 3 : 0,
+    retainsLog: seed % 5 === 4,
     ioThreads: seed % 7 === 3 || seed % 7 === 5,
   };
   return {

@@ -174,6 +174,7 @@ describe('admin API', () => {
       Object.keys(methods).map((method) => `\`${method} ${path}\``),
     );
     expect(routes.filter((route) => !callers.has(route))).toEqual([]);
+    expect(callers.get('`GET /v1/log`')).toBe('operator, backup job');
     expect(callers.get('`GET /v1/snapshots`')).toBe('operator, backup job');
     expect(callers.get('`POST /v1/recover`')).toBe('operator');
   });

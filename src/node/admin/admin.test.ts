@@ -462,6 +462,7 @@ test("only this cluster's operator has full access, and certificates reload with
   expect(await statusForBackupJob('/v1/status')).toBe(200);
   expect(await statusForBackupJob('/v1/snapshots')).toBe(200);
   expect(await statusForBackupJob('/v1/snapshots/3')).toBe(200);
+  expect(await statusForBackupJob('/v1/log?after=0')).toBe(200);
   expect(await statusForBackupJob('/v1/digest')).toBe(403);
   expect(await statusForBackupJob('/v1/settings')).toBe(403);
   const other = await issue(ca, ['holdfast://another/operator', 'holdfast://another/courier']);

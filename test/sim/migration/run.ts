@@ -85,6 +85,7 @@ function drawProfile(seed: number): Profile {
       limits: { snapshotLogBytes, searchStepUnits: 1 },
       durability: random.chance(0.1) ? 'async' : 'sync',
       wallErrorMs,
+      retainsLog: seed % 5 === 4,
     },
     flushes: random.chance(0.25),
     wallErrorMs,

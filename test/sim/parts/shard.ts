@@ -51,8 +51,12 @@ export const OPEN_ACCESS: Settings = {
   parameters: {},
 };
 
+const LOG_RETENTION: Settings = { ...OPEN_ACCESS, parameters: { 'log-retention-bytes': '1' } };
+
 export interface ShardOptions {
   readonly seed: number;
+  /** If true, `log-retention-bytes` is set, so an idle primary logs its time. */
+  readonly retainsLog?: boolean;
   /** The kinds of the first voters. Defaults to two data members and a log member. */
   readonly kinds?: readonly Kind[];
   readonly limits?: Partial<MemberLimits>;
@@ -308,7 +312,7 @@ export class SimShard {
         const leader = leads()?.member;
         if (leader && leader.raft.term !== proposedTerm) {
           proposedTerm = leader.raft.term;
-          void leader.propose(OPEN_ACCESS);
+          void leader.propose(this.options.retainsLog ? LOG_RETENTION : OPEN_ACCESS);
         }
       }
       return (this.primary?.member?.settings ?? null) !== null;
