@@ -56,6 +56,8 @@ export interface MemberStatus {
   readonly settingsRevision: number;
   /** The applied settings have `tokenTrust`. A member without token login omits this field and drops `tokenTrust`. */
   readonly hasTokenTrust?: boolean;
+  /** The member serves the change feed. Earlier versions omit this field. */
+  readonly hasFeed?: boolean;
   /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */
   readonly refusedUsers?: readonly { readonly name: string; readonly message: string }[];
   readonly quorum: boolean;

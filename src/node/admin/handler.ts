@@ -58,6 +58,8 @@ export interface MemberStatus {
   readonly settingsRevision: number;
   /** The applied settings have `tokenTrust`. A member without token login omits this field and drops `tokenTrust`. */
   readonly hasTokenTrust?: boolean;
+  /** The member serves the change feed. Earlier versions omit this field. */
+  readonly hasFeed?: boolean;
   /** The users in the applied settings that the member ignores, with the reason for each. */
   readonly refusedUsers: readonly { readonly name: string; readonly message: string }[];
   /** A majority of the voters was reachable within the last election timeout. */

@@ -137,6 +137,7 @@ export class MemberAdmin implements AdminHandler {
       slots: (member?.ownership.spans ?? []).map(([first, last]) => `${first}-${last}`),
       settingsRevision: member?.settings?.revision ?? 0,
       hasTokenTrust: member?.settings?.tokenTrust !== undefined,
+      hasFeed: true,
       refusedUsers: member?.refusedUsers ?? [],
       quorum: node.quorum,
       keys: member?.keyspace.size ?? 0,
