@@ -8,9 +8,9 @@ import { ManifestError } from '#local/manifest/manifest.ts';
 import { PortError } from '#local/ports.ts';
 import { ManagementError } from '#management/errors.ts';
 import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
-import { BackupError } from './commands/local-backups.ts';
 import { complete, parsePartial } from './complete.ts';
 import { helpText, usageHint } from './help.ts';
+import { BackupError } from './local-tasks.ts';
 import { PACKAGE_ROOT } from './package-root.ts';
 import { CommandError, UsageError } from './subcommand.ts';
 

@@ -23,6 +23,7 @@ export function eventLine(event: ClusterEvent): string | null {
       return null;
     case 'refused':
     case 'blocked':
+    case 'archive':
     case 'recovery':
       return event.message;
     case 'formed':
@@ -103,15 +104,31 @@ export function backupLine({ object, manifest: { parts, completedAt } }: ListedB
   return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}`;
 }
 
+const INTERRUPTS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+function exitInterrupted(): never {
+  process.exit(130);
+}
+
+/** Runs `work`. An interrupt meanwhile runs the exit handlers, which the default action of a signal would skip. */
+export async function exitingOnInterrupt<T>(work: () => Promise<T>): Promise<T> {
+  for (const signal of INTERRUPTS) process.on(signal, exitInterrupted);
+  try {
+    return await work();
+  } finally {
+    for (const signal of INTERRUPTS) process.off(signal, exitInterrupted);
+  }
+}
+
 /** Resolves on the first SIGINT, SIGTERM or SIGHUP. A second signal exits the process immediately. */
 export function untilInterrupted(): Promise<'interrupted'> {
   return new Promise((resolve) => {
     let count = 0;
     const onSignal = (): void => {
       count++;
-      if (count > 1) process.exit(130);
+      if (count > 1) exitInterrupted();
       resolve('interrupted');
     };
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
+    for (const signal of INTERRUPTS) process.on(signal, onSignal);
   });
 }

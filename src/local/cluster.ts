@@ -30,6 +30,7 @@ import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { type LocalMember, Processes, type RunningMember } from './processes.ts';
 import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
+import { type ArchiveEvent, Archiving } from './backups/archiving.ts';
 import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './backups/snapshots.ts';
 import { allocatingPorts, type ClusterState, LiveState, loadState } from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';
@@ -88,6 +89,7 @@ export interface LocalClusterOptions {
 export type ClusterEvent =
   | ProcessEvent
   | ReconcilerEvent
+  | ArchiveEvent
   /** The manifest requests something that the existing cluster cannot apply. */
   | { readonly type: 'refused'; readonly message: string }
   /** The cluster cannot continue without an administrator. Reported once. */
@@ -127,6 +129,7 @@ export class LocalClusterError extends Error {
 }
 
 export class LocalCluster {
+  readonly archiving: Archiving;
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
@@ -152,6 +155,7 @@ export class LocalCluster {
     this.#options = options;
     this.#definition = options.definition;
     this.#files = clusterFiles(options.directory, options.definition.name);
+    this.archiving = new Archiving(this.#files, (event) => options.onEvent?.(event));
   }
 
   get name(): string {
@@ -258,6 +262,7 @@ export class LocalCluster {
       definition,
       files: this.#files,
       state,
+      archiving: this.archiving,
       tokenTrust: () => this.#options.tokenTrust ?? issuer.trustFor(definition),
       members: this.#processes.all,
       hostFor: this.#options.hostFor ?? (() => LOOPBACK),
@@ -375,11 +380,12 @@ export class LocalCluster {
     return this.#definition;
   }
 
-  /** Stops all members gracefully and resolves when the last is gone. Data and ports are kept. */
+  /** Stops the archiver and then all members, and resolves when the last is gone. Data and ports are kept. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#renewal !== null) clearInterval(this.#renewal);
     if (this.#watch !== null) clearTimeout(this.#watch);
+    await this.archiving.stop();
     await this.#processes?.stop();
     await this.#reconciling;
     this.#processes?.close();

@@ -27,6 +27,7 @@ import {
 } from '#operator/topology/settings.ts';
 import type { GivenCertificate } from './certificates.ts';
 import { ManifestError, type Manifests } from './manifest/manifest.ts';
+import { resolveArchiveLocation, type ResolvedLocation } from './backups/location.ts';
 import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './backups/snapshots.ts';
 
 export interface ClusterDefinition {
@@ -41,6 +42,8 @@ export interface ClusterDefinition {
   readonly clientCertificate: GivenCertificate | null;
   /** The key file of spec.storage.encryption; null: disks are not encrypted. */
   readonly encryptionKey: string | null;
+  /** The location that the log is archived to; null if there is none. */
+  readonly archiveLocation: ResolvedLocation | null;
   /** Backups to take when the cluster is ready. */
   readonly snapshots: readonly SnapshotDefinition[];
   /** Fields that are set but have no effect. */
@@ -89,7 +92,7 @@ function define(
   }
   const acl = aclOf(spec.aclName, manifests, problem, problems);
   const { users } = decideSettings(acl, null, 0).settings;
-  const snapshots = defineSnapshots(metadata.name, manifests, problems);
+  const snapshots = defineSnapshots(cluster, manifests, problems);
   return {
     name: metadata.name,
     namespace: metadata.namespace ?? 'default',
@@ -97,6 +100,7 @@ function define(
     acl,
     users,
     ...keys,
+    archiveLocation: resolveArchiveLocation(spec, manifests.secrets, (text) => problem('spec', text)),
     snapshots,
     inactive: [
       ...new Set([...onlyOnKubernetes(spec), ...inactiveFields(spec)]),

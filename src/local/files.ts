@@ -8,6 +8,7 @@
  *   DIR/<cluster>/recover                       a pending recovery request (recovery.ts)
  *   DIR/<cluster>/pki/…                         CA keys and the operator's certificate
  *   DIR/<cluster>/courier/                      tls.crt tls.key ca.crt of backup jobs
+ *   DIR/<cluster>/archiver/                     the archiver's configuration, keys and log
  *   DIR/<cluster>/shard-<shard>/identity.json   the bootstrap record; creating it forms the shard
  *   DIR/<cluster>/shard-<shard>/retiring …      marker files for the shard's state (records.ts)
  *   DIR/<cluster>/<member>/data                 the member's data directory
@@ -17,7 +18,7 @@
  *   DIR/volume.<claim>/                         backups for a volume claim; never a cluster name
  *   DIR/local.objects/                          objects that were created through the AWS gateway
  *   DIR/local.gateway/                          the gateway's key and audit log
- *   DIR/local.jobs/                             task and keys of each running backup job
+ *   DIR/local.jobs/                             task and keys of each running backup job; replayed backups
  *   DIR/local.locks/                            locks of the running processes (lock.ts)
  *   DIR/local.token-key                         the key that signs login tokens
  */
@@ -50,6 +51,11 @@ export const clusterFiles = (directory: string, cluster: string) => {
     backupJobTls: join(root, 'courier'),
     encryptionKey: join(root, 'encryption-key'),
     recovery: join(root, 'recover'),
+    archiver: {
+      home: join(root, 'archiver'),
+      config: join(root, 'archiver', 'config.json'),
+      log: join(root, 'archiver', 'archiver.log'),
+    },
     identity: (shard: string) => join(root, `shard-${shard}`, 'identity.json'),
     mark: (shard: string, mark: ShardMark) => join(root, `shard-${shard}`, mark),
     member: (name: string) => {

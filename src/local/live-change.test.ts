@@ -19,6 +19,7 @@ test.for([
   ['transactionLog.copies', { transactionLog: { copies: 5 } }],
   ['storage.reclaimPolicy', { storage: { reclaimPolicy: 'Delete' } }],
   ['parameters.timeout', { parameters: { timeout: '60' } }],
+  ['pointInTimeRecovery, the archive location', { pointInTimeRecovery: { retentionDays: 1 } }],
   ['aclName, users', { aclName: 'staff' }],
 ] as const)('%s is applied, while changes that need a restart are not', ([fields, spec]) => {
   expect(liveChange(shop({}), shop({ ...spec, durability: 'async' }))).toEqual({

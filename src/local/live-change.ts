@@ -1,7 +1,7 @@
 /**
- * Selects the manifest changes that a running local cluster can apply: shard and member counts, users, parameters and
- * the reclaim policy. All other fields keep their values from startup until the cluster is restarted. This also holds
- * for members that are added later, so the members of a shard never differ in those fields.
+ * Selects the manifest changes that a running local cluster can apply: shard and member counts, users, parameters, the
+ * reclaim policy and archiving. All other fields keep their values from startup until the cluster is restarted. This
+ * also holds for members that are added later, so the members of a shard never differ in those fields.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterDefinition } from './definition.ts';
@@ -20,6 +20,7 @@ const PARTS = [
   ['namespace', 'metadata.namespace'],
   ['clientCertificate', 'the Secret of tls.secretName'],
   ['encryptionKey', 'the Secret of storage.encryption'],
+  ['archiveLocation', 'the archive location'],
   ['snapshots', 'Snapshots'],
 ] as const;
 
@@ -45,8 +46,8 @@ export function liveChange(running: ClusterDefinition, wanted: ClusterDefinition
 }
 
 function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): ClusterDefinition {
-  const { spec: was } = running;
-  const { spec: desired, acl, users, inactive, warnings } = wanted;
+  const { pointInTimeRecovery: _, ...was } = running.spec;
+  const { spec: desired, acl, users, archiveLocation, inactive, warnings } = wanted;
   const spec = {
     ...was,
     // Members in standalone mode would not redirect clients to other shards.
@@ -57,8 +58,10 @@ function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): C
     aclName: desired.aclName,
     parameterGroupName: desired.parameterGroupName,
     parameters: desired.parameters,
+    backups: desired.backups,
+    ...(desired.pointInTimeRecovery && { pointInTimeRecovery: desired.pointInTimeRecovery }),
   };
-  return { ...running, spec, acl, users, inactive, warnings };
+  return { ...running, spec, acl, users, archiveLocation, inactive, warnings };
 }
 
 function listed(what: string, names: readonly string[]): readonly string[] {

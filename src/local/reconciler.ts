@@ -5,16 +5,16 @@
 import { join } from 'node:path';
 import type { NodeClient } from '#admin-client/client.ts';
 import { NodeClientError } from '#admin-client/errors.ts';
-import { surveySlots } from '#admin-client/slot-survey.ts';
 import type { PeerHint, Settings, TokenTrust } from '#admin-client/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#node/config/parameters.ts';
+import { withLogRetention } from '#operator/topology/archiving.ts';
 import { countSlots } from '#operator/topology/balance.ts';
 import { commonInitialSnapshot, type FormationStep } from '#operator/topology/formation.ts';
 import { viewShards } from '#operator/topology/initial-slots.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { ownersOf, planResharding } from '#operator/topology/resharding.ts';
+import { ownersOf } from '#operator/topology/resharding.ts';
 import { hasTokenUser, lacksSettings, settingsFor } from '#operator/topology/settings.ts';
 import {
   departedMembers,
@@ -25,8 +25,8 @@ import {
   viewShard,
 } from '#operator/topology/shard.ts';
 import type { PlannedShard } from '#operator/topology/shards.ts';
-import { divide } from '#operator/topology/slot-assignment.ts';
 import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
+import type { Archiving } from './backups/archiving.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, createFile } from './files.ts';
 import { type MemberList, memberListFor } from './member-list.ts';
@@ -34,6 +34,7 @@ import { LOOPBACK } from './ports.ts';
 import type { LocalMember } from './processes.ts';
 import { markShard, readRecord } from './records.ts';
 import { describeLoss, Recovery } from './recovery.ts';
+import { Resharding, type ReshardingEvent } from './resharding.ts';
 import type { LiveState } from './state.ts';
 
 export interface ReconciledMember {
@@ -60,17 +61,15 @@ export type ReconcilerEvent =
       readonly code: string;
       readonly keptIn: string;
     }
-  /** The number of slots that still have to migrate; 0 when resharding is complete. */
-  | { readonly type: 'resharding'; readonly slotsToGo: number }
+  | ReshardingEvent
   /** Reports that a shard lost its majority, or the result of a recovery request. */
-  | { readonly type: 'recovery'; readonly message: string }
-  /** The shard has no slots left and is being removed. */
-  | { readonly type: 'retired'; readonly shard: string };
+  | { readonly type: 'recovery'; readonly message: string };
 
 export interface ReconcilerOptions {
   readonly definition: ClusterDefinition;
   readonly files: ClusterFiles;
   readonly state: LiveState;
+  readonly archiving: Archiving;
   /** Called only if a user logs in with tokens. */
   readonly tokenTrust: () => TokenTrust;
   /** The members by name. The caller maintains this map. */
@@ -126,12 +125,12 @@ export class Reconciler {
   /** The slots that each shard owned when its primary was last seen. */
   readonly #before = new Map<string, readonly string[]>();
   readonly #recovery: Recovery;
-  /** The last reported value. */
-  #slotsToGo = 0;
+  readonly #resharding: Resharding;
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
     const { definition, files, onEvent } = options;
+    this.#resharding = new Resharding({ ...options, client: (name) => this.#client(name) });
     this.#recovery = new Recovery({
       cluster: definition.name,
       files,
@@ -200,12 +199,15 @@ export class Reconciler {
    * step.
    */
   async advance({ memberList, shards, refused }: ObservedCluster): Promise<Progress> {
-    const settings = this.#settingsOf(shards);
     const isWhole = hasAllSlots(shards);
     for (const { name, primary } of shards) {
       if (primary !== undefined) this.#before.set(name, primary.status.slots);
     }
     if (isWhole) this.#remember(shards);
+    const { archiving, definition, state } = this.#options;
+    // An archiver that is switched off needs the previous settings to store its last entries.
+    if (state.now.served === true) await archiving.reconcile(definition);
+    const settings = this.#settingsOf(shards);
     await this.#recovery.advance(shards, this.#ownedBefore);
     const missing: string[] = [];
     const changing: string[] = [];
@@ -221,7 +223,7 @@ export class Reconciler {
       if (formation.step === 'blocked') throw new BlockedError(formation);
     }
     if (!isWhole && missing.length === 0) missing.push('not all slots are served yet');
-    changing.push(...(await this.#reshard(shards, settings)));
+    changing.push(...(await this.#resharding.advance(shards, settings.revision)));
     if (memberList.refusal !== null && refused === '') changing.push(memberList.refusal.message);
     return { missing, changing };
   }
@@ -235,47 +237,6 @@ export class Reconciler {
     const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
     const { served = false, leaving: before = [] } = state.now;
     if (!served || leaving.join() !== before.join()) state.change({ served: true, leaving });
-  }
-
-  /** Sends migration goals to the primaries and retires empty shards. Returns descriptions of the work in progress. */
-  async #reshard(shards: readonly ShardView[], { revision }: Settings): Promise<string[]> {
-    const { files, state, onEvent } = this.#options;
-    const { division = null } = state.now;
-    const plan = planResharding(shards, revision, '', division);
-    const { goals, slotsToGo, empty, blocker, toDivide } = plan;
-    const doing = blocker === '' ? [] : [blocker];
-    if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
-      this.#slotsToGo = slotsToGo;
-      onEvent({ type: 'resharding', slotsToGo });
-    }
-    if (slotsToGo !== null && slotsToGo > 0) {
-      doing.push(`${slotsToGo} slots remain to be migrated`);
-    }
-    try {
-      for (const { name, primary } of shards) {
-        const to = goals.get(name);
-        if (primary === undefined) continue;
-        if (to !== undefined) await this.#client(primary.name).putMigrations({ to });
-        else if (empty.includes(name)) {
-          // Record the removal first, because the shard permanently stops accepting slots after this request.
-          markShard(files, name, 'retiring');
-          await this.#client(primary.name).retire();
-          markShard(files, name, 'retired');
-          onEvent({ type: 'retired', shard: name });
-        }
-      }
-      if (toDivide !== undefined) {
-        const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);
-        const survey = await surveySlots(primaries.map((name) => this.#client(name)));
-        if (survey !== null) state.change({ division: divide(toDivide, survey.bytes) });
-      }
-    } catch (error) {
-      if (!(error instanceof NodeClientError)) throw error;
-      doing.push(error.message);
-    }
-    const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
-    if (leaving.length > 0) doing.push(`shard ${leaving.join(', ')} is being removed`);
-    return doing;
   }
 
   #view(planned: readonly PlannedShard[], members: readonly SeenMember[]): readonly ShardView[] {
@@ -436,7 +397,7 @@ export class Reconciler {
     const { definition, state, tokenTrust } = this.#options;
     const { settings, changed } = settingsFor(
       definition.acl,
-      effectiveParameters(definition.spec.parameters),
+      withLogRetention(effectiveParameters(definition.spec.parameters), definition.spec, shards),
       state.now.settings,
       shards,
       hasTokenUser(definition.users) ? tokenTrust() : null,
@@ -474,15 +435,6 @@ export class Reconciler {
     const record = readRecord(this.#options.files, shard);
     return record?.voters.find((voter) => voter.name === name)?.memberId;
   }
-}
-
-/** Limits progress reports, so that not every migrated slice prints a line. */
-function isNews(slotsToGo: number, reported: number): boolean {
-  return (
-    slotsToGo > reported ||
-    reported - slotsToGo >= SLOT_COUNT / 8 ||
-    (slotsToGo === 0 && reported > 0)
-  );
 }
 
 /** True if the shards that have a primary own all slots. */

@@ -76,6 +76,7 @@ export async function removeFolder(files: ClusterFiles, cluster: string): Promis
   ]);
   removeNamed(files.pki, pairs);
   removeNamed(files.backupJobTls, ['tls.crt', 'tls.key', 'ca.crt']);
+  removeNamed(files.archiver.home, ['config.json', 'archiver.log', 'key', 'ca.crt']);
   for (const path of [files.caForClients, files.encryptionKey, files.recovery, files.state]) {
     removeFile(path);
   }

@@ -1,15 +1,17 @@
 /** One run of a cluster's members, from their start in the background until they are stopped. */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemoryCluster } from '#api/kinds.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { ClusterAccess } from '#backup/catalog/task.ts';
 import { errorMessage } from '#kube/errors.ts';
+import { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import { type ClusterEvent, LocalCluster, type Observation } from '#local/cluster.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { LOOPBACK, PortError } from '#local/ports.ts';
 import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
-import { prepareRestore } from './restore.ts';
+import { prepareRestore, type RestoreRun } from './restore.ts';
 
 /** Long enough for several clusters that start at the same time on a small machine. */
 const READY_WITHIN_MS = 300_000;
@@ -17,6 +19,7 @@ const READY_WITHIN_MS = 300_000;
 export class ClusterRun {
   readonly #context: PlaneContext;
   readonly #abort = new AbortController();
+  readonly #scratch: ScratchFolder;
   readonly #starting: Promise<void>;
   /** The definition that the members were last given. */
   definition: ClusterDefinition;
@@ -29,11 +32,15 @@ export class ClusterRun {
   /** The last reported reason why the cluster was not settled. */
   waitingFor = 'the members are starting';
   slotsToGo = 0;
+  /** The plan of a point-in-time restore. */
+  restore: MemoryClusterStatus['restore'];
 
   constructor(context: PlaneContext, object: MemoryCluster, definition: ClusterDefinition) {
     this.#context = context;
     this.definition = definition;
-    this.#starting = this.#start(object).catch((error: unknown) => {
+    this.#scratch = new ScratchFolder(context.directory);
+    const starting = this.#start(object).finally(this.#scratch.remove);
+    this.#starting = starting.catch((error: unknown) => {
       const isTaken = error instanceof PortError && error.code === 'PORT_TAKEN';
       this.failure = isTaken
         ? `port ${error.port} of ${LOOPBACK} is in use: stop the program that listens on it`
@@ -76,7 +83,15 @@ export class ClusterRun {
       releaseSharedPorts(files, all);
     }
     const restores = await claimFolder(files, object, store.isMirrored(object));
-    const upload = restores ? await prepareRestore(this.#context, definition, signal) : null;
+    const run: RestoreRun = {
+      signal,
+      scratch: this.#scratch,
+      onReplay: (restore) => {
+        this.restore = restore;
+        this.waitingFor = 'the log archive is being replayed';
+      },
+    };
+    const upload = restores ? await prepareRestore(this.#context, definition, run) : null;
     const bringContent = async (access: ClusterAccess): Promise<void> => {
       for (const what of (await upload?.(access)) ?? []) {
         announce(this.#context, object, {

@@ -37,7 +37,7 @@ export function hasServed({ status }: MemoryCluster): boolean {
 export function clusterStatus(findings: Findings): MemoryClusterStatus {
   const { object, desired, run } = findings;
   const { generation = 1 } = object.metadata;
-  const { pendingUpdates: _, parameterGroup: groupBefore, ...before } = object.status ?? NO_STATUS;
+  const { pendingUpdates: _, pointInTimeRecovery: _archive, parameterGroup: groupBefore, ...before } = object.status ?? NO_STATUS;
   const cluster = run?.cluster ?? null;
   const observation = cluster?.observation ?? null;
   const current = run?.observationOf(desired.definition) ?? null;
@@ -47,11 +47,13 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
     ) ?? before.shards.map(stoppedShard);
   const parameterGroup =
     current !== null && hasSettings(current) ? desired.parameterGroup : groupBefore;
+  const archive = cluster?.archiving.health(object.status) ?? null;
   const intents = [
     accepted(findings, current),
     ready(findings, observation),
     quorum(shards),
     acl(findings, current),
+    ...(archive === null ? [] : [archive.condition]),
   ];
   return {
     ...before,
@@ -63,6 +65,8 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
     shards,
     ...(parameterGroup === undefined ? {} : { parameterGroup }),
     ...pendingUpdates(findings),
+    ...(archive?.status && { pointInTimeRecovery: archive.status }),
+    ...(run?.restore && { restore: run.restore }),
     inactiveFields: desired.definition?.inactive.slice(0, MAX_INACTIVE_FIELDS) ?? [],
     conditions: mergeConditions<typeof CLUSTER_CONDITIONS>(
       before.conditions,

@@ -3,11 +3,12 @@ import type { BackupLocation } from '#api/backups.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
 import { errorMessage } from '#kube/errors.ts';
 import {
+  type JobOptions,
   type JobResult,
   type OpenLocation,
-  resolveLocation,
   runJob,
 } from '#local/backups/backup-job.ts';
+import { resolveLocation } from '#local/backups/location.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import type { EventNote, FileStore, ObjectReference } from './file-store.ts';
@@ -28,12 +29,6 @@ export interface PlaneContext {
   /** `subject` is the name of a cluster, or `Kind/name` for another object. */
   readonly onEvent?: (subject: string, event: PlaneEvent) => void;
 }
-
-/** The backup location of objects that set none: the folder `volume.backups`. */
-export const DEFAULT_BACKUPS: BackupLocation = {
-  volumeClaim: { name: 'backups', path: '' },
-  encryption: { secretName: '' },
-};
 
 /** Stores an Event and reports it. */
 export function announce(
@@ -66,12 +61,13 @@ export async function runStoreJob<T extends Report['type']>(
   signal: AbortSignal,
   expected: T,
   build: (open: OpenLocation<BackupLocation>) => Task,
+  onPlan?: JobOptions['onPlan'],
 ): Promise<JobResult<T>> {
   const resolve = (backups: BackupLocation) =>
     resolveLocation(backups, readSecrets(store), (problem) => {
       throw new Error(problem);
     });
-  const result = await runJob({ directory, signal }, expected, (open) =>
+  const result = await runJob({ directory, signal, onPlan }, expected, (open) =>
     build((backups, prefix) => open(resolve(backups), prefix)),
   ).catch((error: unknown) => ({ type: 'failed', code: 'Failed', message: errorMessage(error) }));
   signal.throwIfAborted();

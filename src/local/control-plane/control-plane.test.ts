@@ -1,6 +1,6 @@
 /** Tests the local control plane through its store, with real members and backup jobs. */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,8 +13,10 @@ import { clusterFiles } from '#local/files.ts';
 import { lockClusters } from '#local/lock.ts';
 import { choosePorts } from '#local/ports.ts';
 import { readState, saveState } from '#local/state.ts';
+import { ALL_TIME } from '#management/model/recovery/history.ts';
 import { releaseSharedPorts } from './cluster-folder.ts';
 import { LocalControlPlane } from './control-plane.ts';
+import { LocalPlatform } from './platform.ts';
 
 const PATIENTLY = { timeout: 90_000 };
 const DISPOSABLE = { storage: { reclaimPolicy: 'Delete' } };
@@ -218,3 +220,43 @@ test('a folder is shared only by processes that run different clusters without a
   await expect(open()).rejects.toThrow('is in use');
   for (const unlock of held) unlock();
 });
+
+test('an archived cluster has a history and past Snapshots, and is restored after its deletion', async () => {
+  const pointInTimeRecovery = { retentionDays: 1, intervalSeconds: 1 };
+  const health = () => statusOf('shop')?.conditions.find(({ type }) => type === 'ArchiveHealthy')?.reason;
+  await create('MemoryCluster', 'shop', { ...DISPOSABLE, pointInTimeRecovery });
+  await expect.poll(health, PATIENTLY).toBe('Archiving');
+  await untilPhase('MemoryCluster', 'shop', 'available');
+  const { clusterId, pointInTimeRecovery: window } = statusOf('shop') ?? {};
+  await call('shop', {}, 'SET', KEY, 'kept');
+  await call('shop', {}, 'FLUSHALL');
+
+  await change('MemoryCluster', 'shop', { pointInTimeRecovery: { retentionDays: 0 } });
+  await expect.poll(health, PATIENTLY).toBeUndefined();
+  expect(statusOf('shop')?.pointInTimeRecovery).toBeUndefined();
+  const shop = await plane.store.get('MemoryCluster', 'default', 'shop');
+  const query = { clusterId: '', key: null, database: 0, period: ALL_TIME, limit: 10 };
+  const history = await new LocalPlatform(plane).history(shop, query, new AbortController().signal);
+  expect(history).toMatchObject({ clusterId, events: [{ type: 'flush' }] });
+
+  await change('MemoryCluster', 'shop', { pointInTimeRecovery });
+  await create('Snapshot', 'past', { clusterName: 'shop', beforeFlush: true });
+  await untilPhase('Snapshot', 'past', 'available');
+  const recoveryPoint = { clusterId, cuts: [{ shard: '0001' }] };
+  expect(plane.store.find('Snapshot', 'past')?.status).toMatchObject({ keys: 1, recoveryPoint });
+  await expect.poll(health, PATIENTLY).toBe('Archiving');
+  await call('shop', {}, 'SET', KEY, 'last');
+  await remove('MemoryCluster', 'shop');
+  expect(existsSync(join(directory, 'shop'))).toBe(false);
+
+  const restoredTo = (time: string) => ({ restoreFrom: { clusterName: 'shop', time } });
+  await create('MemoryCluster', 'shop', restoredTo('latest'));
+  await create('MemoryCluster', 'early', restoredTo('2020-01-01T00:00:00Z'));
+  await untilPhase('MemoryCluster', 'early', 'restore-failed');
+  expect(statusOf('early')?.conditions.map(({ message }) => message).join()).toContain(window?.earliestTime);
+  await remove('MemoryCluster', 'early');
+  await untilPhase('MemoryCluster', 'shop', 'available');
+  expect(await call('shop', {}, 'GET', KEY)).toBe('last');
+  expect(statusOf('shop')?.restore).toMatchObject({ recoveryPoint });
+  expect(globSync(join(directory, 'local.jobs', '*'))).toEqual([]);
+}, 300_000);

@@ -9,6 +9,7 @@ import { ENGINE_VERSIONS, type MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { isBuiltInParameterGroup } from '#api/parameter-group.ts';
 import { fieldAt } from '#kube/object.ts';
+import { resolveArchiveLocation, type ResolvedLocation } from '#local/backups/location.ts';
 import { type ClusterDefinition, invalidValues, resolveMemberInputs } from '#local/definition.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import type { ClusterState } from '#local/state.ts';
@@ -94,16 +95,29 @@ export function desiredOf(
     ...(hasGroup ? [] : ['parameterGroupName']),
     ...inactiveParameters(given.parameters),
   ];
+  const archiveLocation = desiredArchiveLocation(store, spec, running, refusals);
   const identity = { name: metadata.name, namespace: NAMESPACE };
   const version = group && {
     name: group.metadata.name,
     generation: group.metadata.generation ?? 1,
   };
   return {
-    definition: { ...identity, spec, acl, users, ...keys, inactive, snapshots: [], warnings: [] },
+    definition: { ...identity, spec, acl, users, ...keys, archiveLocation, inactive, snapshots: [], warnings: [] },
     refusals,
     parameterGroup: invalid.size === 0 ? version : status?.parameterGroup,
   };
+}
+
+function desiredArchiveLocation(
+  store: FileStore,
+  spec: MemoryClusterSpec,
+  running: ClusterDefinition | null,
+  refusals: Refusal[],
+): ResolvedLocation | null {
+  const problems = new Set<string>();
+  const location = resolveArchiveLocation(spec, readSecrets(store), (text) => problems.add(text));
+  for (const message of problems) refusals.push({ reason: 'Invalid', message });
+  return problems.size === 0 ? location : (running?.archiveLocation ?? null);
 }
 
 /** True if the definitions differ in a value that members read only at their start. */

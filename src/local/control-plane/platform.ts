@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
+import { archiveLocationOf, DEFAULT_BACKUPS } from '#local/backups/location.ts';
 import { clusterFiles } from '#local/files.ts';
 import { LOOPBACK, type MemberPorts } from '#local/ports.ts';
 import { openMemberStream } from '#management/connection/member-stream.ts';
@@ -14,8 +15,10 @@ import { ManagementError } from '#management/errors.ts';
 import { membersOf } from '#management/model/cluster.ts';
 import type { Denials, NamedObject } from '#management/model/permissions.ts';
 import type { PodView } from '#management/model/pods.ts';
+import type { HistoryQuery, HistoryReport } from '#management/model/recovery/history.ts';
 import type { Infrastructure, Platform } from '#management/platform.ts';
-import { DEFAULT_BACKUPS } from './context.ts';
+import { asResource } from './admission.ts';
+import { runStoreJob } from './context.ts';
 import type { LocalControlPlane } from './control-plane.ts';
 import { type FileStore, NAMESPACE } from './file-store.ts';
 
@@ -96,6 +99,19 @@ export class LocalPlatform implements Platform {
     const tail = await text(createReadStream(path, { start }));
     const complete = tail.split('\n').slice(start === 0 ? 0 : 1, -1);
     return complete.slice(-lines).join('\n');
+  }
+
+  async history(cluster: KubeObject, query: HistoryQuery, signal: AbortSignal): Promise<HistoryReport> {
+    const { metadata, spec, status } = asResource('MemoryCluster', cluster);
+    const result = await runStoreJob(this.#plane, signal, 'history', (open) => ({
+      ...open(archiveLocationOf(spec)),
+      ...query,
+      task: 'history',
+      cluster: metadata.name,
+      clusterId: query.clusterId || (status?.clusterId ?? ''),
+    }));
+    if (result.type === 'failed') throw new ManagementError('unavailable', result.message);
+    return result;
   }
 
   caFile({ metadata }: KubeObject): string {

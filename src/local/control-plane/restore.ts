@@ -1,17 +1,36 @@
-/** Finds the backup that a new cluster starts from, and runs the jobs that check and restore it. */
+/** Finds or replays the backup that a new cluster starts from, and runs the jobs that check and restore it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BackupLocation } from '#api/backups.ts';
+import { type BackupLocation, describeLocation, hasLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { Access, ClusterAccess } from '#backup/catalog/task.ts';
+import type { OpenLocation } from '#local/backups/backup-job.ts';
+import { archiveLocationOf } from '#local/backups/location.ts';
+import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { recoveryPointOf } from '#operator/topology/archive-status.ts';
+import { recoveryTarget } from '#operator/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
 import type { FileStore } from './file-store.ts';
 
 const POLL_INTERVAL_MS = 200;
 
 type HasSpec = Pick<MemoryCluster, 'spec'>;
+
+export interface RestoreRun {
+  readonly signal: AbortSignal;
+  /** Holds a replayed backup. The caller removes it. */
+  readonly scratch: ScratchFolder;
+  /** Called with the plan of a replay. */
+  readonly onReplay: (status: MemoryClusterStatus['restore']) => void;
+}
+
+interface Backup {
+  readonly access: (open: OpenLocation<BackupLocation>) => Access;
+  readonly manifest: string;
+}
 
 export function isRestored({ spec }: HasSpec): boolean {
   return spec.snapshotName !== '' || spec.restoreFrom !== undefined;
@@ -26,9 +45,10 @@ export function originOf({ spec }: HasSpec): string {
 export async function prepareRestore(
   context: PlaneContext,
   definition: ClusterDefinition,
-  signal: AbortSignal,
+  run: RestoreRun,
 ): Promise<(cluster: ClusterAccess) => Promise<readonly string[]>> {
-  const { backups, manifest } = await findBackup(context.store, definition, signal);
+  const { signal } = run;
+  const { access, manifest } = (await replayArchive(context, definition, run)) ?? (await findBackup(context.store, definition, signal));
   const { clusterMode, engineVersion, numShards, restoreFrom } = definition.spec;
   const source = {
     manifest,
@@ -39,7 +59,7 @@ export async function prepareRestore(
   };
   const checked = await runStoreJob(context, signal, 'checked', (open) => {
     return {
-      ...open(backups),
+      ...access(open),
       ...source,
       task: 'check',
       shards: newShardsOf(numShards),
@@ -49,25 +69,52 @@ export async function prepareRestore(
   if (checked.type === 'failed') throw new Error(checked.message);
   return async (cluster) => {
     const restored = await runStoreJob(context, signal, 'restored', (open) => {
-      return { ...open(backups), ...source, task: 'restore', cluster };
+      return { ...access(open), ...source, task: 'restore', cluster };
     });
     if (restored.type === 'failed') throw new Error(restored.message);
     return restored.leftOut;
   };
 }
 
+/** Builds a backup of the past state that `restoreFrom` selects. Resolves to null if it selects none. */
+async function replayArchive(
+  context: PlaneContext,
+  { name: backup, spec }: ClusterDefinition,
+  { signal, scratch, onReplay }: RestoreRun,
+): Promise<Backup | null> {
+  if (spec.restoreFrom === undefined) return null;
+  const target = recoveryTarget(spec.restoreFrom);
+  if (target === null) return null;
+  const { clusterName: cluster, clusterId, backups: given } = spec.restoreFrom;
+  const original = context.store.find('MemoryCluster', cluster);
+  const backups = hasLocation(given) ? given : archiveLocationOf(original?.spec ?? spec);
+  const place = describeLocation(backups);
+  const access: Backup['access'] = (open) => scratch.open(open(backups));
+  const task = { task: 'replay', cluster, clusterId, target, backup, memoryBytes: 0 } as const;
+  const replayed = await runStoreJob(
+    context,
+    signal,
+    'backup',
+    (open) => ({ ...task, ...access(open), from: open(backups) }),
+    (plan) => onReplay({ place, manifest: plan.base, recoveryPoint: recoveryPointOf(plan) }),
+  );
+  if (replayed.type === 'failed') throw new Error(replayed.message);
+  return { access, manifest: replayed.object };
+}
+
 async function findBackup(
   store: FileStore,
   cluster: HasSpec,
   signal: AbortSignal,
-): Promise<{ readonly backups: BackupLocation; readonly manifest: string }> {
+): Promise<Backup> {
   const name = originOf(cluster);
-  if (name === '' && cluster.spec.restoreFrom !== undefined) return cluster.spec.restoreFrom;
+  const from = cluster.spec.restoreFrom;
+  if (name === '' && from !== undefined) return { access: (open) => open(from.backups), manifest: from.manifest };
   for (;;) {
     const snapshot = store.find('Snapshot', name);
     if (snapshot === undefined) throw new Error(`Snapshot ${name} not found`);
     const { backups, manifest, phase } = snapshot.status ?? {};
-    if (backups !== undefined && manifest !== undefined) return { backups, manifest };
+    if (backups !== undefined && manifest !== undefined) return { access: (open) => open(backups), manifest };
     if (phase === 'failed') throw new Error(`Snapshot ${name} has failed`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }

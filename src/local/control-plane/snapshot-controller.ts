@@ -5,11 +5,13 @@
 import { type BackupLocation, describeLocation, hasLocation } from '#api/backups.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
-import type { Snapshot } from '#api/kinds.ts';
+import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
+import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
-import type { JobResult, OpenLocation } from '#local/backups/backup-job.ts';
+import type { JobOptions, JobResult, OpenLocation } from '#local/backups/backup-job.ts';
+import { archiveLocationOf, DEFAULT_BACKUPS } from '#local/backups/location.ts';
 import {
   exportedCondition,
   verifiedCondition,
@@ -24,8 +26,10 @@ import {
   type Step,
 } from '#operator/controllers/snapshot/step.ts';
 import { verify } from '#operator/controllers/snapshot/verify.ts';
+import { recoveryPointOf } from '#operator/topology/archive-status.ts';
+import { recoveryTarget } from '#operator/topology/archiving.ts';
 import type { ClusterController } from './cluster-controller.ts';
-import { announce, DEFAULT_BACKUPS, type PlaneContext, runStoreJob } from './context.ts';
+import { announce, type PlaneContext, runStoreJob } from './context.ts';
 import { timestamp } from './file-store.ts';
 import { originOf } from './restore.ts';
 
@@ -84,6 +88,8 @@ export class SnapshotController {
     const { clusterName } = snapshot.spec;
     const cluster = this.#context.store.find('MemoryCluster', clusterName);
     if (cluster === undefined) return notReady('Failed', `MemoryCluster ${clusterName} not found`);
+    const target = recoveryTarget(snapshot.spec);
+    if (target !== null) return await this.#replay(snapshot, cluster, target);
     const backups =
       [snapshot.spec.backups, cluster.spec.backups].find(hasLocation) ?? DEFAULT_BACKUPS;
     const step = await this.#context.clusterNamed(clusterName)?.backUp((access) =>
@@ -98,6 +104,25 @@ export class SnapshotController {
     return (
       step ?? notReady('ClusterNotReady', `waiting for cluster ${clusterName} to become available`)
     );
+  }
+
+  /** Builds the backup from the cluster's log archive, which needs no running member. */
+  async #replay(snapshot: Snapshot, { metadata, spec, status }: MemoryCluster, target: RecoveryTarget): Promise<Step> {
+    const archive = archiveLocationOf(spec);
+    const backups = hasLocation(snapshot.spec.backups) ? snapshot.spec.backups : archive;
+    if (status?.clusterId === undefined) {
+      return notReady('ClusterNotReady', `waiting for cluster ${metadata.name} to become available`);
+    }
+    const source = { cluster: metadata.name, clusterId: status.clusterId };
+    return await this.#write(snapshot, backups, metadata.name, (open) => ({
+      ...open(backups),
+      ...source,
+      task: 'replay',
+      from: open(archive, 'SOURCE_'),
+      target,
+      backup: this.#backupName(snapshot),
+      memoryBytes: 0,
+    }));
   }
 
   async #copy(snapshot: Snapshot): Promise<Step> {
@@ -131,8 +156,11 @@ export class SnapshotController {
       place: describeLocation(backups),
       startedAt: timestamp(),
     };
-    this.#report(snapshot, { ...notReady('Creating', 'the backup is being created'), fields });
-    const result = await this.#run('backup', build);
+    const creating = notReady('Creating', 'the backup is being created');
+    this.#report(snapshot, { ...creating, fields });
+    const result = await this.#run('backup', build, (plan) => {
+      this.#report(snapshot, { ...creating, fields: { recoveryPoint: recoveryPointOf(plan) } });
+    });
     if (result.type === 'failed' && ++this.#attempts < CREATE_ATTEMPTS)
       return notReady('Retrying', result.message);
     return backUp(afterJob(snapshot, result), snapshot, timestamp());
@@ -207,8 +235,9 @@ export class SnapshotController {
   #run<T extends Report['type']>(
     expected: T,
     build: (open: OpenLocation<BackupLocation>) => Task,
+    onPlan?: JobOptions['onPlan'],
   ): Promise<JobResult<T>> {
-    return runStoreJob(this.#context, this.#context.signal, expected, build);
+    return runStoreJob(this.#context, this.#context.signal, expected, build, onPlan);
   }
 
   #report(snapshot: Snapshot, { ready, verified, exported, fields }: Step): void {

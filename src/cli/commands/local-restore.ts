@@ -1,0 +1,129 @@
+/** The local form of `holdfast restore`: runs a new cluster with the data of a backup or of a past time. */
+import type { ReplayTask } from '#backup/catalog/archive-tasks.ts';
+import type { Access, Expiry, RestoreTask } from '#backup/catalog/task.ts';
+import { accessOf, BackupError, LOCATION_HELP, LOCATION_OPTIONS, requireOperands, runTask } from '#cli/local-tasks.ts';
+import { CLUSTER_ID_OPTIONS, readClusterId, readTarget, TARGET_OPTIONS, TIME_HELP } from '#cli/recovery-flags.ts';
+import { type CommandForm, type Flag, type ParsedFlags, UsageError } from '#cli/subcommand.ts';
+import { exitingOnInterrupt } from '#cli/terminal.ts';
+import { ScratchFolder } from '#local/backups/scratch-folder.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { clusterFiles } from '#local/files.ts';
+import { loadManifests } from '#local/manifest/manifest.ts';
+import { newShardsOf, sourceOf } from '#local/member-access.ts';
+import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { readBasePort, RUN_OPTIONS, runClusters, type RunOptions } from './local.ts';
+
+export const EXPIRY_FLAG = {
+  type: 'string',
+  value: 'keep|shift',
+  help: 'With `keep`, keys keep their expiration times, so keys that have expired since the backup are dropped. With `shift`, each key gets the TTL that it had at the time of the backup.',
+  fallback: '`keep`',
+} as const satisfies Flag;
+
+interface NewCluster extends RunOptions {
+  readonly definition: ClusterDefinition;
+  readonly expiry: Expiry;
+}
+
+interface Backup extends Access {
+  readonly manifest: string;
+}
+
+export const localRestore: CommandForm = {
+  synopsis: 'restore LOCATION BACKUP MANIFEST… [--at TIME] [--data DIR]',
+  description: [
+    'Run a new cluster on this machine, as `local` does, with the data of a backup. `MANIFEST` is the Kubernetes manifest of the new cluster, which may have any number of shards.',
+    '`BACKUP` is a path that `backups` prints, an RDB file of Redis or Valkey, or a folder of RDB files (ending in `/`). An RDB file may be compressed with gzip or zstd. The source is checked before any member starts. Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',
+    'With `--at` or `--before-flush`, pass the name of an archived cluster as `BACKUP`. The command prints the last log entry that it includes from each shard, and writes nothing to `LOCATION`.',
+    TIME_HELP,
+    LOCATION_HELP,
+  ],
+  examples: ['restore /tmp/backups dump.rdb examples/quickstart.yaml', 'restore /tmp/backups shop examples/quickstart.yaml --at 10m'],
+  options: {
+    ...RUN_OPTIONS,
+    ...TARGET_OPTIONS,
+    ...CLUSTER_ID_OPTIONS,
+    expiry: EXPIRY_FLAG,
+    'dry-run': { type: 'boolean', help: 'Check the backup or the time, and create nothing.' },
+    ...LOCATION_OPTIONS,
+  },
+  async run(options, operands) {
+    const target = readTarget(options);
+    const names = ['LOCATION', target === null ? 'BACKUP' : 'CLUSTER', 'MANIFEST'];
+    const [location, source, ...files] = requireOperands(operands, names);
+    const from = accessOf(location, options);
+    const cluster = readNewCluster(options, files);
+    const isDryRun = options['dry-run'] === true;
+    if (target === null) {
+      const backup = { ...from, manifest: source };
+      await check(cluster, backup);
+      if (isDryRun) console.log(`${source} can be restored as ${cluster.definition.name}`);
+      else await start(cluster, backup);
+    } else {
+      const archive = { cluster: source, clusterId: readClusterId(options), target };
+      if (isDryRun) await runTask({ ...from, ...archive, task: 'plan' }, 'plan');
+      else await replayAndStart(cluster, { from, ...archive });
+    }
+  },
+};
+
+export function readExpiry({ expiry = 'keep' }: ParsedFlags): Expiry {
+  if (expiry === 'keep' || expiry === 'shift') return expiry;
+  throw new UsageError(`invalid --expiry ${String(expiry)}: expected keep or shift`);
+}
+
+function readNewCluster(options: ParsedFlags, files: readonly string[]): NewCluster {
+    const expiry = readExpiry(options);
+    const definitions = defineClusters(loadManifests(files));
+    if (definitions.length !== 1)
+      throw new UsageError('restore requires manifests with exactly one MemoryCluster');
+    const [definition] = definitions;
+    const directory = String(options['data'] ?? '.data');
+    if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
+      throw new BackupError(
+        `the cluster ${definition.name} already exists in ${directory}, so nothing was restored: ` +
+          'choose another name or another --data folder, or start the existing cluster with "holdfast local"',
+      );
+    }
+  const once = options['once'] === true;
+  return { definition, expiry, directory, basePort: readBasePort(options), once, testCommands: false };
+}
+
+/** Restores through a temporary backup, which is complete and checked before any member starts. */
+async function replayAndStart(
+  cluster: NewCluster,
+  archive: Pick<ReplayTask, 'from' | 'cluster' | 'clusterId' | 'target'>,
+): Promise<void> {
+  const scratch = new ScratchFolder(cluster.directory);
+  const backup = await exitingOnInterrupt(async () => {
+    const access = scratch.open(archive.from);
+    const task = { task: 'replay', backup: cluster.definition.name, memoryBytes: 0 } as const;
+    const { object: manifest } = await runTask({ ...task, ...access, ...archive }, 'backup');
+    await check(cluster, { ...access, manifest });
+    return { ...access, manifest };
+  });
+  await start(cluster, backup, scratch.remove);
+}
+
+async function check(cluster: NewCluster, backup: Backup): Promise<void> {
+  const { engineVersion, numShards } = cluster.definition.spec;
+  const shards = newShardsOf(numShards);
+  await runTask({ ...taskFields(cluster, backup), task: 'check', shards, engineVersion }, 'checked');
+}
+
+async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => void): Promise<void> {
+  await runClusters([cluster.definition], {
+    ...cluster,
+    bringContent: async (members) => {
+      const task = { ...taskFields(cluster, backup), task: 'restore', cluster: members } as const;
+      const { leftOut } = await runTask(task, 'restored');
+      for (const what of leftOut) console.log(`omitted: ${what}`);
+      onUploaded?.();
+    },
+  });
+}
+
+function taskFields({ definition, expiry }: NewCluster, backup: Backup): Omit<RestoreTask, 'task' | 'cluster'> {
+  const { clusterMode } = definition.spec;
+  return { ...backup, clusterMode, maxmemoryBytes: keyMemoryBytes(definition), expiry, nowMs: Date.now() };
+}

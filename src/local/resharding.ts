@@ -1,0 +1,94 @@
+/** Migrates slots between the shards of a local cluster, and retires the shards that are left empty. */
+import type { NodeClient } from '#admin-client/client.ts';
+import { NodeClientError } from '#admin-client/errors.ts';
+import { surveySlots } from '#admin-client/slot-survey.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { planResharding } from '#operator/topology/resharding.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
+import type { Archiving } from './backups/archiving.ts';
+import type { ClusterFiles } from './files.ts';
+import { markShard } from './records.ts';
+import type { LiveState } from './state.ts';
+
+export type ReshardingEvent =
+  /** The number of slots that still have to migrate; 0 when resharding is complete. */
+  | { readonly type: 'resharding'; readonly slotsToGo: number }
+  /** The shard has no slots left and is being removed. */
+  | { readonly type: 'retired'; readonly shard: string };
+
+export interface ReshardingOptions {
+  readonly files: ClusterFiles;
+  readonly state: LiveState;
+  readonly archiving: Pick<Archiving, 'migrationPause' | 'delaysRemoval'>;
+  readonly client: (member: string) => NodeClient;
+  readonly onEvent: (event: ReshardingEvent) => void;
+}
+
+export class Resharding {
+  readonly #options: ReshardingOptions;
+  /** The last reported value. */
+  #slotsToGo = 0;
+
+  constructor(options: ReshardingOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Performs one step and returns descriptions of the work in progress.
+   * @param revision the current revision of the settings.
+   */
+  async advance(shards: readonly ShardView[], revision: number): Promise<string[]> {
+    const { state, archiving, client, onEvent } = this.#options;
+    const { division = null } = state.now;
+    const plan = planResharding(shards, revision, archiving.migrationPause(shards), division);
+    const { goals, slotsToGo, empty, blocker, toDivide } = plan;
+    const doing = blocker === '' ? [] : [blocker];
+    if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
+      this.#slotsToGo = slotsToGo;
+      onEvent({ type: 'resharding', slotsToGo });
+    }
+    if (slotsToGo !== null && slotsToGo > 0) {
+      doing.push(`${slotsToGo} slots remain to be migrated`);
+    }
+    try {
+      for (const { name, primary } of shards) {
+        const to = goals.get(name);
+        if (primary === undefined) continue;
+        if (to !== undefined) await client(primary.name).putMigrations({ to });
+        else if (empty.includes(name)) await this.#retire(name, primary.name);
+      }
+      if (toDivide !== undefined) {
+        const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);
+        const survey = await surveySlots(primaries.map(client));
+        if (survey !== null) state.change({ division: divide(toDivide, survey.bytes) });
+      }
+    } catch (error) {
+      if (!(error instanceof NodeClientError)) throw error;
+      doing.push(error.message);
+    }
+    const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
+    if (leaving.length > 0) doing.push(`shard ${leaving.join(', ')} is being removed`);
+    return doing;
+  }
+
+  /** The step is repeated until the archiver no longer needs the shard. */
+  async #retire(shard: string, primary: string): Promise<void> {
+    const { files, archiving, client, onEvent } = this.#options;
+    // Record the removal first, because the shard permanently stops accepting slots after this request.
+    markShard(files, shard, 'retiring');
+    await client(primary).retire();
+    if (archiving.delaysRemoval(shard)) return;
+    markShard(files, shard, 'retired');
+    onEvent({ type: 'retired', shard });
+  }
+}
+
+/** Limits progress reports, so that not every migrated slice prints a line. */
+function isNews(slotsToGo: number, reported: number): boolean {
+  return (
+    slotsToGo > reported ||
+    reported - slotsToGo >= SLOT_COUNT / 8 ||
+    (slotsToGo === 0 && reported > 0)
+  );
+}
