@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { archive } from './groups/archive.ts';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
 import { connectionStorms } from './groups/connection-storms.ts';
@@ -58,6 +59,7 @@ const GROUPS: readonly Group[] = [
   snapshots,
   returning,
   backups,
+  archive,
   migration,
   search,
   profile,

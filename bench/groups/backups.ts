@@ -2,21 +2,19 @@
  * Measures a backup to a folder and a restore into a new cluster: duration, memory and client latency. It compares them
  * with BGSAVE of Redis and Valkey, which writes to the server's own disk.
  */
-import { spawn } from 'node:child_process';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import type { Access, ClusterAccess, Report, Task } from '#backup/catalog/task.ts';
+import type { Access, ClusterAccess, Task } from '#backup/catalog/task.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { untilQuiet } from '#bench/measure/until.ts';
+import { runBackupJob } from '#bench/servers/backup-job.ts';
 import { benchDefinition, holdfast } from '#bench/servers/holdfast.ts';
 import { incompressible } from '#bench/servers/incompressible.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
 import type { Server } from '#bench/servers/server.ts';
 import { LocalCluster } from '#local/cluster.ts';
-import { BACKUP_MAIN } from '#local/programs.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const KEYS = 5_000_000;
@@ -171,39 +169,6 @@ async function latenciesUntil(
     };
   } while (!end.signal.aborted);
   return worst;
-}
-
-/** Runs a backup job as Kubernetes would. Returns its last report, duration and peak memory. */
-async function runBackupJob(
-  directory: string,
-  task: Task,
-): Promise<{ readonly report: Report; readonly seconds: number; readonly peakBytes: number }> {
-  const file = join(directory, 'task.json');
-  writeFileSync(file, JSON.stringify(task));
-  const startedMs = performance.now();
-  const child = spawn(process.execPath, [BACKUP_MAIN, file], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const { pid } = child;
-  let peakBytes = 0;
-  const poller = setInterval(() => {
-    const [, kilobytes = '0'] = /VmHWM:\s+(\d+)/.exec(statusOf(pid ?? 0)) ?? [];
-    peakBytes = Math.max(peakBytes, Number(kilobytes) * 1024);
-  }, POLL_MS);
-  let last = '';
-  for await (const line of createInterface({ input: child.stdout })) last = line;
-  clearInterval(poller);
-  const seconds = (performance.now() - startedMs) / 1000;
-  return { report: JSON.parse(last) as Report, seconds, peakBytes };
-}
-
-/** '' when the process has ended. */
-function statusOf(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/status`, 'latin1');
-  } catch {
-    return '';
-  }
 }
 
 interface Row {

@@ -24,6 +24,8 @@ export interface Load {
   readonly count?: number;
   /** Ends the load after this time, measured after a warm-up. */
   readonly seconds?: number;
+  /** Limits the rate of commands over all connections. */
+  readonly maxPerSecond?: number;
 }
 
 export interface LoadResult {
@@ -111,7 +113,8 @@ class Generator {
     readonly answered: Promise<void>;
     readonly start: () => void;
   } {
-    const { commands, trailer, pipeline } = this.#load;
+    const { commands, trailer, pipeline, connections, maxPerSecond = Infinity } = this.#load;
+    const periodMs = (1000 * connections * pipeline) / maxPerSecond;
     const scanner = new ReplyScanner();
     const last = trailer === undefined ? null : compile(trailer);
     const batch = new Batch(commands.map(compile), last, pipeline, this.#numbers);
@@ -143,7 +146,8 @@ class Generator {
         answered.resolve();
         this.#latencies.add(performance.now() - sentAtMs);
         this.#commands += sentCommands;
-        send();
+        if (periodMs === 0) send();
+        else setTimeout(send, Math.max(0, sentAtMs + periodMs - performance.now()));
       }
     };
     const socket = dial(this.#load, { buffer, received, ready: () => ready.resolve() });

@@ -30,6 +30,8 @@ export interface HoldfastOptions {
   readonly withoutReplica?: true;
   readonly durability: 'sync' | 'async';
   readonly tls?: boolean;
+  /** Switches point-in-time recovery on. The server's processes then include the archiver. */
+  readonly isArchived?: true;
   /** Replaces open access. Unlike a manifest, it allows users without TLS. */
   readonly access?: { readonly users: readonly UserSetting[]; readonly tokenTrust: TokenTrust };
   /** Additional member options. */
@@ -143,6 +145,7 @@ export function benchDefinition({
   withoutReplica,
   durability,
   tls = false,
+  isArchived,
 }: HoldfastOptions): ClusterDefinition {
   const manifest = {
     apiVersion: 'holdfast.dev/v1alpha1',
@@ -154,6 +157,7 @@ export function benchDefinition({
       numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,
       resources: { limits: { memory: MEMORY } },
       storage: { size: STORAGE },
+      ...(isArchived && { pointInTimeRecovery: { retentionDays: 1 } }),
     },
   };
   const [definition] = defineClusters(parseManifests('bench', JSON.stringify(manifest)));
