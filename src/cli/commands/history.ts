@@ -7,6 +7,7 @@ import { untilInterrupted } from '#cli/terminal.ts';
 import { findCluster } from '#management/kube.ts';
 import { searchHistory } from '#management/kubernetes/history.ts';
 import { historyView } from '#management/model/recovery/history.ts';
+import { localHistory } from './local-history.ts';
 
 export const history: Subcommand = {
   group: 'backup',
@@ -19,6 +20,7 @@ export const history: Subcommand = {
   ],
   examples: ['history shop', 'history shop cart:42 --since 2h'],
   options: { ...KUBE_OPTIONS, ...HISTORY_OPTIONS },
+  local: { form: localHistory, minOperands: Infinity },
   async run(options, [name, key, ...others]) {
     if (name === undefined) throw new UsageError('history requires a cluster name');
     if (others.length > 0) throw new UsageError('history accepts only one key');

@@ -69,7 +69,7 @@ export class Archiving {
     this.#settings = archiveSettings(spec);
     const source = archiveLocation && sourceOf(this.#files, definition);
     if (this.#settings !== null && archiveLocation !== null && source !== null) {
-      this.#process ??= new ArchiverProcess(this.#files, archiveLocation, this.#onEvent);
+      this.#process ??= new ArchiverProcess(this.#files, archiveLocation, (event) => this.#onProcessEvent(event));
       this.#process.run({ ...archiverOptions(spec, this.#settings), cluster: source.cluster });
       this.#status = await this.#process.status();
       if (this.#status !== null) this.#lastSeen = { status: this.#status, atMs: performance.now() };
@@ -131,6 +131,13 @@ export class Archiving {
     this.#process = null;
     this.#status = null;
     this.#lastSeen = { status: null, atMs: performance.now() };
+  }
+
+  #onProcessEvent(event: ProcessEvent): void {
+    this.#onEvent(event);
+    if (event.type === 'exited' && event.restartInMs === null && event.code !== 0) {
+      this.#emit('the archiver stopped before it had stored the last writes; it continues at its next start');
+    }
   }
 
   /** Messages contain changing numbers and names, so only a new reason or error code is reported. */

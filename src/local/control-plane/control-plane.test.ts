@@ -239,11 +239,11 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
   const history = await new LocalPlatform(plane).history(shop, query, new AbortController().signal);
   expect(history).toMatchObject({ clusterId, events: [{ type: 'flush' }] });
 
-  await change('MemoryCluster', 'shop', { pointInTimeRecovery });
   await create('Snapshot', 'past', { clusterName: 'shop', beforeFlush: true });
   await untilPhase('Snapshot', 'past', 'available');
   const recoveryPoint = { clusterId, cuts: [{ shard: '0001' }] };
   expect(plane.store.find('Snapshot', 'past')?.status).toMatchObject({ keys: 1, recoveryPoint });
+  await change('MemoryCluster', 'shop', { pointInTimeRecovery });
   await expect.poll(health, PATIENTLY).toBe('Archiving');
   await call('shop', {}, 'SET', KEY, 'last');
   await remove('MemoryCluster', 'shop');

@@ -10,6 +10,7 @@ import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { planStartMs } from '#operator/controllers/backup-job/recovery.ts';
 import { recoveryPointOf } from '#operator/topology/archive-status.ts';
 import { recoveryTarget } from '#operator/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
@@ -79,18 +80,22 @@ export async function prepareRestore(
 /** Builds a backup of the past state that `restoreFrom` selects. Resolves to null if it selects none. */
 async function replayArchive(
   context: PlaneContext,
-  { name: backup, spec }: ClusterDefinition,
+  { name, spec }: ClusterDefinition,
   { signal, scratch, onReplay }: RestoreRun,
 ): Promise<Backup | null> {
   if (spec.restoreFrom === undefined) return null;
   const target = recoveryTarget(spec.restoreFrom);
   if (target === null) return null;
   const { clusterName: cluster, clusterId, backups: given } = spec.restoreFrom;
-  const original = context.store.find('MemoryCluster', cluster);
+  const { store } = context;
+  const original = cluster === name ? undefined : store.find('MemoryCluster', cluster);
+  const requestedAt = store.find('MemoryCluster', name)?.metadata.creationTimestamp;
+  const waitMs = planStartMs(target, original ?? null, requestedAt) - Date.now();
+  if (waitMs > 0) await sleep(waitMs, undefined, { signal });
   const backups = hasLocation(given) ? given : archiveLocationOf(original?.spec ?? spec);
   const place = describeLocation(backups);
   const access: Backup['access'] = (open) => scratch.open(open(backups));
-  const task = { task: 'replay', cluster, clusterId, target, backup, memoryBytes: 0 } as const;
+  const task = { task: 'replay', cluster, clusterId, target, backup: name, memoryBytes: 0 } as const;
   const replayed = await runStoreJob(
     context,
     signal,

@@ -12,6 +12,7 @@ import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
 import type { JobOptions, JobResult, OpenLocation } from '#local/backups/backup-job.ts';
 import { archiveLocationOf, DEFAULT_BACKUPS } from '#local/backups/location.ts';
+import { planStartMs } from '#operator/controllers/backup-job/recovery.ts';
 import {
   exportedCondition,
   verifiedCondition,
@@ -107,11 +108,15 @@ export class SnapshotController {
   }
 
   /** Builds the backup from the cluster's log archive, which needs no running member. */
-  async #replay(snapshot: Snapshot, { metadata, spec, status }: MemoryCluster, target: RecoveryTarget): Promise<Step> {
+  async #replay(snapshot: Snapshot, cluster: MemoryCluster, target: RecoveryTarget): Promise<Step> {
+    const { metadata, spec, status } = cluster;
     const archive = archiveLocationOf(spec);
     const backups = hasLocation(snapshot.spec.backups) ? snapshot.spec.backups : archive;
     if (status?.clusterId === undefined) {
       return notReady('ClusterNotReady', `waiting for cluster ${metadata.name} to become available`);
+    }
+    if (Date.now() < planStartMs(target, cluster, snapshot.metadata.creationTimestamp)) {
+      return notReady('Creating', 'waiting for the latest writes to be archived');
     }
     const source = { cluster: metadata.name, clusterId: status.clusterId };
     return await this.#write(snapshot, backups, metadata.name, (open) => ({
