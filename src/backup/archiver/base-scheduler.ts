@@ -131,10 +131,10 @@ export class BaseScheduler {
     }
   }
 
-  /** Ends each chain that has lost a range after the current base. That causes a gap and a new base. */
+  /** Ends each chain that has lost a range after the newest base. That causes a gap and a new base. */
   async #audit(): Promise<void> {
     const { archive, timeline } = this.#host;
-    const base = this.#currentBase();
+    const base = coveragesOf(timeline).at(-1)?.base;
     if (base === undefined) return;
     for (const shard of this.#openShards()) {
       const chain = timeline.newestChain(shard.name);

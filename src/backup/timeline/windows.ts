@@ -49,7 +49,7 @@ export function coveragesOf({ bases, chains }: Timeline): Coverage[] {
 
 function coverageOf(base: Base, all: readonly Chain[]): Coverage {
   const bound = all.filter((chain) => isBoundTo(base, chain));
-  const later = all.filter((chain) => chain.reason === 'New' && isAfterBase(base, chain));
+  const later = all.filter((chain) => isAfterBase(base, chain) && beginsShard(chain, all));
   const limits: Limit[] = later.map((chain) => ({ limit: chain, toMs: endOfLaterShard(chain) }));
   for (const [shard, number] of Object.entries(base.binding.chains)) {
     const chain = bound.find((one) => one.shard === shard);
@@ -60,6 +60,11 @@ function coverageOf(base: Base, all: readonly Chain[]): Coverage {
   // All chains are closed only if the chain of the shard that took their slots is lost.
   const finiteMs = toMs === Infinity ? Math.max(...chains.map(lastTimeOf)) - 1 : toMs;
   return { base, chains, limit, fromMs: startTimeOf(base), toMs: finiteMs };
+}
+
+/** An archiver that lacks the key of a shard's chain begins a second `New` chain for the same shard. */
+function beginsShard({ reason, incarnation, number }: Chain, all: readonly Chain[]): boolean {
+  return reason === 'New' && !all.some((one) => one.incarnation === incarnation && one.number < number);
 }
 
 /** More entries may follow with the time of the last one, so that time is not yet restorable. */
