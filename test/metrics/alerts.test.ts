@@ -59,7 +59,7 @@ function inputOf({ series, stepMinutes = 1, fires }: Scenario): object[] {
 function named(key: string, labels: Labels): string {
   const [name] = key.split(' ');
   const pairs = Object.entries(labels).map(([label, value]) => `${label}="${value}"`);
-  return `${name.startsWith('process_') ? name : `holdfast_${name}`}{${pairs.join()}}`;
+  return `${/^(process_|up$)/.test(name) ? name : `holdfast_${name}`}{${pairs.join()}}`;
 }
 
 function minutesOf(time: string): number {
@@ -406,6 +406,39 @@ const SCENARIOS: readonly Scenario[] = [
       ['001', '002', 'l01'].map((member) => [`tls_not_after_timestamp_seconds ${member}`, '0x120']),
     ),
     fires: { '2h': [], '1d': [] },
+  },
+  {
+    what: 'ArchiveLags: fires until the archiver catches up, and is not reported as down',
+    series: {
+      'archive_lag_seconds {}': '5+60x15 5x10',
+      'operator_memorycluster_archive_healthy {}': '0x15 1x10',
+    },
+    fires: { '8m': [], '14m': ['HoldfastArchiveLags'], '17m': [] },
+  },
+  {
+    what: 'ArchiveLags: does not fire for a short outage of the store',
+    series: { 'archive_lag_seconds {}': '5+60x7 5x10' },
+    fires: { '7m': [], '12m': [] },
+  },
+  {
+    what: 'ArchiveGap: fires until a base backup completes',
+    series: { 'archive_window_open {}': '0x35 1x10' },
+    fires: { '29m': [], '32m': ['HoldfastArchiveGap'], '37m': [] },
+  },
+  {
+    what: 'ArchiveGap: does not fire for a gap that has ended',
+    series: { 'archive_window_open {}': '0x5 1x35', 'archive_gaps {}': '1x40' },
+    fires: { '35m': [] },
+  },
+  {
+    what: 'ArchiverDown: fires for a pod that stays down, but not for a restart',
+    series: { 'up {"container":"archiver"}': '0x3 1x3 0x15 1x5' },
+    fires: { '11m': [], '20m': ['HoldfastArchiverDown'], '26m': [] },
+  },
+  {
+    what: 'ArchiverDown: fires if there is no pod',
+    series: { 'operator_memorycluster_archive_healthy {}': '0x15 stale' },
+    fires: { '12m': ['HoldfastArchiverDown'], '17m': [] },
   },
   {
     what: 'BackupsFail: fires until a backup succeeds',

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ArchiverMetrics } from '#backup/archiver/metrics.ts';
 import { SHARD_STATES, shardStates } from '#monitoring/dashboards/state.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
 import { clusterForTests } from '../wire/cluster.ts';
@@ -52,7 +53,9 @@ const boards = readdirSync(folder).map(
 
 const cluster = clusterForTests(JSON.stringify(manifest));
 const operator = createServer((_request, response) => {
-  void operatorMetrics().then((text) => response.end(text));
+  void Promise.all([operatorMetrics(), archiverMetrics()]).then((texts) =>
+    response.end(texts.join('')),
+  );
 });
 const enough = new AbortController();
 let load: Promise<void>;
@@ -175,6 +178,14 @@ async function commands(): Promise<void> {
     await delay(5);
   }
   client.disconnect();
+}
+
+/** Returns the metrics of an archiver that has just started. */
+function archiverMetrics(): Promise<string> {
+  return new ArchiverMetrics().render(
+    { namespace: CLUSTER.namespace, name: CLUSTER.memorycluster },
+    { windows: [], gaps: [], lagMs: 0, error: null },
+  );
 }
 
 const metrics = new Metrics({ processMetrics: true });

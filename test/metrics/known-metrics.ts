@@ -1,4 +1,5 @@
-/** Lists the Prometheus names of all member, operator and process metrics, for checking the names in expressions. */
+/** Lists the Prometheus names of all member, operator, archiver and process metrics, for checking the names in expressions. */
+import { ArchiverMetrics } from '#backup/archiver/metrics.ts';
 import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
 import { metricName } from '#node/admin/metrics/registry.ts';
 import { METRICS as OPERATOR_METRICS, METRIC_PREFIX } from '#operator/runtime/metrics.ts';
@@ -12,6 +13,7 @@ function add(name: string, type: string): void {
 
 for (const key of Object.keys(METRICS) as MetricKey[]) add(metricName(key), METRICS[key].type);
 for (const [key, { type }] of Object.entries(OPERATOR_METRICS)) add(METRIC_PREFIX + key, type);
+for (const { name } of new ArchiverMetrics().registry.getMetricsAsArray()) known.add(name);
 
 export function isKnownMetric(name: string): boolean {
   return known.has(name) || name === 'process_start_time_seconds';

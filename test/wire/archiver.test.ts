@@ -52,7 +52,9 @@ const children: ChildProcess[] = [];
 let archiver: Archiver;
 
 afterAll(async () => {
-  await Promise.all(children.filter(({ killed }) => !killed).map((child) => stop(child, 'SIGKILL')));
+  await Promise.all(
+    children.filter(({ killed }) => !killed).map((child) => stop(child, 'SIGKILL')),
+  );
   rmSync(folder, { recursive: true });
 });
 
@@ -64,11 +66,16 @@ function replaceFile(path: string, content: string): void {
 function configure(changes: Partial<ArchiverConfig> = {}): void {
   const times = { retentionMs: DAY_MS, baseIntervalMs: DAY_MS, intervalMs: 100 };
   const listen = { host: '127.0.0.1', port: 0 };
-  replaceFile(configFile, JSON.stringify({ ...cluster.backupSource, ...access, ...times, listen, ...changes }));
+  replaceFile(
+    configFile,
+    JSON.stringify({ ...cluster.backupSource, ...access, ...times, listen, ...changes }),
+  );
 }
 
 async function start(): Promise<Archiver> {
-  const child = spawn(process.execPath, [ARCHIVER_MAIN, configFile], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [ARCHIVER_MAIN, configFile], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   children.push(child);
   const [line] = (await once(createInterface(child.stdout), 'line')) as [string];
   return { child, url: `http://127.0.0.1:${(JSON.parse(line) as { port: number }).port}` };
@@ -90,7 +97,9 @@ function statusWhen(condition: (status: ArchiverStatus) => boolean): Promise<Arc
 /** Waits until the current time is restorable. */
 function caughtUp(): Promise<ArchiverStatus> {
   const nowMs = Date.now();
-  return statusWhen(({ windows, error }) => error === null && windows.some(({ toMs }) => toMs >= nowMs));
+  return statusWhen(
+    ({ windows, error }) => error === null && windows.some(({ toMs }) => toMs >= nowMs),
+  );
 }
 
 async function write(value: string): Promise<void> {
@@ -107,7 +116,8 @@ async function occurrencesOf(text: string): Promise<number> {
   const archive = await openArchive();
   const bytes: Uint8Array[] = [];
   for (const chain of (await loadTimeline(archive)).chains) {
-    for await (const { entries } of archive.ranges(chain, chain.after.index + 1)) bytes.push(entries);
+    for await (const { entries } of archive.ranges(chain, chain.after.index + 1))
+      bytes.push(entries);
   }
   return Buffer.concat(bytes).toString('latin1').split(text).length - 1;
 }
@@ -118,16 +128,20 @@ test('two archivers that start together share the chains, and one continues when
   const [killed, survivor] = await Promise.all([start(), start()]);
   archiver = survivor;
   await caughtUp();
-  await write('larger than a range'.padStart(6 << 20));
+  await write('larger than a range'.padStart(6_000_000));
   await stop(killed.child, 'SIGKILL');
   const { base, gaps, pauseMigrations } = await caughtUp();
   expect([gaps, pauseMigrations]).toEqual([[], false]);
   expect((await loadTimeline(await openArchive())).chains).toHaveLength(2);
   expect(await occurrencesOf('larger than a range')).toBe(1);
-  expect(await lastReport({ ...access, task: 'verify', manifest: base })).toMatchObject({ type: 'verified' });
+  expect(await lastReport({ ...access, task: 'verify', manifest: base })).toMatchObject({
+    type: 'verified',
+  });
   expect(await lastReport({ ...access, task: 'list' })).toMatchObject({ unreadable: [] });
   const metrics = await (await fetch(`${archiver.url}/metrics`)).text();
-  expect(metrics).toContain('holdfast_archive_window_open{namespace="default",memorycluster="shop"} 1');
+  expect(metrics).toContain(
+    'holdfast_archive_window_open{namespace="default",memorycluster="shop"} 1',
+  );
 });
 
 test('an invalid configuration and an unusable store are reported, and cause no gap', async () => {
@@ -169,7 +183,11 @@ test('a diverged log and a deleted range each begin a new chain with a new base'
   const archive = await openArchive();
   const [diverged, damaged] = (await loadTimeline(archive)).chains;
   const fork = new RangeBuilder(diverged);
-  fork.add(encodeFrames([{ ...fork.last, index: fork.last.index + 1, kind: ENTRY_NOOP, payload: Uint8Array.of(1) }]));
+  fork.add(
+    encodeFrames([
+      { ...fork.last, index: fork.last.index + 1, kind: ENTRY_NOOP, payload: Uint8Array.of(1) },
+    ]),
+  );
   await archive.createRange(fork.header(), fork.pages);
   const [deleted] = (await archive.listRanges(damaged)).slice(-2);
   rmSync(join(location, rangeName(archive, damaged, deleted)));
@@ -191,5 +209,7 @@ test('routine bases replace expired bases and chains, but not a copy of a base',
   await expect.poll(chainCount, { timeout: 30_000 }).toBe(2);
   expect((await statusWhen((status) => status.base !== base)).gaps).toEqual([]);
   const manifest = copyName(base, baseName(0));
-  expect(await lastReport({ ...access, task: 'verify', manifest })).toMatchObject({ type: 'verified' });
+  expect(await lastReport({ ...access, task: 'verify', manifest })).toMatchObject({
+    type: 'verified',
+  });
 });

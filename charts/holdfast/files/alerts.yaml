@@ -132,6 +132,33 @@ groups:
           summary: A certificate of {{ $labels.namespace }}/{{ $labels.memorycluster }} expires in {{ $value | humanizeDuration }}
           description: "After it expires, connections to the {{ $labels.listener }} listener fail (client: your applications; peer: other members). Its renewal is overdue. Check the TLSReady condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastcertificateends
+      - alert: HoldfastArchiveLags
+        expr: min by (cluster, namespace, memorycluster) (holdfast_archive_lag_seconds) > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The log archive of {{ $labels.namespace }}/{{ $labels.memorycluster }} is {{ $value | humanizeDuration }} behind
+          description: "The cluster is serving, but its latest writes cannot be restored from the archive yet. Check the ArchiveHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastarchivelags
+      - alert: HoldfastArchiveGap
+        expr: max by (cluster, namespace, memorycluster) (holdfast_archive_window_open) == 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The log archive of {{ $labels.namespace }}/{{ $labels.memorycluster }} needs a base backup
+          description: "The current time will never be restorable, because no base backup has completed since the archive began or was interrupted. Check the ArchiveHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastarchivegap
+      - alert: HoldfastArchiverDown
+        expr: (max by (cluster, namespace, memorycluster) (up{container="archiver", memorycluster!=""}) or max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_archive_healthy)) == 0 unless min by (cluster, namespace, memorycluster) (holdfast_archive_lag_seconds)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archiver of {{ $labels.namespace }}/{{ $labels.memorycluster }} is down
+          description: "The cluster is serving, but its writes are not being archived. Check the ArchiveHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastarchiverdown
       - alert: HoldfastBackupsFail
         expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0
         for: 1h

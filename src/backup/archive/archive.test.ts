@@ -1,4 +1,12 @@
-import { appendFileSync, copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -8,7 +16,14 @@ import { FolderStore } from '#backup/store/folder.ts';
 import { type Chain, chainEndingAt, type ChainStart } from '#backup/timeline/chain.ts';
 import { rangeName, rangesFolder } from '#backup/timeline/names.ts';
 import { encodeFrames } from '#node/feed/frames.ts';
-import { EFFECTS_HEADER_BYTES, encodeDigest, KIND_CHECKPOINT, KIND_DIGEST, KIND_EFFECTS, KIND_MIGRATION } from '#node/feed/payload.ts';
+import {
+  EFFECTS_HEADER_BYTES,
+  encodeDigest,
+  KIND_CHECKPOINT,
+  KIND_DIGEST,
+  KIND_EFFECTS,
+  KIND_MIGRATION,
+} from '#node/feed/payload.ts';
 import { ORIGIN } from '#node/feed/position.ts';
 import { encodeMigrationEntry } from '#node/migration/entries.ts';
 import type { Entry } from '#node/raft/entry.ts';
@@ -20,7 +35,15 @@ import { RangeBuilder } from './range-builder.ts';
 
 type Content = Pick<Entry, 'kind' | 'payload'>;
 
-const START: ChainStart = { clusterId: 'id', shard: '0001', number: 1, incarnation: 'first', reason: 'New', after: ORIGIN, absentUntilMs: 0 };
+const START: ChainStart = {
+  clusterId: 'id',
+  shard: '0001',
+  number: 1,
+  incarnation: 'first',
+  reason: 'New',
+  after: ORIGIN,
+  absentUntilMs: 0,
+};
 const DAMAGED = { code: 'Damaged' };
 
 let folder: string;
@@ -46,7 +69,8 @@ function at(timeMs: number): Content {
 
 function build(from: Chain, ...contents: Content[]): Parameters<Archive['createRange']> {
   const builder = new RangeBuilder(from);
-  for (const content of contents) builder.add(encodeFrames([{ ...content, index: builder.last.index + 1, term: 1 }]));
+  for (const content of contents)
+    builder.add(encodeFrames([{ ...content, index: builder.last.index + 1, term: 1 }]));
   return [builder.header(), builder.pages];
 }
 
@@ -88,8 +112,8 @@ test('an altered, truncated or extended range is detected', async () => {
   const intact = readFileSync(pathOf(3));
   appendFileSync(pathOf(3), 'x');
   await expect(timesFrom(1)).rejects.toMatchObject(DAMAGED);
-  // Every field has at least four bytes.
-  for (let offset = 0; offset < intact.length; offset += 4) {
+  // One offset in each field of FORMAT.md. The body has 60 bytes.
+  for (const offset of [0, 8, 12, 15, 16, 20, 60, intact.length - 61, intact.length - 1]) {
     for (const bytes of [intact.with(offset, intact[offset] ^ 1), intact.subarray(0, offset)]) {
       writeFileSync(pathOf(3), bytes);
       await expect(archive.readRange(chain, 3)).rejects.toMatchObject(DAMAGED);
@@ -114,7 +138,10 @@ test('a renamed range and a range of a fork are detected', async () => {
 
 test('a damaged last range is reported, and the earlier ranges stay usable', async () => {
   writeFileSync(pathOf(5), '');
-  expect(await loadTimeline(archive)).toMatchObject({ chains: [{ tail: { timeMs: 40 } }], unreadable: [DAMAGED] });
+  expect(await loadTimeline(archive)).toMatchObject({
+    chains: [{ tail: { timeMs: 40 } }],
+    unreadable: [DAMAGED],
+  });
 });
 
 test('a snapshot belongs to a chain only if its index, term and digest match', async () => {

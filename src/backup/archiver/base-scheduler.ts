@@ -121,8 +121,8 @@ export class BaseScheduler {
   async #tryMaintenance(): Promise<void> {
     try {
       await this.#reloadBases();
-      await this.#audit();
       await this.#prune();
+      await this.#audit();
       this.maintenanceError.clear();
       this.#maintenanceDueMs = performance.now() + MAINTENANCE_INTERVAL_MS;
     } catch (error) {

@@ -1,11 +1,13 @@
-/** Exports the archiver's Prometheus metrics. docs/reference/archiver-metrics.md lists them. */
+/** Exports the archiver's Prometheus metrics. */
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
 import type { ClusterAccess } from '#backup/catalog/task.ts';
 
+type Sample = Pick<ArchiverStatus, 'windows' | 'gaps' | 'lagMs' | 'error'>;
+
 interface GaugeDefinition {
   readonly help: string;
-  readonly read: (status: ArchiverStatus) => number;
+  readonly read: (status: Sample) => number;
 }
 
 const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
@@ -64,7 +66,7 @@ export class ArchiverMetrics {
 
   render(
     { namespace, name }: Pick<ClusterAccess, 'namespace' | 'name'>,
-    status: ArchiverStatus,
+    status: Sample,
   ): Promise<string> {
     this.registry.setDefaultLabels({ namespace, memorycluster: name });
     for (const { gauge, read } of this.#gauges) gauge.set(read(status));

@@ -10,7 +10,12 @@ import { gapsOf, historiesAt, windowsOf } from './windows.ts';
 const MIDDLE = { index: 7, term: 1, checksum: 1 };
 
 /** @param id the shard and the chain number, such as `a1`. */
-function chain(id: string, timeMs: number, more: Partial<ChainStart> = {}, isClosing = false): Chain {
+function chain(
+  id: string,
+  timeMs: number,
+  more: Partial<ChainStart> = {},
+  isClosing = false,
+): Chain {
   const start = { clusterId: 'id', shard: id[0], number: Number(id[1]), incarnation: id };
   const tail = { timeMs, isClosing } as RangeHeader;
   return { ...start, reason: 'New', after: ORIGIN, absentUntilMs: 0, ...more, tail };
@@ -37,7 +42,10 @@ test('backup jobs cannot mistake chains or ranges for their own objects', () => 
   const manifest = manifestName('shop', 'id', baseName(0));
   expect(isBaseManifestName(manifest)).toBe(true);
   for (const name of [chainName(archive, id), rangeName(archive, id, 1)]) {
-    expect([isBackupObjectName(name), name.startsWith(clusterFolder(manifest))]).toEqual([false, false]);
+    expect([isBackupObjectName(name), name.startsWith(clusterFolder(manifest))]).toEqual([
+      false,
+      false,
+    ]);
   }
 });
 
@@ -59,7 +67,9 @@ describe('windows and gaps', () => {
   test('a removed shard causes a gap unless its chain is closed', () => {
     const closed = { bases, chains: [a, chain('b1', 400, {}, true)] };
     expect([periods(closed), gapsOf(closed, [a])]).toEqual([['100-499'], []]);
-    expect(gapsOf({ bases, chains: [a, b] }, [a])).toEqual([{ fromMs: 400, toMs: null, shard: 'b', reason: 'Unclosed' }]);
+    expect(gapsOf({ bases, chains: [a, b] }, [a])).toEqual([
+      { fromMs: 400, toMs: null, shard: 'b', reason: 'Unclosed' },
+    ]);
     const repaired = { bases: [...bases, base(450, { a: 1 }, { a: 1, b: 1 })], chains: [a, b] };
     expect(periods(repaired)).toEqual(['100-399', '450-499']);
     expect(gapsOf(repaired, [a])).toMatchObject([{ fromMs: 400, toMs: 449 }]);
@@ -74,7 +84,9 @@ describe('windows and gaps', () => {
 
   test('a later shard whose first entries are lost ends the window', () => {
     const chains = [a, b, chain('c1', 500, { after: MIDDLE, absentUntilMs: 300 })];
-    expect(gapsOf({ bases, chains }, chains)).toEqual([{ fromMs: 300, toMs: null, shard: 'c', reason: 'Compacted' }]);
+    expect(gapsOf({ bases, chains }, chains)).toEqual([
+      { fromMs: 300, toMs: null, shard: 'c', reason: 'Compacted' },
+    ]);
   });
 
   test('a shard that was archived again from its first entry is not a later shard', () => {
@@ -82,36 +94,59 @@ describe('windows and gaps', () => {
     expect(historiesAt({ bases, chains }, 300)[0].chains).toEqual([a, b]);
   });
 
-  test.each(['Compacted', 'Diverged', 'Recovered'] as const)('a chain that begins as %s never continues an earlier base', (reason) => {
-    const next = chain('b2', 500, { reason, after: MIDDLE });
-    expect(gapsOf({ bases, chains: [a, b, next] }, [a, next])).toEqual([{ fromMs: 400, toMs: null, shard: 'b', reason }]);
-  });
+  test.each(['Compacted', 'Diverged', 'Recovered'] as const)(
+    'a chain that begins as %s never continues an earlier base',
+    (reason) => {
+      const next = chain('b2', 500, { reason, after: MIDDLE });
+      expect(gapsOf({ bases, chains: [a, b, next] }, [a, next])).toEqual([
+        { fromMs: 400, toMs: null, shard: 'b', reason },
+      ]);
+    },
+  );
 
   test('one history offers its newest base, and a fork offers one base for each side', () => {
     const timeline = {
       bases: [...bases, base(200, { a: 1, b: 1 }), base(300, { a: 1, b: 2 })],
       chains: [a, b, chain('b2', 500, { reason: 'Diverged', after: MIDDLE })],
     };
-    expect([150, 250, 350, 450].map((time) => basesAt(timeline, time))).toEqual([['base-100'], ['base-200'], ['base-200', 'base-300'], ['base-300']]);
+    expect([150, 250, 350, 450].map((time) => basesAt(timeline, time))).toEqual([
+      ['base-100'],
+      ['base-200'],
+      ['base-200', 'base-300'],
+      ['base-300'],
+    ]);
   });
 });
 
 describe('retention', () => {
   const current = [chain('a1', 1000), chain('c1', 1000)];
   const timeline = {
-    bases: [base(100, { a: 1, b: 1 }), base(300, { a: 1 }, { a: 1, b: 1 }), base(800, { a: 1, c: 1 }, { a: 1, b: 1, c: 1 })],
+    bases: [
+      base(100, { a: 1, b: 1 }),
+      base(300, { a: 1 }, { a: 1, b: 1 }),
+      base(800, { a: 1, c: 1 }, { a: 1, b: 1, c: 1 }),
+    ],
     chains: [...current, chain('b1', 200, {}, true)],
   };
 
   function expired(retentionMs: number, nowMs: number): string[] {
     const { bases, ranges } = expiredOf({ timeline, current, retentionMs, nowMs });
-    return [...bases.map(({ object }) => object), ...ranges.map((one) => `${one.chain.shard} < ${one.keepFrom}`)];
+    return [
+      ...bases.map(({ object }) => object),
+      ...ranges.map((one) => `${one.chain.shard} < ${one.keepFrom}`),
+    ];
   }
 
   test('it keeps the newest base before the window and every range after that base', () => {
     expect(expired(950, 1000)).toEqual([]);
     expect(expired(500, 1000)).toEqual(['base-100', 'a < 300', 'b < Infinity']);
-    expect(expired(1, 1000)).toEqual(['base-100', 'base-300', 'a < 800', 'c < 800', 'b < Infinity']);
+    expect(expired(1, 1000)).toEqual([
+      'base-100',
+      'base-300',
+      'a < 800',
+      'c < 800',
+      'b < Infinity',
+    ]);
   });
 
   test('one clock that jumps ahead expires nothing', () => {

@@ -64,7 +64,9 @@ function coverageOf(base: Base, all: readonly Chain[]): Coverage {
 
 /** An archiver that lacks the key of a shard's chain begins a second `New` chain for the same shard. */
 function beginsShard({ reason, incarnation, number }: Chain, all: readonly Chain[]): boolean {
-  return reason === 'New' && !all.some((one) => one.incarnation === incarnation && one.number < number);
+  return (
+    reason === 'New' && !all.some((one) => one.incarnation === incarnation && one.number < number)
+  );
 }
 
 /** More entries may follow with the time of the last one, so that time is not yet restorable. */

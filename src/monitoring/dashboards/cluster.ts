@@ -399,6 +399,33 @@ const search: Row = {
   ],
 };
 
+const archive: Row = {
+  title: 'Point-in-time recovery',
+  panels: [
+    graph(
+      'Archive lag',
+      's',
+      { lag: `min(holdfast_archive_lag_seconds{${CLUSTER}})` },
+      'Newer writes cannot be restored yet. This row is empty if point-in-time recovery is off.',
+    ),
+    graph(
+      'Archive gaps',
+      'none',
+      {
+        gaps: `max(holdfast_archive_gaps{${CLUSTER}})`,
+        'waiting for a base backup': `1 - max(holdfast_archive_window_open{${CLUSTER}})`,
+      },
+      'A gap is a period that cannot be restored. It ends with the next base backup.',
+    ),
+    graph(
+      'Archived log',
+      'Bps',
+      { stored: `sum(rate(holdfast_archive_stored_bytes_total{${CLUSTER}}[$__rate_interval]))` },
+      'The backup location needs this rate times the retention period, plus the base backups.',
+    ),
+  ],
+};
+
 export const CLUSTER_DASHBOARD: Dashboard = {
   uid: 'holdfast-cluster',
   title: 'Holdfast / One cluster',
@@ -437,5 +464,5 @@ export const CLUSTER_DASHBOARD: Dashboard = {
     },
     { title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' },
   ],
-  rows: [now, roles, clients, writes, memory, disks, search],
+  rows: [now, roles, clients, writes, memory, disks, search, archive],
 };
