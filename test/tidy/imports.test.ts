@@ -289,6 +289,25 @@ const MODULES: Record<string, Module> = {
       'node:',
     ],
   },
+  'src/backup/replay': {
+    pure: false,
+    may: [
+      '#base',
+      '#backup',
+      '#node/feed',
+      '#node/gc',
+      '#node/keyspace',
+      '#node/migration',
+      '#node/raft/entry.ts',
+      '#node/search/catalog/catalog.ts',
+      '#node/snapshot',
+      'node:',
+    ],
+  },
+  'src/backup/history': {
+    pure: false,
+    may: ['#base', '#backup', '#node/feed', '#node/gc', '#node/keyspace', '#node/snapshot'],
+  },
   'src/backup/main.ts': { pure: false, may: ['#base', '#backup', 'node:'] },
   'src/cli': {
     pure: false,
@@ -327,7 +346,16 @@ const MODULES: Record<string, Module> = {
   'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
   'src/management': {
     pure: false,
-    may: ['#base', '#api', '#backup/catalog', '#kube', 'node:stream', 'node:timers', 'node:events', 'node:tls'],
+    may: [
+      '#base',
+      '#api',
+      '#backup/catalog',
+      '#kube',
+      'node:stream',
+      'node:timers',
+      'node:events',
+      'node:tls',
+    ],
   },
   'src/management/model': {
     pure: true,

@@ -60,15 +60,22 @@ export interface HistoryEvent extends ShardCut {
   readonly detail: string;
 }
 
+export interface PlanReport {
+  readonly type: 'plan';
+  readonly clusterId: string;
+  readonly timeMs: number;
+  /** The name of the base backup. */
+  readonly base: string;
+  readonly cuts: readonly ShardCut[];
+}
+
+/** The request and the plan that a backup was replayed from. */
+export interface Recovery extends Pick<PlanReport, 'base' | 'cuts'> {
+  readonly target: RecoveryTarget;
+}
+
 export type ArchiveReport =
-  | {
-      readonly type: 'plan';
-      readonly clusterId: string;
-      readonly timeMs: number;
-      /** The name of the base backup. */
-      readonly base: string;
-      readonly cuts: readonly ShardCut[];
-    }
+  | PlanReport
   | {
       readonly type: 'history';
       readonly clusterId: string;

@@ -3,6 +3,7 @@
  * object, so that any later version can read the backup without Kubernetes.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
+import type { Recovery } from './archive-tasks.ts';
 
 /** The content of one shard at one index of its log. */
 export interface Part {
@@ -51,6 +52,8 @@ export interface Manifest {
   readonly groupBytes: readonly number[];
   /** The number of keys in databases other than 0. Only a standalone cluster can hold them. */
   readonly furtherKeys: number;
+  /** Only a backup that was replayed from a log archive has this field. */
+  readonly recovery?: Recovery;
   /** Only a base backup of a log archive has this field. It also has parts for the shards without slots. */
   readonly archive?: ArchiveBinding;
 }

@@ -8,8 +8,6 @@ import { createHash, randomBytes } from 'node:crypto';
 import { NodeClientError } from '#admin-client/errors.ts';
 import {
   type ArchiveBinding,
-  GROUP_COUNT,
-  GROUP_SLOTS,
   type Manifest,
   type Part,
   slotCoverageError,
@@ -24,6 +22,7 @@ import { countTransientBytes } from '#node/gc/collect.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
+import { sumStatistics } from './manifest-statistics.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
 import { ShardSource, type SourceClient, type SourceFile } from './shard-source.ts';
@@ -211,12 +210,6 @@ function manifestOf(
 ): Manifest {
   const { cluster, backup, source, engineVersion, clusterMode, durability } = task;
   const { name, namespace, clusterId } = cluster;
-  const groupBytes = Array<number>(GROUP_COUNT).fill(0);
-  for (const { statistics } of transferred) {
-    for (const [slot, bytes] of statistics.slotBytes.entries()) {
-      groupBytes[Math.floor(slot / GROUP_SLOTS)] += bytes;
-    }
-  }
   return {
     version: 1,
     backup,
@@ -226,7 +219,6 @@ function manifestOf(
     completedAt: new Date().toISOString(),
     keyId,
     parts: transferred.map(({ part }) => part),
-    groupBytes,
-    furtherKeys: transferred.reduce((sum, { statistics }) => sum + statistics.furtherKeys, 0),
+    ...sumStatistics(transferred.map(({ statistics }) => statistics)),
   };
 }

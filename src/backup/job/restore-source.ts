@@ -26,10 +26,11 @@ import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { newestCatalog } from '#node/keyspace/index-catalog.ts';
 import { bytesOf, MAX_LIBRARY_BYTES } from '#node/keyspace/libraries.ts';
 import { Catalog } from '#node/search/catalog/catalog.ts';
+import { SnapshotCorruptError, type SnapshotHead } from '#node/snapshot/format.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-sources.ts';
-import { readManifest, readPart } from './stored-backups.ts';
+import { damaged, readManifest, readPart } from './stored-backups.ts';
 import { readUnpacked } from './unpack.ts';
 
 /** Called with the size of each chunk after it is processed. */
@@ -89,10 +90,14 @@ async function openParts(
   };
 }
 
-async function readHead(store: Store, part: Part): Promise<SourceHead> {
+export async function readHead(store: Store, part: Part): Promise<SnapshotHead> {
   const reader = new SnapshotReader(null);
   for await (const piece of store.read(part.object)) {
-    reader.push(piece);
+    try {
+      reader.push(piece);
+    } catch (error) {
+      throw error instanceof SnapshotCorruptError ? damaged(store, part, error.message) : error;
+    }
     if (reader.head !== null) return reader.head;
   }
   throw new BackupJobError('Damaged', `${part.object} in ${store.location} has no snapshot header`);

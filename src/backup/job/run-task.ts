@@ -1,6 +1,9 @@
 /** Runs one task of a backup job and emits its reports. The last report contains the result. */
 import { totalsOf } from '#backup/catalog/manifest.ts';
-import type { Report, Task } from '#backup/catalog/task.ts';
+import type { Access, Report, Task } from '#backup/catalog/task.ts';
+import { readHistory } from '#backup/history/history.ts';
+import { planReplay, planReport } from '#backup/replay/plan.ts';
+import { replay } from '#backup/replay/replay.ts';
 import { openStore } from '#backup/store/open.ts';
 import type { Store } from '#backup/store/store.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
@@ -18,7 +21,7 @@ export async function run(task: Task, emit: Reporter): Promise<boolean> {
   try {
     store = await openStore(task);
     const activity = new Activity(emit);
-    await execute(task, activity.watch(store), activity.emit);
+    await execute(task, activity.watch(store), activity);
     return true;
   } catch (error) {
     emit(failure(error));
@@ -34,18 +37,21 @@ function failure(error: unknown): Report {
   return { type: 'failed', code: 'code' in error ? String(error.code) : 'Failed', message };
 }
 
-async function execute(task: Task, store: Store, emit: Reporter): Promise<void> {
+async function execute(task: Task, store: Store, activity: Activity): Promise<void> {
+  const { emit } = activity;
   switch (task.task) {
     case 'backup':
       return await backUp(task, store, emit);
-    case 'copy': {
-      const source = await openStore(task.from);
-      try {
-        return await copyBackup(task, source, store, emit);
-      } finally {
-        source.close();
-      }
-    }
+    case 'copy':
+      return await withStore(task.from, (source) => copyBackup(task, source, store, emit));
+    case 'plan':
+      return emit(planReport(await planReplay(store, task, task.target)));
+    case 'replay':
+      return await withStore(task.from, (source) =>
+        replay(task, activity.watch(source), store, emit),
+      );
+    case 'history':
+      return emit(await readHistory(task, store));
     case 'check':
       return await checkRestore(task, store, emit);
     case 'restore':
@@ -61,6 +67,15 @@ async function execute(task: Task, store: Store, emit: Reporter): Promise<void> 
       return emit({ type: 'list', ...(await listBackups(store)) });
     default:
       throw new Error(`unknown task ${(task satisfies never as { task: string }).task}`);
+  }
+}
+
+async function withStore(access: Access, use: (store: Store) => Promise<void>): Promise<void> {
+  const store = await openStore(access);
+  try {
+    await use(store);
+  } finally {
+    store.close();
   }
 }
 

@@ -94,6 +94,11 @@ export class SnapshotScan {
     this.#store = store;
   }
 
+  /** Makes the steps of the next scan independent of earlier scans, so that an unchanged keyspace yields the same file. */
+  resetCostEstimate(): void {
+    this.#costEach = FIRST_COST;
+  }
+
   /** Starts a scan that emits each current key to `visitor` exactly once. */
   begin(visitor: ScanVisitor): void {
     invariant(!this.active || this.#visitor === null, 'only one snapshot scan runs at a time');

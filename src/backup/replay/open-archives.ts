@@ -1,0 +1,39 @@
+/** Finds the archives that a task may mean. A cluster name can belong to several cluster IDs. */
+import { Archive } from '#backup/archive/archive.ts';
+import { listClusterIds, type LoadedTimeline, loadTimeline } from '#backup/archive/load.ts';
+import type { ArchiveSource } from '#backup/catalog/archive-tasks.ts';
+import { BackupJobError } from '#backup/job/errors.ts';
+import type { Store } from '#backup/store/store.ts';
+import type { Candidate } from './choice.ts';
+
+export interface OpenArchive extends Candidate {
+  readonly archive: Archive;
+  readonly timeline: LoadedTimeline;
+}
+
+export async function clusterIdsOf(
+  store: Store,
+  { cluster, clusterId }: ArchiveSource,
+): Promise<string[]> {
+  return clusterId === '' ? await listClusterIds(store, cluster) : [clusterId];
+}
+
+/** Rejects unless at least one archive has a base backup. */
+export async function openArchives(store: Store, source: ArchiveSource): Promise<OpenArchive[]> {
+  const opened: OpenArchive[] = [];
+  for (const clusterId of await clusterIdsOf(store, source)) {
+    const archive = new Archive(store, { cluster: source.cluster, clusterId });
+    opened.push({ clusterId, archive, timeline: await loadTimeline(archive) });
+  }
+  if (opened.some(({ timeline }) => timeline.bases.length > 0)) return opened;
+  const cluster = source.cluster + (source.clusterId === '' ? '' : ` with ID ${source.clusterId}`);
+  const message = opened.some(({ timeline }) => timeline.chains.length > 0)
+    ? `the log archive of ${cluster} in ${store.location} has no base backup: wait until the archiver has completed one`
+    : `${store.location} has no log archive of ${cluster}: check the name, the location and spec.pointInTimeRecovery`;
+  throw firstUnreadable(opened) ?? new BackupJobError('NoArchive', message);
+}
+
+/** Returns the error of an object that is damaged or needs another key. */
+export function firstUnreadable(archives: readonly OpenArchive[]): Error | undefined {
+  return archives.flatMap(({ timeline }) => timeline.unreadable).at(0);
+}

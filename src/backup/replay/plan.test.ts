@@ -1,0 +1,116 @@
+import { expect, test } from 'vitest';
+import { lastReport } from '#backup/job/testing/made-backup.ts';
+import {
+  ALL,
+  expectReport,
+  failureOf,
+  LOWER,
+  RecordedCluster,
+  UPPER,
+} from './testing/recorded-cluster.ts';
+
+test('a cut precedes the first later entry, and starts from the newest base before it', async () => {
+  const cluster = await RecordedCluster.create();
+  expect(await failureOf(cluster.plan('latest'))).toMatch(/^NoArchive: .* no log archive of shop/);
+  const shard = await cluster.addShard('0001', ALL);
+  expect(await failureOf(cluster.plan('latest'))).toMatch(/^NoArchive: .* no base backup/);
+  const older = await cluster.takeBase(1000);
+  const index = shard.write(2000);
+  shard.write(3000);
+  const newer = await cluster.takeBase(3000);
+  await cluster.store(5000, 5);
+  const early = { base: older.backup, cuts: [{ shard: '0001', index, timeMs: 2000 }] };
+  expect(await cluster.plan(2000)).toMatchObject(early);
+  expect(await cluster.plan(2999)).toMatchObject(early);
+  expect(await cluster.plan('latest')).toMatchObject({ base: newer.backup, timeMs: 4999 });
+  expect(await cluster.plan('latest', { indexes: { '0001': index } })).toMatchObject(early);
+  for (const indexes of [{ '0001': 1 }, { '0001': 99 }, { '0001': 5.5 }, { '0002': 5 }]) {
+    expect(
+      await failureOf(cluster.plan(4000, { indexes: indexes as Record<string, number> })),
+    ).toMatch(/^NotRestorable: .* shard/);
+  }
+  expect(await failureOf(cluster.plan(999))).toMatch(/^NotRestorable: .*time is .*:01.000Z$/);
+  expect(await failureOf(cluster.plan(5000))).toMatch(/^NotRestorable: .*time is .*:04.999Z$/);
+  expect(await failureOf(cluster.plan(1e300))).toMatch(/^NotRestorable/);
+  expect(await failureOf(cluster.plan(4000, { base: 'other' }))).toContain(newer.backup);
+  expect(await failureOf(cluster.plan('beforeFlush'))).toMatch(/^NoFlush/);
+});
+
+test('a base is not used for a time before its last write, even if its manifest states that time', async () => {
+  const cluster = await RecordedCluster.create();
+  (await cluster.addShard('0001', ALL)).write(1005, (keys) => keys.set('a', '1'));
+  await cluster.takeBase(1000);
+  await cluster.store(2000, 3);
+  expect(await failureOf(cluster.plan(1004))).toMatch(/later writes.*time is .*:01.005Z$/);
+  expect(await cluster.plan(1005)).toMatchObject({ type: 'plan' });
+});
+
+test('the sides of a fork are never spliced, and the base chooses between them', async () => {
+  const cluster = await RecordedCluster.create();
+  const lost = await cluster.addShard('0001', ALL);
+  const first = await cluster.takeBase(1000);
+  lost.write(1500, (keys) => keys.set('a', 'lost'));
+  await cluster.store(3000);
+  const recovered = await cluster.addShard('0001', ALL, 'Recovered');
+  const second = await cluster.takeBase(2000, [recovered]);
+  recovered.write(2200, (keys) => keys.set('b', 'new'));
+  await cluster.store(5000, 100, [recovered]);
+  expect(await failureOf(cluster.plan(2500))).toMatch(
+    new RegExp(`^Ambiguous: .*${first.backup}, ${second.backup}`),
+  );
+  expect(await cluster.stringsAt(2500, { base: first.backup })).toEqual(['0001 a=lost']);
+  expect(await cluster.stringsAt(2500, { base: second.backup })).toEqual(['0001 b=new']);
+  expect(await failureOf(cluster.plan(4000, { base: first.backup }))).toMatch(/^NotRestorable/);
+});
+
+test('the time selects the cluster ID, unless several cover it', async () => {
+  const any = await RecordedCluster.create();
+  for (const [id, fromMs] of Object.entries({ x: 1000, y: 2000, z: 7000 })) {
+    const cluster = await RecordedCluster.create(id, any.folder);
+    await cluster.addShard('0001', ALL);
+    await cluster.takeBase(fromMs);
+    await cluster.store(fromMs + 2000);
+  }
+  expect(await any.plan(1500)).toMatchObject({ clusterId: 'x' });
+  expect(await any.plan('latest')).toMatchObject({ clusterId: 'z' });
+  expect(await failureOf(any.plan(2500))).toMatch(/^Ambiguous: .* x, y$/);
+  expect(await lastReport({ ...any.replayTask(2500), task: 'plan', clusterId: 'y' })).toMatchObject(
+    { clusterId: 'y' },
+  );
+  expect(await failureOf(any.plan(5000))).toMatch(/times are .*:03.999Z and .*:07.000Z$/);
+});
+
+test('beforeFlush precedes the flush in every shard, and its plan is reproducible', async () => {
+  const cluster = await RecordedCluster.create();
+  const lower = await cluster.addShard('0001', LOWER);
+  const upper = await cluster.addShard('0002', UPPER);
+  const idle = await cluster.addShard('0003');
+  await cluster.takeBase(1000);
+  for (const shard of [lower, upper, idle])
+    shard.write(2000, ({ keyspace }) => keyspace.flushAll());
+  lower.write(90_000, (keys) => keys.set('b', 'same millisecond'));
+  lower.write(90_000, ({ keyspace }) => keyspace.flushAll(), 2);
+  upper.write(89_000, (keys) => keys.set('a', 'before'));
+  upper.write(91_000, (keys) => keys.set('a', 'between'));
+  upper.write(92_000, ({ keyspace }) => keyspace.flushAll());
+  await cluster.store(99_000);
+  const expected = ['0001 b=same millisecond', '0002 a=before'];
+  expect(await cluster.stringsAt('beforeFlush')).toEqual(expected);
+  const { timeMs, base, cuts } = expectReport('plan', await cluster.plan('beforeFlush'));
+  const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
+  expect(timeMs).toBe(90_000);
+  expect(await cluster.stringsAt(timeMs, { base, indexes })).toEqual(expected);
+});
+
+test('a RELEASE whose import is not archived is refused, and latest precedes it', async () => {
+  const cluster = await RecordedCluster.create();
+  const source = await cluster.addShard('0001', ALL);
+  const target = await cluster.addShard('0002');
+  await cluster.takeBase(1000);
+  await cluster.store(9000, 100, [target]);
+  source.write(2000);
+  Array.from(source.migrate(target, UPPER));
+  await cluster.store(4000, 100, [source]);
+  expect(await failureOf(cluster.plan(3000))).toMatch(/lacks their import.*time is .*:01.999Z$/);
+  expect(await cluster.plan('latest')).toMatchObject({ timeMs: 1999 });
+});
