@@ -246,7 +246,7 @@ test('monitoring: the chart installs rules, dashboards, and monitors whose selec
   await administrator.paste(blockOf('docs/how-to/monitor.md', 'helm upgrade'));
   const get = (what: string): Promise<string> => administrator.paste(`kubectl get ${what}`);
   const selectorOf = async (kind: string): Promise<string> => {
-    const labels = await get(`${kind} -o 'jsonpath={.items[0].spec.selector.matchLabels}'`);
+    const labels = await get(`${kind} -o 'jsonpath={.items[-1].spec.selector.matchLabels}'`);
     return Object.entries(JSON.parse(labels) as object)
       .map((pair) => pair.join('='))
       .join();

@@ -2,11 +2,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseDefaultLocation } from '#api/default-location.ts';
 import { CONTAINERS } from '#api/names.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
 import { KubeClient } from '#kube/client.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { fieldAt, stringAt } from '#kube/object.ts';
+import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
@@ -87,8 +88,8 @@ function ready(): string {
 }
 
 /** Creates the Job's pod with the given `status`, as Kubernetes would. */
-function pod(name: string, status: object): void {
-  const job = at('Job', BACKUP_JOB);
+function pod(name: string, status: object, jobName = BACKUP_JOB): void {
+  const job = at('Job', jobName);
   const uid = job?.metadata.uid ?? '';
   put('Pod', {
     apiVersion: 'v1',
@@ -97,8 +98,8 @@ function pod(name: string, status: object): void {
       name,
       namespace: 'app',
       creationTimestamp: `2026-01-01T00:00:0${name.at(-1)}Z`,
-      labels: { 'holdfast.dev/courier': BACKUP_JOB },
-      ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name: BACKUP_JOB, uid }],
+      labels: { 'holdfast.dev/courier': jobName },
+      ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name: jobName, uid }],
     },
     status,
   });
@@ -397,4 +398,43 @@ test("a Snapshot keeps the cluster's pod settings after the cluster is deleted",
   expect(podTemplate('monday-verify-12345678')).toMatchObject({
     spec: { ...HAS_LIMIT.spec, imagePullSecrets, tolerations },
   });
+});
+
+const [PLAN_JOB, REPLAY_JOB] = ['monday-plan-12345678', 'monday-replay-12345678'];
+
+/** Gives the Snapshot a past time, and lets the first attempt of its plan job end with `report`. */
+async function planPastTime(exitCode: number, report: object, more: object = {}): Promise<void> {
+  const spec = { clusterName: 'shop', time: '2025-12-31T12:00:00+01:00', ...more };
+  put('Snapshot', { ...(at('Snapshot', 'monday') as KubeObject), spec });
+  await reconcile();
+  see('NetworkPolicy', PLAN_JOB);
+  pod('plan-1', ended(exitCode, '', JSON.stringify(report)), PLAN_JOB);
+  await reconcile();
+  await reconcile();
+}
+
+test("a Snapshot of a past time replays its plan from the cluster's location into its own", async () => {
+  const timeMs = Date.parse('2025-12-31T11:00:00Z');
+  const cuts = [{ shard: '0001', index: 41, timeMs }];
+  const backups = { s3: { bucket: 'other' } };
+  await planPastTime(0, { type: 'plan', clusterId: 'id', timeMs, base: 'base-1', cuts }, { backups });
+  expect(at('Job', PLAN_JOB)).toBeUndefined();
+  const memoryBytes = Number(fieldAt(at('MemoryCluster', 'shop'), 'status', 'effective', 'maxmemoryBytes'));
+  expect(JSON.parse(atob(stringAt(at('Secret', REPLAY_JOB), 'data', 'task.json')))).toMatchObject({
+    from: { store: { path: '/source/backups' } },
+    store: backups.s3,
+    target: { time: timeMs, base: 'base-1', indexes: { '0001': 41 } },
+    memoryBytes,
+  });
+  const [container] = listAt(at('Job', REPLAY_JOB), 'spec', 'template', 'spec', 'containers');
+  expect(parseQuantity(stringAt(container, 'resources', 'requests', 'memory'))).toBeGreaterThan(memoryBytes);
+  pod('replay-1', ended(0, '', JSON.stringify(REPORT)), REPLAY_JOB);
+  await reconcile();
+  expect(at('Snapshot', 'monday')?.['status']).toMatchObject({ phase: 'available', backups, recoveryPoint: { base: 'base-1' } });
+});
+
+test('a time outside the archive fails the Snapshot after the first attempt', async () => {
+  await planPastTime(1, { type: 'failed', code: 'NotRestorable', message: 'too early' });
+  expect(ready()).toBe('Failed: too early');
+  expect([at('Job', PLAN_JOB), at('Job', REPLAY_JOB)]).toEqual([undefined, undefined]);
 });

@@ -97,7 +97,7 @@ function stateOf({ backupJob }: RestoreState, request: RestoreRequest | null): B
 
 function problemOf(job: BackupJobState): string {
   if (job.state !== 'failed') return job.state === 'busy' ? job.problem : '';
-  const remedy = job.code === 'DoesNotFit' ? '; raise spec.backupPods.resources.limits.memory' : '';
+  const remedy = job.code === 'DoesNotFit' ? ', or raise spec.backupPods.resources.limits.memory' : '';
   return `${job.message}${remedy}`;
 }
 

@@ -1,0 +1,185 @@
+/** Tests writing and observing an archiver, with an in-memory API server and a status server on loopback. */
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { KubeClient } from '#kube/client.ts';
+import { type KindName, pathOf } from '#kube/kinds.ts';
+import { fieldAt, type KubeObject } from '#kube/object.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { emptyCaches } from '#operator/controllers/caches.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import { Authorities } from '#operator/controllers/memorycluster/security/authorities.ts';
+import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
+import { archived, archiverStatus } from '#operator/controllers/memorycluster/testing/archived.ts';
+import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
+import { CLUSTER_ID, NOW } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { secretText } from '#operator/controllers/secrets.ts';
+import { backupJobUri } from '#operator/pki/certificate.ts';
+import { inspect, signerOf } from '#operator/pki/inspect.ts';
+import { splitBundle } from '#operator/pki/rotation.ts';
+import { ArchiverObjects } from './archiver-objects.ts';
+import { ArchiverObserver } from './archiver-observer.ts';
+
+let server: FakeApiServer;
+let env: ControllerEnv;
+let objects: ArchiverObjects;
+let nowMs: number;
+
+function planned(spec: object = {}) {
+  const observed = archived(spec);
+  const { context, actions, status } = plan(observed, NOW);
+  const action = actions.find((one) => one.type === 'apply-archiver');
+  if (context === null || action === undefined || !observed.cluster.ok) throw new Error('no archiver is planned');
+  return { context, action, cluster: { ...observed.cluster.value, status } };
+}
+
+const { context: CONTEXT } = planned();
+
+beforeEach(async () => {
+  server = new FakeApiServer();
+  await server.start();
+  env = { ...envWithClient(new KubeClient({ config: server.config() })), caches: emptyCaches() };
+  nowMs = 0;
+  objects = new ArchiverObjects(env, new CertificateStore(env, 'cluster.local'), () => nowMs);
+  await new Authorities(env).make(CONTEXT, 'peer', CLUSTER_ID);
+});
+
+afterEach(async () => {
+  vi.useRealTimers();
+  env.client.close();
+  await server.stop();
+});
+
+/** Applies the archiver after `elapsedMs`, and returns the kinds that were written. */
+async function apply(spec: object = {}, elapsedMs = 0): Promise<readonly unknown[]> {
+  const { context, action } = planned(spec);
+  nowMs += elapsedMs;
+  server.requests.length = 0;
+  await objects.apply(context, action);
+  return server.requests.filter(({ method }) => method !== 'GET').map(({ path }) => path.split('/').at(-2));
+}
+
+function at(kind: KindName, name = 'shop-archiver'): KubeObject | null {
+  return server.object(pathOf(kind, 'app', name)) ?? null;
+}
+
+function put(kind: KindName, name: string, fields: object, labels = {}): KubeObject {
+  const metadata = { name, namespace: 'app', labels };
+  return server.put(pathOf(kind, 'app'), { apiVersion: 'v1', kind, metadata, ...fields });
+}
+
+function startPod(): void {
+  const status = { phase: 'Running', podIP: '127.0.0.1' };
+  env.caches.Pod.set(put('Pod', 'archiver', { status }, { [LABELS.archiver]: 'shop' }));
+}
+
+const file = (name: string): string => secretText(at('Secret'), name);
+
+test('the pod has the settings and identity of a backup job, and no label that selects members', async () => {
+  const backupPods = { podMetadata: { labels: { team: 'a' } }, resources: { limits: { memory: '1Gi' } } };
+  expect(await apply({ backupPods, serviceAccountName: 'writer' })).toEqual(['networkpolicies', 'secrets', 'deployments']);
+  const template = fieldAt(at('Deployment'), 'spec', 'template');
+  expect(template).toMatchObject({
+    metadata: { labels: { team: 'a', [LABELS.backupJobOf]: 'shop', [LABELS.name]: 'holdfast-archiver' } },
+    spec: {
+      serviceAccountName: 'writer',
+      securityContext: { runAsNonRoot: true },
+      containers: [{ resources: backupPods.resources }],
+    },
+  });
+  expect(fieldAt(template, 'metadata', 'labels', LABELS.cluster)).toBeUndefined();
+  expect(inspect(file('tls.crt')).uris).toEqual([backupJobUri(CLUSTER_ID)]);
+});
+
+test('an unchanged archiver causes no writes, and new credentials replace its pod', async () => {
+  await apply();
+  await apply();
+  expect(server.requests).toEqual([]);
+  expect(await apply({}, 20_000)).toEqual([]);
+  put('Secret', 'keys', { data: { AWS_ACCESS_KEY_ID: btoa('other') } });
+  expect(await apply({}, 20_000)).toEqual(['deployments']);
+});
+
+test('a new configuration reaches the running pod', async () => {
+  await apply();
+  startPod();
+  const spec = { pointInTimeRecovery: { retentionDays: 1 } };
+  expect([...(await apply(spec)), ...(await apply(spec))]).toEqual(['secrets', 'pods']);
+  expect(at('Pod', 'archiver')?.metadata.annotations).toEqual({
+    [ANNOTATIONS.certificates]: at('Secret')?.metadata.resourceVersion,
+  });
+});
+
+test('the certificate follows a CA rotation and is renewed, without a new pod', async () => {
+  await apply();
+  for (const step of ['begin', 'adopt', 'drop'] as const) {
+    await new Authorities(env).rotate(CONTEXT, { type: 'rotate-ca', ca: 'peer', step, token: '', time: NOW });
+    expect(await apply({}, 20_000)).toEqual(['secrets']);
+    expect(splitBundle(file('ca.crt'))).toHaveLength(step === 'drop' ? 1 : 2);
+    expect(signerOf(file('tls.crt'), secretText(at('Secret', 'shop-peer-ca'), 'tls.crt'))).not.toBeNull();
+  }
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 61 * 86_400_000 });
+  expect(await apply({}, 20_000)).toEqual(['secrets']);
+});
+
+test('the Secret and the NetworkPolicy are deleted after the pod has ended', async () => {
+  const existing = (): readonly boolean[] => [at('Deployment'), at('Secret'), at('NetworkPolicy', 'shop.archiver')].map(Boolean);
+  await apply();
+  startPod();
+  await objects.delete(CONTEXT);
+  expect(existing()).toEqual([false, true, true]);
+  env.caches.Pod.remove('app/archiver');
+  await objects.delete(CONTEXT);
+  expect(existing()).toEqual([false, false, false]);
+});
+
+test("another owner's Deployment with the same name is neither changed nor deleted", async () => {
+  const foreign = put('Deployment', 'shop-archiver', {});
+  await expect(apply()).rejects.toThrow('shop-archiver');
+  await objects.delete(CONTEXT);
+  expect(at('Deployment')).toEqual(foreign);
+});
+
+/** Starts a pod whose port is served by `listener`, and returns a function that observes it. */
+async function observing(listener: RequestListener, spec: object = {}) {
+  const archiver = createServer(listener).listen(0, '127.0.0.1');
+  await once(archiver, 'listening');
+  onTestFinished(() => archiver.close().closeAllConnections());
+  startPod();
+  const observer = new ArchiverObserver(env, (archiver.address() as AddressInfo).port, () => nowMs);
+  const { cluster } = planned(spec);
+  return () => observer.observe('app/shop', cluster, true);
+}
+
+test('an invalid status is ignored, and is reported if it lasts', async () => {
+  let status = archiverStatus();
+  const observe = await observing((_, response) => response.end(JSON.stringify(status)));
+  await expect.poll(observe).toMatchObject({ status, problem: '' });
+  status = archiverStatus(1e20);
+  await expect.poll(observe).toMatchObject({ status: null, problem: '' });
+  nowMs += 45_000;
+  expect((await observe())?.problem).toContain('unknown format');
+});
+
+test('reconciles continue while one request to the archiver is unanswered', async () => {
+  const answers: (() => void)[] = [];
+  const observe = await observing((_, response) => answers.push(() => response.end(JSON.stringify(archiverStatus()))));
+  expect([await observe(), await observe()]).toMatchObject([{ status: null }, { status: null }]);
+  await expect.poll(() => answers).toHaveLength(1);
+  answers[0]();
+  await expect.poll(observe).toMatchObject({ status: archiverStatus() });
+});
+
+test('only an existing ReadWriteMany claim can hold an archive', async () => {
+  const observe = await observing((_, response) => response.end(), { backups: { volumeClaim: { name: 'shared' } } });
+  const problems = [(await observe())?.claimProblem];
+  for (const mode of ['ReadWriteOnce', 'ReadWriteMany']) {
+    put('PersistentVolumeClaim', 'shared', { spec: { accessModes: [mode] } });
+    nowMs += 20_000;
+    problems.push((await observe())?.claimProblem);
+  }
+  expect(problems).toEqual(['claim shared does not exist', 'claim shared is ReadWriteOnce', '']);
+});

@@ -1,0 +1,147 @@
+/** Tests the restore of a past time with a model of its backup job, including an operator that crashes at any step. */
+import { expect, test } from 'vitest';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Task } from '#backup/catalog/task.ts';
+import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { BackupJobState, Result } from '#operator/controllers/backup-job/job-state.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
+import { after, ARCHIVED_SPEC, NOW_MS } from '#operator/controllers/memorycluster/testing/archived.ts';
+import { changed, CLUSTER_ID, created, NOW, plannedChanges, reasonOf, running, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { taskHash } from '#operator/resources/backup-job.ts';
+import { archiveOrigin } from './archive-restore.ts';
+
+const FROM = { clusterName: 'old', time: 'latest', backups: ARCHIVED_SPEC.backups };
+const MANIFEST = 'old/id/temporary.json';
+const CUT = { shard: '0001', index: 41, timeMs: NOW_MS - 7 };
+const RESULTS: Readonly<Record<string, Result>> = {
+  plan: { type: 'plan', clusterId: 'id', timeMs: NOW_MS - 5, base: 'base-1', cuts: [CUT] },
+  replay: { type: 'backup', object: MANIFEST, manifest: {} as Manifest },
+  restore: { type: 'restored', seeds: [{ shard: '0001', digest: 'a', records: 1 }], leftOut: [] },
+  remove: { type: 'removed' },
+};
+
+const [RUNNING, SERVING] = [running(), serving()];
+const WITHOUT_MEMBERS = { ...RUNNING, live: new Map(), members: created().members };
+const UNFORMED = {
+  ...RUNNING,
+  members: new Map([...RUNNING.members.keys()].map((name) => [name, changed(RUNNING, name, { seed: null })])),
+};
+
+function clusterOf({ cluster }: Observed, status: Observed['previous']): MemoryCluster {
+  if (!cluster.ok) throw new Error('the spec cannot be read');
+  const metadata = { ...cluster.value.metadata, creationTimestamp: NOW };
+  return { ...cluster.value, metadata, ...(status && { status }) };
+}
+
+class Restore {
+  readonly tasks: Task[] = [];
+  stage: Observed = WITHOUT_MEMBERS;
+  status: Observed['previous'];
+  backupJob = NO_BACKUP_JOB;
+  source: MemoryCluster | null = null;
+  /** The state that a task ends in, if it does not succeed. */
+  failures: Readonly<Record<string, BackupJobState>> = {};
+  readonly #written: Observed;
+
+  constructor(restoreFrom: object = FROM) {
+    this.#written = created({ spec: { restoreFrom } });
+  }
+
+  /** If `crashes` is true, the actions are executed but the status is not written. */
+  reconcile(now = NOW, crashes = false): Plan {
+    const { backupJob, status: previous } = this;
+    const { object, cluster } = this.#written;
+    const origin = archiveOrigin(clusterOf(this.#written, previous), this.source);
+    const restore = origin && { ...origin, backupJob, hasBackupJob: backupJob !== NO_BACKUP_JOB };
+    const planned = plan({ ...this.stage, object, cluster, previous, restore }, now);
+    if (plannedChanges(planned).includes('apply StatefulSet shop-0001-001')) this.stage = UNFORMED;
+    for (const action of planned.actions) {
+      if (action.type === 'delete-backup-job') this.backupJob = NO_BACKUP_JOB;
+      if (action.type === 'start-backup-job') this.#run(action.jobRequest.task);
+    }
+    if (!crashes) this.status = planned.status;
+    return planned;
+  }
+
+  settle(now = NOW, crashAt = -1): Plan {
+    for (let round = 0; round < 14; round++) this.reconcile(now, round === crashAt);
+    return this.reconcile(now);
+  }
+
+  #run(task: Task): void {
+    this.tasks.push(task);
+    const job = this.failures[task.task] ?? { state: 'done', result: RESULTS[task.task] };
+    this.backupJob = { job, taskHash: taskHash(task) };
+    if (task.task === 'restore') this.stage = SERVING;
+  }
+}
+
+function failure(code: string, endedAt = NOW): BackupJobState {
+  return { state: 'failed', code, message: 'the error of the job', endedAt, isRetried: true };
+}
+
+test('each job runs once and replays exactly the plan, wherever the operator crashes', () => {
+  for (let crashAt = -1; crashAt < 12; crashAt++) {
+    const restore = new Restore();
+    const { status } = restore.settle(NOW, crashAt);
+    expect(restore.tasks).toMatchObject([
+      { task: 'plan', cluster: 'old', clusterId: '', target: { time: 'latest' } },
+      { task: 'replay', clusterId: 'id', target: { time: NOW_MS - 5, base: 'base-1', indexes: { '0001': 41 } } },
+      { task: 'restore', manifest: MANIFEST },
+      { task: 'remove', manifest: MANIFEST },
+    ]);
+    expect(status.restore?.recoveryPoint?.cuts).toEqual([{ shard: '0001', index: 41, time: after(-0.007) }]);
+    expect(restore.backupJob).toBe(NO_BACKUP_JOB);
+  }
+});
+
+test.each([
+  ['plan', 'NotRestorable'],
+  ['replay', 'Damaged'],
+])('a %s job that fails with %s is reported before any member is created', (task, code) => {
+  const restore = new Restore();
+  restore.failures = { [task]: failure(code) };
+  const { status } = restore.settle();
+  expect(status.conditions).toContainEqual(expect.objectContaining({ reason: 'RestoreFailed', message: 'the error of the job' }));
+  expect(restore.stage).toBe(WITHOUT_MEMBERS);
+});
+
+test.each([
+  [-3600, 'restore-failed'],
+  [-5, 'creating'],
+  [3600, 'restore-failed'],
+])('a refused time %i seconds from now leads to the phase %s', (seconds, phase) => {
+  const restore = new Restore({ ...FROM, time: after(seconds) });
+  restore.failures = { plan: failure('NotRestorable') };
+  expect(restore.settle().status.phase).toBe(phase);
+});
+
+test('an existing source supplies its location and ID, gets one interval to archive, and may then be deleted', () => {
+  const restore = new Restore({ clusterName: 'old', beforeFlush: true });
+  restore.source = clusterOf(created({ spec: ARCHIVED_SPEC }), SERVING.previous);
+  restore.reconcile(after(7));
+  expect(restore.tasks).toEqual([]);
+  restore.reconcile(after(8));
+  restore.reconcile(after(8));
+  expect(restore.tasks).toMatchObject([{ clusterId: CLUSTER_ID, target: { time: 'beforeFlush' } }]);
+  restore.source = null;
+  expect(reasonOf(restore.settle(after(9)).status, 'Accepted')).toBe('Accepted');
+  expect(restore.tasks).toMatchObject(Array.from({ length: 4 }, () => ({ store: { bucket: 'backups' } })));
+});
+
+test('a restore without any location is not accepted', () => {
+  const { status, actions } = new Restore({ clusterName: 'old', time: 'latest' }).reconcile();
+  expect([reasonOf(status, 'Accepted'), actions]).toEqual(['NoPlace', []]);
+});
+
+test('a failed removal of the temporary backup is reported and retried while the cluster serves', () => {
+  const restore = new Restore();
+  restore.failures = { remove: failure('Denied') };
+  const { status, events } = restore.settle();
+  expect([status.phase, reasonOf(status, 'Stalled')]).toEqual(['available', '']);
+  expect(events).toMatchObject([{ reason: 'RemovalFailed' }]);
+  restore.failures = {};
+  expect(restore.settle(after(300)).status.restore).not.toHaveProperty('backups');
+});
