@@ -111,7 +111,7 @@ test("the Job has the archiver's access to the store, but not its certificate, l
     team: 'shop',
   });
   expect(JSON.stringify(job)).toMatch(new RegExp(`AWS_ACCESS_KEY_ID.*"secretName":"${name}"`));
-  expect(JSON.stringify(job)).not.toMatch(/archiver|Probe|managed-by/);
+  expect(JSON.stringify(job)).not.toMatch(/archiver|Probe|managed-by|sent-by/);
   expect(policy['spec']).toMatchObject({ podSelector: { matchLabels: selector }, egress: expect.arrayContaining([STORE_EGRESS]) });
   for (const { metadata } of [policy, secret]) expect(metadata.ownerReferences).toMatchObject([{ kind: 'Job', name }]);
   expect(JSON.parse(stringAt(secret, 'stringData', 'task.json'))).toMatchObject({

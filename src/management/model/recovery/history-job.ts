@@ -10,18 +10,17 @@ const TASK_FILE = 'task.json';
 const DEADLINE_SECONDS = 3600;
 /** Kubernetes deletes a finished Job after this time, in case its creator was killed. */
 const TTL_SECONDS = 120;
-/** With one of these labels, the operator or a selector of the cluster could match the pod. */
-const OPERATOR_LABELS: ReadonlySet<string> = new Set(Object.values(LABELS));
+/** With these labels and annotations, the operator or a selector could mistake the pod for the archiver. */
+const OPERATOR_KEYS: ReadonlySet<string> = new Set([...Object.values(LABELS), ...Object.values(ANNOTATIONS)]);
 const INHERITED_CONTAINER_FIELDS = ['image', 'imagePullPolicy', 'env', 'resources', 'securityContext'];
 
 export function historyJob(name: string, archiver: KubeObject): KubeObject {
   const template = fieldAt(archiver, 'spec', 'template');
   const labels = { [LABELS.name]: BACKUP_JOB_APP, [LABELS.backupJob]: name };
-  const inherited = Object.entries(recordAt(template, 'metadata', 'labels')).filter(
-    ([label]) => !OPERATOR_LABELS.has(label),
-  );
+  const inherited = (field: 'labels' | 'annotations'): object =>
+ Object.fromEntries(Object.entries(recordAt(template, 'metadata', field)).filter(([key]) => !OPERATOR_KEYS.has(key)));
   const annotations = {
-    ...recordAt(template, 'metadata', 'annotations'),
+    ...inherited('annotations'),
     [ANNOTATIONS.defaultContainer]: CONTAINERS.backupJob,
   };
   return {
@@ -33,7 +32,7 @@ export function historyJob(name: string, archiver: KubeObject): KubeObject {
       activeDeadlineSeconds: DEADLINE_SECONDS,
       ttlSecondsAfterFinished: TTL_SECONDS,
       template: {
-        metadata: { labels: { ...Object.fromEntries(inherited), ...labels }, annotations },
+        metadata: { labels: { ...inherited('labels'), ...labels }, annotations },
         spec: podSpec(name, archiver.metadata.name, recordAt(template, 'spec')),
       },
     },
