@@ -2,6 +2,9 @@
 import type { Period } from './archiver.ts';
 import type { Access } from './task.ts';
 
+/** Flushes of different shards within this time count as one flush of the cluster. */
+export const FLUSH_SPREAD_MS = 60_000;
+
 /** Selects the archive of one cluster in a backup location. */
 export interface ArchiveSource {
   readonly cluster: string;

@@ -1,12 +1,9 @@
 /** Finds the last FLUSHALL or FLUSHDB. A client sends it to each shard separately, so it has a time in each. */
-import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
+import { FLUSH_SPREAD_MS, type HistoryEvent } from '#backup/catalog/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Chain } from '#backup/timeline/chain.ts';
 import { search } from './search.ts';
 import type { ArchivedChain } from './segments.ts';
-
-/** A shard's last flush belongs to the cluster's last flush if it is at most this much earlier. */
-const SPREAD_MS = 60_000;
 
 export interface LastFlush {
   /** The time at which the flush reached the first shard. */
@@ -19,7 +16,7 @@ export interface LastFlush {
 export async function findLastFlush(chains: readonly ArchivedChain[]): Promise<LastFlush> {
   const lastOf = new Map<Chain, HistoryEvent>();
   const oldestNeededMs = (): number =>
-    Math.max(...lastOf.values().map(({ timeMs }) => timeMs)) - SPREAD_MS;
+    Math.max(...lastOf.values().map(({ timeMs }) => timeMs)) - FLUSH_SPREAD_MS;
   const found = ({ chain }: ArchivedChain, events: readonly HistoryEvent[]): void => {
     const flush = events.findLast(({ type }) => type === 'flush');
     if (flush !== undefined && !lastOf.has(chain)) lastOf.set(chain, flush);
@@ -39,7 +36,7 @@ export async function findLastFlush(chains: readonly ArchivedChain[]): Promise<L
   const all = [...lastOf].toSorted(([, a], [, b]) => b.timeMs - a.timeMs);
   const [[{ clusterId }, newest]] = all;
   const group = all.filter(
-    ([chain, { timeMs }]) => chain.clusterId === clusterId && timeMs >= newest.timeMs - SPREAD_MS,
+    ([chain, { timeMs }]) => chain.clusterId === clusterId && timeMs >= newest.timeMs - FLUSH_SPREAD_MS,
   );
   return {
     timeMs: Math.min(...group.map(([, { timeMs }]) => timeMs)),

@@ -1,12 +1,10 @@
 /** Builds history tasks from a user's query, and presents their reports. */
-import type { ArchiveReport, HistoryEvent, HistoryTask } from '#backup/catalog/archive-tasks.ts';
+import { type ArchiveReport, FLUSH_SPREAD_MS, type HistoryEvent, type HistoryTask } from '#backup/catalog/archive-tasks.ts';
 import { formatTime } from './time.ts';
 
 export const DEFAULT_HISTORY_LIMIT = 50;
 export const MAX_HISTORY_LIMIT = 1000;
 export const MAX_DATABASE = 15;
-/** Flushes of different shards within this time count as one flush of the cluster. */
-const FLUSH_SPREAD_MS = 60_000;
 /** The period of a query without bounds. */
 export const ALL_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER } as const;
 
