@@ -26,7 +26,7 @@ spec:
 
 /** Applies the feed up to `lastIndex` to an empty keyspace, and returns its digest. */
 async function replay(reader: FeedReader, lastIndex: number): Promise<string> {
-  const keyspace = new Keyspace({ hashSeed: 1 });
+  const keyspace = new Keyspace({ hashSeed: [1, 2] });
   keyspace.role = 'replica';
   keyspace.recording = false;
   const tracker = new ShardTracker({
@@ -39,7 +39,7 @@ async function replay(reader: FeedReader, lastIndex: number): Promise<string> {
     const result = await reader.read(after);
     if (result.kind !== 'entries') throw new Error(result.message);
     for (const cursor = new FrameCursor(result.frames); cursor.next(); ) {
-      if (cursor.kind === KIND_SETTINGS) expect(cursor.payload).toHaveLength(0);
+      expect(cursor.kind === KIND_SETTINGS && cursor.payload.length > 0).toBe(false);
       tracker.apply(cursor);
     }
     after = result.last;
