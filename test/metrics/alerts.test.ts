@@ -11,23 +11,10 @@ import { afterAll, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
 import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
+import { ARCHIVE_SCENARIOS } from './archive-scenarios.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
-
-/**
- * promtool's series notation: `1x10` is 1 and ten repeats, `0+5x10` rises by 5, `_` is a gap, `stale` ends a series.
- */
-type Values = string;
-
-interface Scenario {
-  readonly what: string;
-  /** The minutes between two samples, and between two rule evaluations. */
-  readonly stepMinutes?: number;
-  /** The series that differ from {@link healthy}, by name and member or label. Null removes a series. */
-  readonly series: Readonly<Record<string, Values | null>>;
-  /** The alerts that fire at each time, as `<alert> <labels other than the common ones>`. */
-  readonly fires: Readonly<Record<string, readonly string[]>>;
-}
+import type { Scenario, Values } from './scenario.ts';
 
 const HAS_HELM = spawnSync('helm', ['version']).status === 0;
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
@@ -407,39 +394,7 @@ const SCENARIOS: readonly Scenario[] = [
     ),
     fires: { '2h': [], '1d': [] },
   },
-  {
-    what: 'ArchiveLags: fires until the archiver catches up, and is not reported as down',
-    series: {
-      'archive_lag_seconds {}': '5+60x15 5x10',
-      'operator_memorycluster_archive_healthy {}': '0x15 1x10',
-    },
-    fires: { '8m': [], '14m': ['HoldfastArchiveLags'], '17m': [] },
-  },
-  {
-    what: 'ArchiveLags: does not fire for a short outage of the store',
-    series: { 'archive_lag_seconds {}': '5+60x7 5x10' },
-    fires: { '7m': [], '12m': [] },
-  },
-  {
-    what: 'ArchiveGap: fires until a base backup completes',
-    series: { 'archive_window_open {}': '0x35 1x10' },
-    fires: { '29m': [], '32m': ['HoldfastArchiveGap'], '37m': [] },
-  },
-  {
-    what: 'ArchiveGap: does not fire for a gap that has ended',
-    series: { 'archive_window_open {}': '0x5 1x35', 'archive_gaps {}': '1x40' },
-    fires: { '35m': [] },
-  },
-  {
-    what: 'ArchiverDown: fires for a pod that stays down, but not for a restart',
-    series: { 'up {"container":"archiver"}': '0x3 1x3 0x15 1x5' },
-    fires: { '11m': [], '20m': ['HoldfastArchiverDown'], '26m': [] },
-  },
-  {
-    what: 'ArchiverDown: fires if there is no pod',
-    series: { 'operator_memorycluster_archive_healthy {}': '0x15 stale' },
-    fires: { '12m': ['HoldfastArchiverDown'], '17m': [] },
-  },
+  ...ARCHIVE_SCENARIOS,
   {
     what: 'BackupsFail: fires until a backup succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x90 1x20' },

@@ -1,4 +1,4 @@
-/** Lists the Prometheus names of all member, operator, archiver and process metrics, for checking the names in expressions. */
+/** Lists the Prometheus names of all member, operator, archiver and process metrics, for checking expressions. */
 import { ArchiverMetrics } from '#backup/archiver/metrics.ts';
 import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
 import { metricName } from '#node/admin/metrics/registry.ts';

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { renderArchiverMetrics } from '#backup/archiver/generate.ts';
 import { generatedFiles as alertFiles } from '#monitoring/alerts/generate.ts';
 import { DASHBOARDS } from '#monitoring/dashboards/all.ts';
 import { renderDashboard } from '#monitoring/dashboards/render.ts';
@@ -31,6 +32,10 @@ test('the member metrics reference is up to date (npm run generate)', () => {
 
 test('the operator metrics reference is up to date (npm run generate)', () => {
   expect(read('docs/reference/operator-metrics.md')).toBe(renderOperatorMetrics());
+});
+
+test('the archiver metrics reference is up to date (npm run generate)', () => {
+  expect(read('docs/reference/archiver-metrics.md')).toBe(renderArchiverMetrics());
 });
 
 test("docs/ALERTS.md and the chart's alert rules are up to date (npm run generate)", () => {

@@ -1,4 +1,4 @@
-/** Proves that a part of a base backup belongs to a chain. Forks reuse indexes and terms, so the digest must match too. */
+/** Proves that a snapshot belongs to a chain. Forks reuse indexes and terms, so the digest must match too. */
 import type { Part } from '#backup/catalog/manifest.ts';
 import type { Chain, Range } from '#backup/timeline/chain.ts';
 import { FrameCursor } from '#node/feed/frames.ts';

@@ -1,5 +1,5 @@
 /**
- * Writes and reads the file format of chains and ranges: a JSON header and a body, each with a SHA-256 checksum, so that
+ * Writes and reads chains and ranges: a JSON header and a body, each with a SHA-256 checksum, so that
  * the header can be verified alone. The header's checksum also covers the object name. See FORMAT.md.
  */
 import { createHash } from 'node:crypto';

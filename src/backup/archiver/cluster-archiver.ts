@@ -13,6 +13,7 @@ import type { LoadedConfig } from './config.ts';
 import { type RangeLimits, ShardArchiver } from './shard-archiver.ts';
 import { ShardMembers } from './shard-members.ts';
 import { TimelineCache } from './timeline-cache.ts';
+import { waitFor } from './wait.ts';
 
 /** The shards divide this size among their open ranges. */
 const OPEN_RANGES_BYTES = 32 << 20;
@@ -105,14 +106,18 @@ export class ClusterArchiver implements SchedulerHost {
     };
   }
 
-  /** Makes every committed write restorable, on the shards that respond before the signal is aborted. */
-  async drain(signal: AbortSignal): Promise<void> {
+  /** Makes every committed write restorable, and returns true if that succeeded before the signal was aborted. */
+  async drain(signal: AbortSignal): Promise<boolean> {
     const { shards } = this;
     const nowMs = Date.now();
     const results = await Promise.allSettled(shards.map((shard) => shard.flush(signal)));
     const flushed = shards.filter((_, at) => results[at].status === 'fulfilled');
     const timeMs = Math.max(nowMs, ...flushed.map(({ status }) => status.timeMs));
     await Promise.all(flushed.map((shard) => shard.flushPast(timeMs, signal)));
+    const isRestorable = (): boolean => windowsOf(this.timeline).some(({ toMs }) => toMs >= timeMs);
+    // The first base backup may be about to complete.
+    await waitFor(() => isRestorable() || this.#scheduler.running === null, signal);
+    return isRestorable();
   }
 
   /** Resolves when the requests in flight have ended. */

@@ -3,12 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ArchiverMetrics } from './metrics.ts';
 
-export const METRICS_PAGE = join(
-  import.meta.dirname,
-  '../../../docs/reference/archiver-metrics.md',
-);
+const METRICS_PAGE = join(import.meta.dirname, '../../../docs/reference/archiver-metrics.md');
 
-export function renderMetrics(): string {
+export function renderArchiverMetrics(): string {
   const metrics = new ArchiverMetrics().registry.getMetricsAsArray();
   return [
     '# Archiver metrics',
@@ -25,4 +22,4 @@ export function renderMetrics(): string {
   ].join('\n');
 }
 
-if (import.meta.main) writeFileSync(METRICS_PAGE, renderMetrics());
+if (import.meta.main) writeFileSync(METRICS_PAGE, renderArchiverMetrics());

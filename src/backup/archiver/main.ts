@@ -1,7 +1,9 @@
 /**
  * Entry point of the archiver. Its argument is the path of the configuration file (catalog/archiver.ts). It exits with
- * status 2 if it cannot start, and retries all later failures.
+ * status 2 if it cannot start, and 1 if it is stopped before the last writes are restorable.
  */
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { ArchiverMetrics } from './metrics.ts';
 import { serve } from './server.ts';
@@ -12,14 +14,15 @@ const EXIT_MS = DRAIN_MS + 2000;
 
 const log = pino({ base: null });
 const stopping = new AbortController();
+const deadline = once(stopping.signal, 'abort').then(() => sleep(EXIT_MS));
 
 function stop(signal: NodeJS.Signals): void {
   log.info({ signal }, 'storing the remaining entries before exiting');
   stopping.abort();
-  setTimeout(() => process.exit(0), EXIT_MS);
 }
 
-async function main(path: string | undefined): Promise<void> {
+/** Returns the exit status. */
+async function main(path: string | undefined): Promise<number> {
   if (path === undefined) throw new Error('missing argument: the path of the configuration file');
   const metrics = new ArchiverMetrics();
   const service = new ArchiverService(path, {
@@ -28,12 +31,14 @@ async function main(path: string | undefined): Promise<void> {
   });
   process.on('SIGTERM', stop).on('SIGINT', stop);
   log.info({ port: await serve(service, metrics) }, 'listening');
-  await service.run(stopping.signal);
+  await Promise.race([service.run(stopping.signal), deadline]);
+  if (service.isDrained) return 0;
+  log.warn('exiting before the last writes are restorable');
+  return 1;
 }
 
 try {
-  await main(process.argv.at(2));
-  process.exit(0);
+  process.exit(await main(process.argv.at(2)));
 } catch (error) {
   log.fatal(
     { error: error instanceof Error ? error.message : String(error) },

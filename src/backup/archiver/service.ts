@@ -13,6 +13,8 @@ export const DRAIN_MS = 6000;
 
 export class ArchiverService {
   config: LoadedConfig;
+  /** True once the shutdown has made all committed writes restorable. */
+  isDrained = false;
   readonly #path: string;
   readonly #observers: Observers;
   readonly #configError: LastError;
@@ -36,7 +38,7 @@ export class ArchiverService {
       await pause(this.#archiver === null ? RETRY_MS : POLL_MS, signal);
       this.#reload();
     }
-    await this.#archiver?.drain(AbortSignal.timeout(DRAIN_MS));
+    this.isDrained = (await this.#archiver?.drain(AbortSignal.timeout(DRAIN_MS))) ?? false;
     await this.#archiver?.stop();
   }
 
