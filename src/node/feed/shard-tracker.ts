@@ -1,5 +1,5 @@
 /**
- * Follows a shard's log outside a member. It connects the shared decoder to a migration ledger of its own, and so tracks
+ * Follows a shard's log outside a member. It connects the shared decoder to a migration ledger of its own, and tracks
  * the shard's time, slots and open migrations.
  */
 import type { SlotRange } from '#node/cluster/descriptor.ts';

@@ -32,7 +32,7 @@ import type { LogIndex } from './log-index.ts';
 import type { LogOptions } from './options.ts';
 import { readEntries } from './read.ts';
 import type { RecoveredSegments } from './recovery.ts';
-import { RetainedSegments } from './retained.ts';
+import { RetainedSegments } from './retention/segments.ts';
 import type { Segment } from './segment.ts';
 import { SegmentSupply } from './segment-supply.ts';
 

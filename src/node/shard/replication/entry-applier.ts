@@ -80,7 +80,7 @@ export class EntryApplier {
   #restore: Restore | null = null;
   /** Bytes of entries applied since the last checkpoint. */
   bytesSinceCheckpoint = 0;
-  /** The least that an empty effects entry adds to that. Otherwise idle entries could fill a disk before a checkpoint. */
+  /** The least that an empty effects entry adds to that, so that idle entries cannot fill a disk. */
   emptyEntryBytes = 0;
   /** The membership as of the last applied entry, and the index of its config entry (0 for the initial membership). */
   membership: Membership;

@@ -1,5 +1,5 @@
 /**
- * Keeps segments that compaction has dropped, for readers of the change feed (rule F27 in ./FORMAT.md). The member
+ * Keeps segments that compaction has dropped, for readers of the change feed (rule F27 in ../FORMAT.md). The member
  * itself never needs them: recovery reads only their headers, and one that is unreadable is deleted.
  *
  * Invariant: the retained entries are consecutive and end with the entry that the log follows, by index and term. They
@@ -8,12 +8,17 @@
 import path from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Entry } from '#node/raft/entry.ts';
-import { LogCorruptionError } from './errors.ts';
-import { alignUp, BATCH_ALIGNMENT, SEGMENT_HEADER_BYTES, visitRecords } from './format.ts';
-import { LogIndex, type SegmentSpan } from './log-index.ts';
-import { readEntries } from './read.ts';
-import { openSegment, type Segment, type SegmentLocation, SegmentReader } from './segment.ts';
-import type { SegmentSupply } from './segment-supply.ts';
+import { LogCorruptionError } from '#node/log/errors.ts';
+import { alignUp, BATCH_ALIGNMENT, SEGMENT_HEADER_BYTES, visitRecords } from '#node/log/format.ts';
+import { LogIndex, type SegmentSpan } from '#node/log/log-index.ts';
+import { readEntries } from '#node/log/read.ts';
+import {
+  openSegment,
+  type Segment,
+  type SegmentLocation,
+  SegmentReader,
+} from '#node/log/segment.ts';
+import type { SegmentSupply } from '#node/log/segment-supply.ts';
 
 const RETAINED_NAME = /^retained-(\d{12})-(\d{1,16})-(\d{1,16})-(\d{1,16})$/;
 /** The bytes of a segment that are indexed in one event-loop iteration. */
@@ -77,7 +82,7 @@ export class RetainedSegments {
     this.#release(this.#retained.length);
   }
 
-  /** Like `readEntries`, within one segment. A damaged segment is released with all older ones, and the read rejects. */
+  /** Like `readEntries`, within one segment. Damage releases it and all older ones, and the read rejects. */
   async read(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
     const retained = this.#retained.find(({ lastIndex }) => from <= lastIndex);
     if (retained === undefined || from < retained.firstIndex) return [];

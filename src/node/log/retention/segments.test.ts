@@ -2,9 +2,9 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import type { Persist } from '#node/raft/raft.ts';
-import type { Log } from './log.ts';
-import { openLog } from './open.ts';
-import { SimulatedDisk } from './testing/simulated-disk.ts';
+import type { Log } from '#node/log/log.ts';
+import { openLog } from '#node/log/open.ts';
+import { SimulatedDisk } from '#node/log/testing/simulated-disk.ts';
 
 /** A segment holds five entries. */
 const SEGMENT_BYTES = 64 * 1024;
