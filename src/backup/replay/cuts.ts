@@ -112,15 +112,9 @@ function lateBaseBlocker(
   limitsOf: (chain: Chain) => CutLimits,
 ): Blocker | null {
   const past = logs.find(({ baseIndex, chain }) => baseIndex > limitsOf(chain).index);
-  if (past !== undefined) {
-    const reason = `the base backup already contains shard ${past.name} up to index ${past.baseIndex}`;
-    return { reason, period: ALWAYS };
-  }
-  const later = logs.filter(({ cutTimeMs, chain }) => cutTimeMs > limitsOf(chain).timeMs);
-  if (later.length === 0) return null;
-  const toMs = Math.max(...later.map(({ cutTimeMs }) => cutTimeMs)) - 1;
-  const reason = `the base backup contains later writes of shard ${later[0].name}`;
-  return { reason, period: { fromMs: -Infinity, toMs } };
+  if (past === undefined) return null;
+const reason = `the base backup already contains shard ${past.name} up to index ${past.baseIndex}`;
+return { reason, period: ALWAYS };
 }
 
 /** Assigns the slots, and reads past the cuts of the shards whose imports are not prepared there. */

@@ -36,12 +36,12 @@ test('a cut precedes the first later entry, and starts from the newest base befo
   expect(await failureOf(cluster.plan('beforeFlush'))).toMatch(/^NoFlush/);
 });
 
-test('a base is not used for a time before its last write, even if its manifest states that time', async () => {
+test('a base is not used for a time before its last write', async () => {
   const cluster = await RecordedCluster.create();
   (await cluster.addShard('0001', ALL)).write(1005, (keys) => keys.set('a', '1'));
   await cluster.takeBase(1000);
   await cluster.store(2000, 3);
-  expect(await failureOf(cluster.plan(1004))).toMatch(/later writes.*time is .*:01.005Z$/);
+  expect(await failureOf(cluster.plan(1004))).toMatch(/time is .*:01.005Z$/);
   expect(await cluster.plan(1005)).toMatchObject({ type: 'plan' });
 });
 

@@ -30,7 +30,7 @@ export class ShardLog implements CutShard {
   cutIndex: number;
   cutTerm: number;
   /** The time of the last effects entry inside the cut; 0 if there is none. */
-  cutTimeMs = 0;
+  cutTimeMs: number;
   readonly #archive: Archive;
   /** {@link migrations} includes the entries up to this index. */
   #readIndex: number;
@@ -60,7 +60,8 @@ export class ShardLog implements CutShard {
     this.baseSlots = part?.slots ?? [];
     this.cutIndex = this.baseIndex;
     this.cutTerm = part?.term ?? 0;
-    this.#readIndex = this.baseIndex;
+    this.cutTimeMs = part?.shardTimeMs ?? 0;
+this.#readIndex = this.baseIndex;
     const slots = this.baseSlots.map(([first, last]) => ({ first, last, epoch: 1 }));
     this.initial = head === null ? {} : { start: head, slots };
     this.migrations = new MigrationLog(new ShardTracker(this.initial).ledger);
@@ -77,9 +78,7 @@ export class ShardLog implements CutShard {
       this.cutTerm = header.last.term;
       this.cutTimeMs = header.timeMs;
     }
-    if (this.cutTimeMs === 0 && this.part !== null) {
-      this.cutTimeMs = Math.max(this.part.shardTimeMs, await this.#timeAtBase());
-    }
+    
   }
 
   /** Reads past the cut until the migration is prepared. Returns false if the chain ends first. */
@@ -112,16 +111,5 @@ export class ShardLog implements CutShard {
     }
   }
 
-  /** The time in a primary's snapshot omits the batches that were in flight at the checkpoint, so the log decides. */
-  async #timeAtBase(): Promise<number> {
-    const stored = await this.#archive.listRanges(this.chain);
-    let timeMs = 0;
-    for (const firstIndex of stored.filter((first) => first <= this.baseIndex).slice(-2)) {
-      const frame = new FrameCursor(
-        (await this.#archive.readRange(this.chain, firstIndex)).entries,
-      );
-      while (frame.next() && frame.index <= this.baseIndex) timeMs = Math.max(timeMs, frame.timeMs);
-    }
-    return timeMs;
-  }
+  
 }

@@ -79,7 +79,6 @@ export class RecordedCluster {
     return added;
   }
 
-  /** @param timeMs the start time, and the latest shard time that the parts state. */
   async takeBase(timeMs: number, shards = this.active): Promise<Manifest> {
     const { store, clusterId } = this.archive;
     const backup = baseName(timeMs);
@@ -98,7 +97,7 @@ export class RecordedCluster {
       const position = {
         index: head.index,
         term: 1,
-        shardTimeMs: Math.min(timeMs, head.shardTimeMs),
+        shardTimeMs: head.shardTimeMs,
       };
       parts.push({
         shard: shard.name,
