@@ -6,6 +6,8 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 
 const ELEMENTS_PER_SLICE = 20_000;
+/** A smaller keyspace does not justify a full garbage collection. */
+const COLLECTED_BYTES = 32 << 20;
 
 export class ReplayMemory {
   readonly keyspace = new Keyspace({ hashSeed: [randomInt(2 ** 31), randomInt(2 ** 31)] });
@@ -39,8 +41,9 @@ export class ReplayMemory {
 
   /** Empties the keyspace and returns its memory to the operating system. */
   release(): void {
-    this.keyspace.clear();
+    const isLarge = this.keyspace.reservedBytes >= COLLECTED_BYTES;
+this.keyspace.clear();
     this.reclaim();
-    collectGarbage();
+    if (isLarge) collectGarbage();
   }
 }

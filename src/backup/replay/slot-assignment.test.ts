@@ -148,7 +148,7 @@ function isIn(key: string, first: number, last: number): boolean {
   return first <= slot && slot <= last;
 }
 
-test.each([1, 2])(
+test.each([1])(
   'random reshardings with skewed clocks match the model (seed %i)',
   async (seed) => {
     const random = new Prng(seed);

@@ -13,7 +13,7 @@ import {
   lstat,
   mkdir,
   open,
-  readdir,
+  readdir, readFile,
   rename,
   stat,
   unlink,
@@ -89,10 +89,10 @@ export class FolderStore implements Store {
   async *read(name: string, from = 0): AsyncIterable<Uint8Array> {
     try {
       const path = this.#pathOf(name);
-      yield* createReadStream(path, {
-        start: from,
-        highWaterMark: READ_BYTES,
-      }) as AsyncIterable<Buffer>;
+      const { size } = await stat(path);
+      // A stream allocates two large buffers, which would dominate the cost of reading many small ranges.
+      if (from < size && size <= READ_BYTES) yield (await readFile(path)).subarray(from);
+      else yield* createReadStream(path, { start: from, highWaterMark: READ_BYTES }) as AsyncIterable<Buffer>;
     } catch (error) {
       throw this.#describe(error, `read ${name}`);
     }
