@@ -36,7 +36,8 @@ export async function findLastFlush(chains: readonly ArchivedChain[]): Promise<L
   const all = [...lastOf].toSorted(([, a], [, b]) => b.timeMs - a.timeMs);
   const [[{ clusterId }, newest]] = all;
   const group = all.filter(
-    ([chain, { timeMs }]) => chain.clusterId === clusterId && timeMs >= newest.timeMs - FLUSH_SPREAD_MS,
+    ([chain, { timeMs }]) =>
+      chain.clusterId === clusterId && timeMs >= newest.timeMs - FLUSH_SPREAD_MS,
   );
   return {
     timeMs: Math.min(...group.map(([, { timeMs }]) => timeMs)),

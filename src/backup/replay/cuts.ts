@@ -113,8 +113,8 @@ function lateBaseBlocker(
 ): Blocker | null {
   const past = logs.find(({ baseIndex, chain }) => baseIndex > limitsOf(chain).index);
   if (past === undefined) return null;
-const reason = `the base backup already contains shard ${past.name} up to index ${past.baseIndex}`;
-return { reason, period: ALWAYS };
+  const reason = `the base backup already contains shard ${past.name} up to index ${past.baseIndex}`;
+  return { reason, period: ALWAYS };
 }
 
 /** Assigns the slots, and reads past the cuts of the shards whose imports are not prepared there. */

@@ -62,27 +62,24 @@ export class PartBuilder {
     this.#progress.expect(this.#rangeBytes + (part?.sizeBytes ?? 0));
   }
 
+  /** The keyspace must be empty. */
   async build(store: Store, object: string): Promise<BuiltPart> {
     const { keyspace } = this.#memory;
-    try {
-      await this.#loadBase();
-      const estimateMemory = memoryEstimator(keyspace, this.#log.part);
-      const replayer = new ShardReplayer(this.#shard, keyspace);
-      await this.#replayRanges(replayer);
-      replayer.finish();
-      this.#memory.reclaim();
-      const head = this.#head(replayer.formatLevel);
-      const { statistics, ...written } = await writePart(store, object, keyspace, head);
-      const { shard, index, term, shardTimeMs } = head;
-      const slots = suppliedSlots(this.#shard.assignment);
-      const memoryBytes = estimateMemory();
-      return {
-        statistics,
-        part: { shard, slots, object, ...written, index, term, shardTimeMs, memoryBytes },
-      };
-    } finally {
-      this.#memory.release();
-    }
+    await this.#loadBase();
+    const estimateMemory = memoryEstimator(keyspace, this.#log.part);
+    const replayer = new ShardReplayer(this.#shard, keyspace);
+    await this.#replayRanges(replayer);
+    replayer.finish();
+    this.#memory.reclaim();
+    const head = this.#head(replayer.formatLevel);
+    const { statistics, ...written } = await writePart(store, object, keyspace, head);
+    const { shard, index, term, shardTimeMs } = head;
+    const slots = suppliedSlots(this.#shard.assignment);
+    const memoryBytes = estimateMemory();
+    return {
+      statistics,
+      part: { shard, slots, object, ...written, index, term, shardTimeMs, memoryBytes },
+    };
   }
 
   async #loadBase(): Promise<void> {

@@ -42,7 +42,7 @@ export class ReplayMemory {
   /** Empties the keyspace and returns its memory to the operating system. */
   release(): void {
     const isLarge = this.keyspace.reservedBytes >= COLLECTED_BYTES;
-this.keyspace.clear();
+    this.keyspace.clear();
     this.reclaim();
     if (isLarge) collectGarbage();
   }

@@ -59,6 +59,7 @@ async function buildParts(
   const built: BuiltPart[] = [];
   try {
     for (const [at, builder] of builders.entries()) {
+      if (at > 0) memory.release();
       // Each part has its own folder, because two shards may have the same name.
       const name = partName(object, randomBytes(6).toString('hex'), plan.shards[at].log.name);
       built.push(await builder.build(store, name));

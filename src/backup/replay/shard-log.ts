@@ -61,7 +61,7 @@ export class ShardLog implements CutShard {
     this.cutIndex = this.baseIndex;
     this.cutTerm = part?.term ?? 0;
     this.cutTimeMs = part?.shardTimeMs ?? 0;
-this.#readIndex = this.baseIndex;
+    this.#readIndex = this.baseIndex;
     const slots = this.baseSlots.map(([first, last]) => ({ first, last, epoch: 1 }));
     this.initial = head === null ? {} : { start: head, slots };
     this.migrations = new MigrationLog(new ShardTracker(this.initial).ledger);
@@ -78,7 +78,6 @@ this.#readIndex = this.baseIndex;
       this.cutTerm = header.last.term;
       this.cutTimeMs = header.timeMs;
     }
-    
   }
 
   /** Reads past the cut until the migration is prepared. Returns false if the chain ends first. */
@@ -110,6 +109,4 @@ this.#readIndex = this.baseIndex;
       this.cutTimeMs = Math.max(this.cutTimeMs, frame.timeMs);
     }
   }
-
-  
 }

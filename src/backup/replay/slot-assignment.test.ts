@@ -148,23 +148,20 @@ function isIn(key: string, first: number, last: number): boolean {
   return first <= slot && slot <= last;
 }
 
-test.each([1])(
-  'random reshardings with skewed clocks match the model (seed %i)',
-  async (seed) => {
-    const random = new Prng(seed);
-    const cluster = await RecordedCluster.create();
-    await cluster.addShard('0001', ALL);
-    await cluster.takeBase(1000);
-    const history = new RandomHistory(cluster, random);
-    for (let round = 0; round < 20; round++) await history.reshard();
-    await cluster.store(9000, 25);
-    for (let timeMs = 2100; timeMs < history.nowMs + 200; timeMs += 100 + random.below(200)) {
-      const { base, cuts } = expectReport('plan', await cluster.plan(timeMs));
-      const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
-      const choices = random.chance(0.5) ? { base, indexes } : {};
-      expect(await cluster.stringsAt(timeMs, choices), `at ${timeMs}`).toEqual(
-        history.stringsAt(timeMs),
-      );
-    }
-  },
-);
+test.each([1])('random reshardings with skewed clocks match the model (seed %i)', async (seed) => {
+  const random = new Prng(seed);
+  const cluster = await RecordedCluster.create();
+  await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  const history = new RandomHistory(cluster, random);
+  for (let round = 0; round < 20; round++) await history.reshard();
+  await cluster.store(9000, 40);
+  for (let timeMs = 2100; timeMs < history.nowMs + 200; timeMs += 100 + random.below(200)) {
+    const { base, cuts } = expectReport('plan', await cluster.plan(timeMs));
+    const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
+    const choices = random.chance(0.5) ? { base, indexes } : {};
+    expect(await cluster.stringsAt(timeMs, choices), `at ${timeMs}`).toEqual(
+      history.stringsAt(timeMs),
+    );
+  }
+});

@@ -13,7 +13,8 @@ import {
   lstat,
   mkdir,
   open,
-  readdir, readFile,
+  readdir,
+  readFile,
   rename,
   stat,
   unlink,
@@ -92,7 +93,11 @@ export class FolderStore implements Store {
       const { size } = await stat(path);
       // A stream allocates two large buffers, which would dominate the cost of reading many small ranges.
       if (from < size && size <= READ_BYTES) yield (await readFile(path)).subarray(from);
-      else yield* createReadStream(path, { start: from, highWaterMark: READ_BYTES }) as AsyncIterable<Buffer>;
+      else
+        yield* createReadStream(path, {
+          start: from,
+          highWaterMark: READ_BYTES,
+        }) as AsyncIterable<Buffer>;
     } catch (error) {
       throw this.#describe(error, `read ${name}`);
     }

@@ -16,9 +16,12 @@ import { writePart } from '#backup/replay/part-writer.ts';
 import { openStore } from '#backup/store/open.ts';
 import { chainEndingAt, highestNumbers } from '#backup/timeline/chain.ts';
 import { baseName } from '#backup/timeline/names.ts';
+import { latin1 } from '#base/bytes.ts';
 import { encodeFrames } from '#node/feed/frames.ts';
 import { ORIGIN } from '#node/feed/position.ts';
 import type { Driver } from '#node/keyspace/testing/driver.ts';
+import type { OpReader } from '#node/snapshot/op-reader.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { load } from '#node/snapshot/testing/file.ts';
 import { RecordedShard } from './recorded-shard.ts';
 
@@ -192,12 +195,16 @@ export class RecordedCluster {
 
   /** Replays the archive, and returns its string keys as `shard key=value`, sorted. */
   async stringsAt(time: Time, choices: Choices = {}): Promise<string[]> {
-    const { manifest, parts } = await this.replay(time, choices);
-    const describe = (part: Driver, at: number): string[] =>
-      [...part.describeAll().keys()].map(
-        (key) => `${manifest.parts[at].shard} ${key}=${part.get(key)}`,
-      );
-    return parts.flatMap(describe).toSorted();
+    const { manifest } = expectReport('backup', await lastReport(this.replayTask(time, choices)));
+    const strings: string[] = [];
+    for (const { shard, object } of manifest.parts) {
+      // A short value follows its key and one byte for its length. A keyspace for each part would slow the tests.
+      const onOp = ({ key: { bytes, start, end }, end: opEnd }: OpReader): void => {
+        strings.push(`${shard} ${latin1(bytes, start, end)}=${latin1(bytes, end + 1, opEnd)}`);
+      };
+      new SnapshotReader(null, null, { onOp }).push(readFileSync(join(this.folder, object)));
+    }
+    return strings.toSorted();
   }
 }
 
