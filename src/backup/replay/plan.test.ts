@@ -25,9 +25,7 @@ test('a cut precedes the first later entry, and starts from the newest base befo
   expect(await cluster.plan('latest')).toMatchObject({ base: newer.backup, timeMs: 4999 });
   expect(await cluster.plan('latest', { indexes: { '0001': index } })).toMatchObject(early);
   for (const indexes of [{ '0001': 1 }, { '0001': 99 }, { '0001': 5.5 }, { '0002': 5 }]) {
-    expect(
-      await failureOf(cluster.plan(4000, { indexes: indexes as Record<string, number> })),
-    ).toMatch(/^NotRestorable: .* shard/);
+    expect(await failureOf(cluster.plan(4000, { indexes }))).toMatch(/^NotRestorable: .* shard/);
   }
   expect(await failureOf(cluster.plan(999))).toMatch(/^NotRestorable: .*time is .*:01.000Z$/);
   expect(await failureOf(cluster.plan(5000))).toMatch(/^NotRestorable: .*time is .*:04.999Z$/);

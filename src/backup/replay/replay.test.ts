@@ -126,7 +126,7 @@ test.each<[string, (path: string, bytes: Buffer) => void]>([
   ['missing', (path) => rmSync(path)],
   ['truncated', (path, bytes) => writeFileSync(path, bytes.subarray(0, -1))],
   ['altered at its start', (path, bytes) => writeFileSync(path, bytes.with(60, bytes[60] ^ 1))],
-  ['altered at its end', (path, bytes) => writeFileSync(path, bytes.with(-1, 99))],
+  ['altered at its end', (path, bytes) => writeFileSync(path, bytes.with(bytes.length - 1, 99))],
 ])('a range or base part that is %s yields no backup', async (_, damage) => {
   const cluster = await RecordedCluster.create();
   await cluster.addShard('0001', LOWER);
@@ -139,7 +139,7 @@ test.each<[string, (path: string, bytes: Buffer) => void]>([
     const path = join(cluster.folder, name);
     const bytes = readFileSync(path);
     damage(path, bytes);
-    expect(await failureOf(lastReport(cluster.replayTask(3000))), name).toMatch(
+    expect(await failureOf(lastReport(cluster.replayTask(3000))), `with damage to ${name}`).toMatch(
       /^(Damaged|Missing|NotRestorable)/,
     );
     writeFileSync(path, bytes);

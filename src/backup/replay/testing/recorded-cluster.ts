@@ -212,7 +212,7 @@ export function expectReport<Type extends Report['type']>(
   type: Type,
   report: Report | undefined,
 ): Extract<Report, { type: Type }> {
-  expect(report?.type, JSON.stringify(report)).toBe(type);
+  expect(report?.type, `the report is ${JSON.stringify(report)}`).toBe(type);
   return report as Extract<Report, { type: Type }>;
 }
 
