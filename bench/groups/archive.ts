@@ -54,7 +54,10 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
     }
   }
   const head = ['', ...cases.map((name) => `P${PIPELINES[name]}`)];
-  const rows = Object.keys(columns[0]).map((what) => [what, ...columns.map((column) => column[what])]);
+  const rows = Object.keys(columns[0]).map((what) => [
+    what,
+    ...columns.map((column) => column[what]),
+  ]);
   return (
     `SET of ${VALUE.length} bytes from ${CONNECTIONS} connections to three voters, archived to a folder, in rounds of ` +
     `${ROUND_SECONDS * settings.scale} s.\n\n${table(head, rows)}`
@@ -69,7 +72,13 @@ async function measure(
   directory: string,
 ): Promise<Figures> {
   const commands = [`SET key:__rand_int__ ${VALUE}`];
-  const writes = { commands, connections: CONNECTIONS, pipeline, keys: KEYS, seconds: ROUND_SECONDS * scale };
+  const writes = {
+    commands,
+    connections: CONNECTIONS,
+    pipeline,
+    keys: KEYS,
+    seconds: ROUND_SECONDS * scale,
+  };
   await until(() => restorableUntilMs(archived) > 0, 'the base backup');
   const warm = await runLoad({ ...writes, port: plain.port, seconds: warmUpSeconds });
   // The light load runs first, because a process seldom returns memory. It also warms up the archived cluster.
@@ -79,7 +88,9 @@ async function measure(
   for (let round = 0; round < rounds; round++) {
     full.push(await archivedRound(archived, writes));
     without.push((await runLoad({ ...writes, port: plain.port })).perSecond);
-    progress(`archive, P${pipeline}: ${formatNumber(full[round].perSecond)}/s with, ${formatNumber(without[round])}/s without`);
+    progress(
+      `archive, P${pipeline}: ${formatNumber(full[round].perSecond)}/s with, ${formatNumber(without[round])}/s without`,
+    );
   }
   await Promise.all([archived.stop(), plain.stop()]);
   const written = [light, ...full].reduce((sum, round) => sum + round.commands, 0);
@@ -111,7 +122,9 @@ async function archivedRound(server: HoldfastServer, writes: Writes): Promise<Ar
     longestLagMs = Math.max(longestLagMs, Date.now() - archivedMs);
     peakBytes = Math.max(peakBytes, residentBytes(pid));
   }, SAMPLE_MS);
-  const result = await runLoad({ ...writes, port: server.port }).finally(() => clearInterval(sampler));
+  const result = await runLoad({ ...writes, port: server.port }).finally(() =>
+    clearInterval(sampler),
+  );
   const cpuShare = (cpuNanoseconds(pid) - ownBeforeNs) / (totalNs() - totalBeforeNs);
   if (server.cluster.archiving.status?.gaps.length) throw new Error('the archive has a gap');
   return { ...result, cpuShare, longestLagMs, peakBytes };

@@ -36,7 +36,10 @@ export class BackupError extends Error {
 }
 
 /** Returns the operands, or throws a {@link UsageError} that names the first missing one. */
-export function requireOperands(operands: readonly string[], names: readonly string[]): readonly string[] {
+export function requireOperands(
+  operands: readonly string[],
+  names: readonly string[],
+): readonly string[] {
   const missing = names.at(operands.length);
   if (missing !== undefined) throw new UsageError(`missing argument ${missing}`);
   return operands;
@@ -55,12 +58,18 @@ export function accessOf(location: string, options: ParsedFlags): Access {
 
 /** The inverse of {@link accessOf}: returns the `LOCATION` operand, followed by its flags. */
 export function locationArguments({ store, encryptionKeyFile }: Access): string[] {
-  const flag = (name: string, value: string): string[] => (value === '' ? [] : [`--${name}`, value]);
+  const flag = (name: string, value: string): string[] =>
+    value === '' ? [] : [`--${name}`, value];
   const key = flag('key-file', encryptionKeyFile);
   if (store.kind === 'folder') return [store.path, ...key];
   const path = store.prefix === '' ? store.bucket : `${store.bucket}/${store.prefix}`;
   if (store.kind === 's3') {
-    return [`s3://${path}`, ...flag('endpoint', store.endpoint), ...flag('region', store.region), ...key];
+    return [
+      `s3://${path}`,
+      ...flag('endpoint', store.endpoint),
+      ...flag('region', store.region),
+      ...key,
+    ];
   }
   const url = store.kind === 'gcs' ? `gs://${path}` : `azure://${store.account}/${path}`;
   return [url, ...flag('endpoint', store.serviceUrl), ...key];

@@ -100,7 +100,9 @@ function define(
     acl,
     users,
     ...keys,
-    archiveLocation: resolveArchiveLocation(spec, manifests.secrets, (text) => problem('spec', text)),
+    archiveLocation: resolveArchiveLocation(spec, manifests.secrets, (text) =>
+      problem('spec', text),
+    ),
     snapshots,
     inactive: [
       ...new Set([...onlyOnKubernetes(spec), ...inactiveFields(spec)]),

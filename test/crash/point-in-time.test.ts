@@ -3,7 +3,19 @@
  * and damaged or forked archives never produce wrong data.
  */
 import { randomUUID } from 'node:crypto';
-import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -20,7 +32,13 @@ import { loadManifests } from '#local/manifest/manifest.ts';
 import { requestRecovery } from '#local/recovery.ts';
 import type { HistoryView } from '#management/model/recovery/history.ts';
 import { formatTime } from '#management/model/recovery/time.ts';
-import { ARCHIVED, holdfast, PATIENTLY, serveRestored, writeManifest } from './point-in-time/commands.ts';
+import {
+  ARCHIVED,
+  holdfast,
+  PATIENTLY,
+  serveRestored,
+  writeManifest,
+} from './point-in-time/commands.ts';
 import { loadBackup, type LoadedBackup, servedBy } from './point-in-time/datasets.ts';
 import { bucketIn, ENCRYPTION_KEY, FaultRun, type Recording } from './point-in-time/faults.ts';
 import { counterKey, expectStateAt, possibleCounts } from './point-in-time/model.ts';
@@ -48,100 +66,126 @@ async function restoreTo(from: Access, time: number): Promise<LoadedBackup> {
   return loadBackup(replayed, report.manifest);
 }
 
-describe.skipIf(VERSITY === undefined)(`after failovers, resharding and outages (seed ${seed})`, { timeout: TIMEOUT_MS }, () => {
-  const encryptionKeyFile = join(folder, 'key');
-  const objects = join(bucketIn(folder).folder, 'backups');
-  const restored = join(folder, 'restored');
-  const manifest = writeManifest(folder, 'again', { numReplicasPerShard: 0 });
-  const newCluster = ['shop', manifest, '--data', restored, '--key-file', encryptionKeyFile];
-  let run: FaultRun;
-  let recording: Recording;
-  let bucket: Access;
-  let fromBucket: string[];
+describe.skipIf(VERSITY === undefined)(
+  `after failovers, resharding and outages (seed ${seed})`,
+  { timeout: TIMEOUT_MS },
+  () => {
+    const encryptionKeyFile = join(folder, 'key');
+    const objects = join(bucketIn(folder).folder, 'backups');
+    const restored = join(folder, 'restored');
+    const manifest = writeManifest(folder, 'again', { numReplicasPerShard: 0 });
+    const newCluster = ['shop', manifest, '--data', restored, '--key-file', encryptionKeyFile];
+    let run: FaultRun;
+    let recording: Recording;
+    let bucket: Access;
+    let fromBucket: string[];
 
-  beforeAll(async () => {
-    setAwsEnvironment({ ...TEST_KEYS, AWS_EC2_METADATA_DISABLED: 'true' });
-    writeFileSync(encryptionKeyFile, ENCRYPTION_KEY);
-    const s3 = await S3Server.start(bucketIn(folder));
-    bucket = { store: locationAt(s3, { prefix: '' }), encryptionKeyFile };
-    fromBucket = ['s3://backups', ...newCluster, '--endpoint', s3.endpoint];
-    run = new FaultRun(folder, s3, random);
-    recording = await run.record();
-    rmSync(join(folder, 'data'), { recursive: true });
-  }, TIMEOUT_MS);
-  afterAll(() => run.close(), TIMEOUT_MS);
+    beforeAll(async () => {
+      setAwsEnvironment({ ...TEST_KEYS, AWS_EC2_METADATA_DISABLED: 'true' });
+      writeFileSync(encryptionKeyFile, ENCRYPTION_KEY);
+      const s3 = await S3Server.start(bucketIn(folder));
+      bucket = { store: locationAt(s3, { prefix: '' }), encryptionKeyFile };
+      fromBucket = ['s3://backups', ...newCluster, '--endpoint', s3.endpoint];
+      run = new FaultRun(folder, s3, random);
+      recording = await run.record();
+      rmSync(join(folder, 'data'), { recursive: true });
+    }, TIMEOUT_MS);
+    afterAll(() => run.close(), TIMEOUT_MS);
 
-  function randomTime(isInMigration: boolean): number {
-    const migrations = recording.writers.flatMap((writer) => writer.migrations);
-    const { fromMs, toMs } = isInMigration ? migrations[random.below(migrations.length)] : recording.period;
-    return fromMs + random.below(toMs - fromMs + 1);
-  }
-
-  /** Copies the bucket to a folder, and returns the path of a range in the middle of a random shard's chain. */
-  function rangeInCopy(copy: string): string {
-    cpSync(join(objects, 'shop'), join(copy, 'shop'), { recursive: true });
-    const ranges = globSync(`${copy}/shop/log-ranges/*/000${1 + random.below(2)}-1/*.range`).sort();
-    return ranges[ranges.length - 2];
-  }
-
-  test('the archive has one window and no gap, up to the stop of the cluster', async () => {
-    const { status, messages, writers, period } = recording;
-    expect(status).toMatchObject({ windows: [{}], gaps: [] });
-    expect(messages.join('\n')).toContain('restorable from');
-    await expectStateAt(await restoreTo(bucket, period.toMs), writers, period.toMs);
-  });
-
-  test(`each of ${TIMES} random times equals the model`, async () => {
-    for (let round = 0; round < TIMES; round++) {
-      const timeMs = randomTime(round < TIMES_IN_MIGRATIONS);
-      const backup = await restoreTo(bucket, timeMs);
-      await expectStateAt(backup, recording.writers, timeMs);
-      expect(possibleCounts(recording.indexes, timeMs)).toContain(backup.catalogVersion);
+    function randomTime(isInMigration: boolean): number {
+      const migrations = recording.writers.flatMap((writer) => writer.migrations);
+      const { fromMs, toMs } = isInMigration
+        ? migrations[random.below(migrations.length)]
+        : recording.period;
+      return fromMs + random.below(toMs - fromMs + 1);
     }
-  });
 
-  test.for([
-    ['missing', (path: string) => rmSync(path)],
-    ['truncated', (path: string) => truncateSync(path, random.below(statSync(path).size))],
-    ['altered', flipBit],
-  ] as const)('a range that is %s stops the restore before any member starts', async ([name, damage]) => {
-    const copy = join(folder, name);
-    damage(rangeInCopy(copy));
-    const restore = holdfast('restore', copy, ...newCluster, '--at', 'latest', '--once');
-    await expect(restore).rejects.toMatchObject({ code: 1, stderr: expect.stringMatching(/\.range/) });
-    expect(existsSync(restored)).toBe(false);
-  });
-
-  test('a time outside the window is refused with the nearest time, and a dry run creates nothing', async () => {
-    const earliest = formatTime(recording.status?.windows[0].fromMs ?? 0);
-    const refused = holdfast('restore', ...fromBucket, '--at', '1h', '--once');
-    await expect(refused).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining(earliest) });
-    const plan = await holdfast('restore', ...fromBucket, '--at', earliest, '--dry-run');
-    expect(plan).toMatch(/^0001 +\d+ .*\n0002 .*\n0003 /m);
-    expect(existsSync(restored)).toBe(false);
-  });
-
-  test('a time in a migration is served by a cluster of one shard, and the bucket is unchanged', async () => {
-    const { writers, period, indexes } = recording;
-    const timeMs = randomTime(true);
-    const before = readdirSync(objects, { recursive: true });
-    const { port, output } = await serveRestored(...fromBucket, '--at', formatTime(timeMs));
-    expect(output).toMatch(/^replaying to .*LAST INDEX.*again: starting/s);
-    expect(readdirSync(objects, { recursive: true })).toEqual(before);
-    expect(readdirSync(restored)).not.toContain('local.jobs');
-    const client = connect(port);
-    onTestFinished(() => client.disconnect());
-    await vi.waitUntil(() => Date.now() > period.toMs + TIME_TO_LIVE_MS, PATIENTLY);
-    await vi.waitFor(() => expectStateAt(servedBy(client), writers, timeMs), PATIENTLY);
-    const names = (await client.call('FT._LIST')) as string[];
-    expect(possibleCounts(indexes, timeMs)).toContain(names.length);
-    for (const { tag } of writers) {
-      const count = await client.get(counterKey(tag));
-      const search = ['index-1', `@count:[${count} ${count}]`, 'NOCONTENT', 'LIMIT', 0, writers.length];
-      await expect.poll(() => client.call('FT.SEARCH', search), PATIENTLY).toContain(`doc:{${tag}}`);
+    /** Copies the bucket to a folder, and returns the path of a range in the middle of a random shard's chain. */
+    function rangeInCopy(copy: string): string {
+      cpSync(join(objects, 'shop'), join(copy, 'shop'), { recursive: true });
+      const ranges = globSync(
+        `${copy}/shop/log-ranges/*/000${1 + random.below(2)}-1/*.range`,
+      ).sort();
+      return ranges[ranges.length - 2];
     }
-  });
-});
+
+    test('the archive has one window and no gap, up to the stop of the cluster', async () => {
+      const { status, messages, writers, period } = recording;
+      expect(status).toMatchObject({ windows: [{}], gaps: [] });
+      expect(messages.join('\n')).toContain('restorable from');
+      await expectStateAt(await restoreTo(bucket, period.toMs), writers, period.toMs);
+    });
+
+    test(`each of ${TIMES} random times equals the model`, async () => {
+      for (let round = 0; round < TIMES; round++) {
+        const timeMs = randomTime(round < TIMES_IN_MIGRATIONS);
+        const backup = await restoreTo(bucket, timeMs);
+        await expectStateAt(backup, recording.writers, timeMs);
+        expect(possibleCounts(recording.indexes, timeMs)).toContain(backup.catalogVersion);
+      }
+    });
+
+    test.for([
+      ['missing', (path: string) => rmSync(path)],
+      ['truncated', (path: string) => truncateSync(path, random.below(statSync(path).size))],
+      ['altered', flipBit],
+    ] as const)(
+      'a range that is %s stops the restore before any member starts',
+      async ([name, damage]) => {
+        const copy = join(folder, name);
+        damage(rangeInCopy(copy));
+        const restore = holdfast('restore', copy, ...newCluster, '--at', 'latest', '--once');
+        await expect(restore).rejects.toMatchObject({
+          code: 1,
+          stderr: expect.stringMatching(/\.range/),
+        });
+        expect(existsSync(restored)).toBe(false);
+      },
+    );
+
+    test('a time outside the window is refused with the nearest time, and a dry run creates nothing', async () => {
+      const earliest = formatTime(recording.status?.windows[0].fromMs ?? 0);
+      const refused = holdfast('restore', ...fromBucket, '--at', '1h', '--once');
+      await expect(refused).rejects.toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining(earliest),
+      });
+      const plan = await holdfast('restore', ...fromBucket, '--at', earliest, '--dry-run');
+      expect(plan).toMatch(/^0001 +\d+ .*\n0002 .*\n0003 /m);
+      expect(existsSync(restored)).toBe(false);
+    });
+
+    test('a time in a migration is served by a cluster of one shard, and the bucket is unchanged', async () => {
+      const { writers, period, indexes } = recording;
+      const timeMs = randomTime(true);
+      const before = readdirSync(objects, { recursive: true });
+      const { port, output } = await serveRestored(...fromBucket, '--at', formatTime(timeMs));
+      expect(output).toMatch(/^replaying to .*LAST INDEX.*again: starting/s);
+      expect(readdirSync(objects, { recursive: true })).toEqual(before);
+      expect(readdirSync(restored)).not.toContain('local.jobs');
+      const client = connect(port);
+      onTestFinished(() => client.disconnect());
+      await vi.waitUntil(() => Date.now() > period.toMs + TIME_TO_LIVE_MS, PATIENTLY);
+      await vi.waitFor(() => expectStateAt(servedBy(client), writers, timeMs), PATIENTLY);
+      const names = (await client.call('FT._LIST')) as string[];
+      expect(possibleCounts(indexes, timeMs)).toContain(names.length);
+      for (const { tag } of writers) {
+        const count = await client.get(counterKey(tag));
+        const search = [
+          'index-1',
+          `@count:[${count} ${count}]`,
+          'NOCONTENT',
+          'LIMIT',
+          0,
+          writers.length,
+        ];
+        await expect
+          .poll(() => client.call('FT.SEARCH', search), PATIENTLY)
+          .toContain(`doc:{${tag}}`);
+      }
+    });
+  },
+);
 
 function flipBit(path: string): void {
   const bytes = readFileSync(path);
@@ -149,7 +193,9 @@ function flipBit(path: string): void {
   writeFileSync(path, bytes);
 }
 
-describe('a standalone cluster that is recovered from an outdated disk', { timeout: TIMEOUT_MS }, () => {
+describe('a standalone cluster that is recovered from an outdated disk', {
+  timeout: TIMEOUT_MS,
+}, () => {
   const SURVIVOR = 'shop-0001-001';
   const directory = join(folder, 'forked');
   const location = join(directory, 'volume.backups');
@@ -161,7 +207,9 @@ describe('a standalone cluster that is recovered from an outdated disk', { timeo
 
   /** Follows the advice to recover, and resolves when the present is restorable. */
   async function start(): Promise<void> {
-    const [definition] = defineClusters(loadManifests([writeManifest(folder, 'shop', { ...spec, ...ARCHIVED })]));
+    const [definition] = defineClusters(
+      loadManifests([writeManifest(folder, 'shop', { ...spec, ...ARCHIVED })]),
+    );
     shop = new LocalCluster({
       definition,
       directory,
@@ -175,7 +223,10 @@ describe('a standalone cluster that is recovered from an outdated disk', { timeo
     });
     await shop.start();
     const nowMs = Date.now();
-    await vi.waitUntil(() => shop.archiving.status?.windows.some(({ toMs }) => toMs > nowMs), PATIENTLY);
+    await vi.waitUntil(
+      () => shop.archiving.status?.windows.some(({ toMs }) => toMs > nowMs),
+      PATIENTLY,
+    );
   }
 
   /** Runs the commands as one transaction, and returns a time between it and the next one. */
@@ -184,7 +235,10 @@ describe('a standalone cluster that is recovered from an outdated disk', { timeo
     // The marker makes a retry after an election safe.
     await vi.waitFor(async () => {
       const client = connect(shop.endpoints[0].port);
-      const calls = [...commands, 'SELECT 0', `SET marker ${marker}`].map((line) => ['call', ...line.split(' ')]);
+      const calls = [...commands, 'SELECT 0', `SET marker ${marker}`].map((line) => [
+        'call',
+        ...line.split(' '),
+      ]);
       try {
         if ((await client.get('marker')) !== marker) await client.multi(calls).exec();
       } finally {
@@ -235,7 +289,14 @@ describe('a standalone cluster that is recovered from an outdated disk', { timeo
 
   test('--before-flush restores every database', async () => {
     const manifest = writeManifest(folder, 'rescued', spec);
-    const { port } = await serveRestored(location, 'shop', manifest, '--data', directory, '--before-flush');
+    const { port } = await serveRestored(
+      location,
+      'shop',
+      manifest,
+      '--data',
+      directory,
+      '--before-flush',
+    );
     const client = connect(port);
     onTestFinished(() => client.disconnect());
     const keysIn = async (database: number): Promise<string[]> =>

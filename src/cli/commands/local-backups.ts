@@ -1,6 +1,18 @@
 /** The backup subcommands that need no Kubernetes: `backups`, `export`, and the local `backup`. */
-import { accessOf, BackupError, LOCATION_HELP, LOCATION_OPTIONS, requireOperands, runTask } from '#cli/local-tasks.ts';
-import { type CommandForm, type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
+import {
+  accessOf,
+  BackupError,
+  LOCATION_HELP,
+  LOCATION_OPTIONS,
+  requireOperands,
+  runTask,
+} from '#cli/local-tasks.ts';
+import {
+  type CommandForm,
+  type ParsedFlags,
+  type Subcommand,
+  UsageError,
+} from '#cli/subcommand.ts';
 import { backupLine } from '#cli/terminal.ts';
 import { clusterFiles } from '#local/files.ts';
 import { sourceOf } from '#local/member-access.ts';

@@ -4,7 +4,15 @@ import type { Access } from '#backup/catalog/task.ts';
 import { shellWord } from '#base/shell-word.ts';
 import { historyLines } from '#cli/format/recovery.ts';
 import { KUBE_OPTIONS, wantsJson, writeJson } from '#cli/kube.ts';
-import { accessOf, BackupError, LOCATION_HELP, LOCATION_OPTIONS, locationArguments, requireOperands, runTask } from '#cli/local-tasks.ts';
+import {
+  accessOf,
+  BackupError,
+  LOCATION_HELP,
+  LOCATION_OPTIONS,
+  locationArguments,
+  requireOperands,
+  runTask,
+} from '#cli/local-tasks.ts';
 import { HISTORY_OPTIONS, readHistoryQuery, TIME_HELP } from '#cli/recovery-flags.ts';
 import { type CommandForm, type ParsedFlags, programName, UsageError } from '#cli/subcommand.ts';
 import { clusterFiles, readJson } from '#local/files.ts';
@@ -50,15 +58,21 @@ export const localHistory: CommandForm = {
   },
 };
 
-function findArchive(cluster: string, options: ParsedFlags): Access & { readonly clusterId: string } {
+function findArchive(
+  cluster: string,
+  options: ParsedFlags,
+): Access & { readonly clusterId: string } {
   const { location, data = '.data' } = options;
   if (location !== undefined) {
-    if (options['data'] !== undefined) throw new UsageError('--data cannot be used with --location');
+    if (options['data'] !== undefined)
+      throw new UsageError('--data cannot be used with --location');
     return { ...accessOf(String(location), options), clusterId: '' };
   }
   const stray = Object.keys(LOCATION_OPTIONS).find((flag) => options[flag] !== undefined);
   if (stray !== undefined) throw new UsageError(`--${stray} requires --location`);
-  const config = readJson(clusterFiles(String(data), cluster).archiver.config) as ArchiverConfig | null;
+  const config = readJson(
+    clusterFiles(String(data), cluster).archiver.config,
+  ) as ArchiverConfig | null;
   if (config === null) {
     throw new BackupError(
       `no archived cluster ${cluster} in ${String(data)}: check the name and --data, and set spec.pointInTimeRecovery`,

@@ -1,8 +1,21 @@
 /** The local form of `holdfast restore`: runs a new cluster with the data of a backup or of a past time. */
 import type { ReplayTask } from '#backup/catalog/archive-tasks.ts';
 import type { Access, Expiry, RestoreTask } from '#backup/catalog/task.ts';
-import { accessOf, BackupError, LOCATION_HELP, LOCATION_OPTIONS, requireOperands, runTask } from '#cli/local-tasks.ts';
-import { CLUSTER_ID_OPTIONS, readClusterId, readTarget, TARGET_OPTIONS, TIME_HELP } from '#cli/recovery-flags.ts';
+import {
+  accessOf,
+  BackupError,
+  LOCATION_HELP,
+  LOCATION_OPTIONS,
+  requireOperands,
+  runTask,
+} from '#cli/local-tasks.ts';
+import {
+  CLUSTER_ID_OPTIONS,
+  readClusterId,
+  readTarget,
+  TARGET_OPTIONS,
+  TIME_HELP,
+} from '#cli/recovery-flags.ts';
 import { type CommandForm, type Flag, type ParsedFlags, UsageError } from '#cli/subcommand.ts';
 import { exitingOnInterrupt } from '#cli/terminal.ts';
 import { ScratchFolder } from '#local/backups/scratch-folder.ts';
@@ -38,7 +51,10 @@ export const localRestore: CommandForm = {
     TIME_HELP,
     LOCATION_HELP,
   ],
-  examples: ['restore /tmp/backups dump.rdb examples/quickstart.yaml', 'restore /tmp/backups shop examples/quickstart.yaml --at 10m'],
+  examples: [
+    'restore /tmp/backups dump.rdb examples/quickstart.yaml',
+    'restore /tmp/backups shop examples/quickstart.yaml --at 10m',
+  ],
   options: {
     ...RUN_OPTIONS,
     ...TARGET_OPTIONS,
@@ -73,20 +89,27 @@ export function readExpiry({ expiry = 'keep' }: ParsedFlags): Expiry {
 }
 
 function readNewCluster(options: ParsedFlags, files: readonly string[]): NewCluster {
-    const expiry = readExpiry(options);
-    const definitions = defineClusters(loadManifests(files));
-    if (definitions.length !== 1)
-      throw new UsageError('restore requires manifests with exactly one MemoryCluster');
-    const [definition] = definitions;
-    const directory = String(options['data'] ?? '.data');
-    if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
-      throw new BackupError(
-        `the cluster ${definition.name} already exists in ${directory}, so nothing was restored: ` +
-          'choose another name or another --data folder, or start the existing cluster with "holdfast local"',
-      );
-    }
+  const expiry = readExpiry(options);
+  const definitions = defineClusters(loadManifests(files));
+  if (definitions.length !== 1)
+    throw new UsageError('restore requires manifests with exactly one MemoryCluster');
+  const [definition] = definitions;
+  const directory = String(options['data'] ?? '.data');
+  if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
+    throw new BackupError(
+      `the cluster ${definition.name} already exists in ${directory}, so nothing was restored: ` +
+        'choose another name or another --data folder, or start the existing cluster with "holdfast local"',
+    );
+  }
   const once = options['once'] === true;
-  return { definition, expiry, directory, basePort: readBasePort(options), once, testCommands: false };
+  return {
+    definition,
+    expiry,
+    directory,
+    basePort: readBasePort(options),
+    once,
+    testCommands: false,
+  };
 }
 
 /** Restores through a temporary backup, which is complete and checked before any member starts. */
@@ -108,7 +131,10 @@ async function replayAndStart(
 async function check(cluster: NewCluster, backup: Backup): Promise<void> {
   const { engineVersion, numShards } = cluster.definition.spec;
   const shards = newShardsOf(numShards);
-  await runTask({ ...taskFields(cluster, backup), task: 'check', shards, engineVersion }, 'checked');
+  await runTask(
+    { ...taskFields(cluster, backup), task: 'check', shards, engineVersion },
+    'checked',
+  );
 }
 
 async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => void): Promise<void> {
@@ -123,7 +149,16 @@ async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => voi
   });
 }
 
-function taskFields({ definition, expiry }: NewCluster, backup: Backup): Omit<RestoreTask, 'task' | 'cluster'> {
+function taskFields(
+  { definition, expiry }: NewCluster,
+  backup: Backup,
+): Omit<RestoreTask, 'task' | 'cluster'> {
   const { clusterMode } = definition.spec;
-  return { ...backup, clusterMode, maxmemoryBytes: keyMemoryBytes(definition), expiry, nowMs: Date.now() };
+  return {
+    ...backup,
+    clusterMode,
+    maxmemoryBytes: keyMemoryBytes(definition),
+    expiry,
+    nowMs: Date.now(),
+  };
 }

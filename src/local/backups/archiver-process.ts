@@ -26,7 +26,11 @@ export class ArchiverProcess {
   /** Null until the current process has logged its port. */
   #port: number | null = null;
 
-  constructor(files: ClusterFiles, location: ResolvedLocation, onEvent: (event: ProcessEvent) => void) {
+  constructor(
+    files: ClusterFiles,
+    location: ResolvedLocation,
+    onEvent: (event: ProcessEvent) => void,
+  ) {
     const { home, config, log } = files.archiver;
     const { access, env } = grantAccess(location, dirname(files.root), home);
     this.location = location;
@@ -52,7 +56,11 @@ export class ArchiverProcess {
 
   /** Starts the process, or changes the configuration of the running one. */
   run(wanted: Omit<ArchiverConfig, keyof Access | 'listen'>): void {
-    const config: ArchiverConfig = { ...wanted, ...this.#access, listen: { host: LOOPBACK, port: 0 } };
+    const config: ArchiverConfig = {
+      ...wanted,
+      ...this.#access,
+      listen: { host: LOOPBACK, port: 0 },
+    };
     const content = `${JSON.stringify(config, null, 2)}\n`;
     if (content !== this.#config) writeFile(this.#files.config, content);
     this.#config = content;

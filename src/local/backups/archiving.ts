@@ -10,7 +10,11 @@ import type { ClusterDefinition } from '#local/definition.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { sourceOf } from '#local/member-access.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
-import { archiveCondition, type ArchiveHealth, archiveHealth } from '#operator/topology/archive-status.ts';
+import {
+  archiveCondition,
+  type ArchiveHealth,
+  archiveHealth,
+} from '#operator/topology/archive-status.ts';
 import {
   archivePause,
   archiverOptions,
@@ -39,7 +43,10 @@ export class Archiving {
   #isStopped = false;
   #status: ArchiverStatus | null = null;
   /** The latest response, or the start of the archiver. */
-  #lastSeen: { readonly status: ArchiverStatus | null; readonly atMs: number } = { status: null, atMs: 0 };
+  #lastSeen: { readonly status: ArchiverStatus | null; readonly atMs: number } = {
+    status: null,
+    atMs: 0,
+  };
   /** Identifies the last reported health. */
   #reported = '';
   readonly #reportedGaps = new Set<string>();
@@ -69,7 +76,9 @@ export class Archiving {
     this.#settings = archiveSettings(spec);
     const source = archiveLocation && sourceOf(this.#files, definition);
     if (this.#settings !== null && archiveLocation !== null && source !== null) {
-      this.#process ??= new ArchiverProcess(this.#files, archiveLocation, (event) => this.#onProcessEvent(event));
+      this.#process ??= new ArchiverProcess(this.#files, archiveLocation, (event) =>
+        this.#onProcessEvent(event),
+      );
       this.#process.run({ ...archiverOptions(spec, this.#settings), cluster: source.cluster });
       this.#status = await this.#process.status();
       if (this.#status !== null) this.#lastSeen = { status: this.#status, atMs: performance.now() };
@@ -92,10 +101,16 @@ export class Archiving {
       condition: archiveCondition(...why),
     });
     if (this.#process === null) {
-      return unhealthy('ArchiverUnavailable', 'the archiver cannot start: check the Secrets of spec.backups');
+      return unhealthy(
+        'ArchiverUnavailable',
+        'the archiver cannot start: check the Secrets of spec.backups',
+      );
     }
     if (performance.now() - atMs > SILENCE_MS) {
-      return unhealthy('ArchiverUnavailable', `the archiver does not respond: see ${this.#files.archiver.log}`);
+      return unhealthy(
+        'ArchiverUnavailable',
+        `the archiver does not respond: see ${this.#files.archiver.log}`,
+      );
     }
     if (status === null) return unhealthy('ArchiveStarting', 'the archiver is starting');
     return archiveHealth(status, this.#settings, previous, new Date().toISOString());
@@ -136,7 +151,9 @@ export class Archiving {
   #onProcessEvent(event: ProcessEvent): void {
     this.#onEvent(event);
     if (event.type === 'exited' && event.restartInMs === null && event.code !== 0) {
-      this.#emit('the archiver stopped before it had stored the last writes; it continues at its next start');
+      this.#emit(
+        'the archiver stopped before it had stored the last writes; it continues at its next start',
+      );
     }
   }
 
@@ -148,7 +165,8 @@ export class Archiving {
       this.#reportedGaps.add(to);
       this.#emit(`${from} to ${to} is not restorable (shard ${shard}: ${reason})`);
     }
-    const state = health === null ? '' : `${health.condition.reason} ${this.#lastSeen.status?.error?.code}`;
+    const state =
+      health === null ? '' : `${health.condition.reason} ${this.#lastSeen.status?.error?.code}`;
     if (state !== this.#reported) this.#emit(describeHealth(health));
     this.#reported = state;
   }
@@ -161,5 +179,7 @@ export class Archiving {
 function describeHealth(health: ArchiveHealth | null): string {
   if (health === null) return 'switched off; the archive is kept';
   const { reason, message } = health.condition;
-  return reason === 'Archiving' ? `restorable from ${health.status?.earliestTime}` : `${message} [${reason}]`;
+  return reason === 'Archiving'
+    ? `restorable from ${health.status?.earliestTime}`
+    : `${message} [${reason}]`;
 }

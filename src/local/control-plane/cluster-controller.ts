@@ -180,7 +180,8 @@ export class ClusterController {
   async #delete(object: MemoryCluster, status: MemoryClusterStatus): Promise<void> {
     const { store } = this.#context;
     store.writeStatus(object, { ...status, phase: 'deleting' });
-    if (this.#run?.isStarted === true && this.#run.cluster?.archiving.delaysDeletion() === true) return;
+    if (this.#run?.isStarted === true && this.#run.cluster?.archiving.delaysDeletion() === true)
+      return;
     await this.stop();
     const removes = object.spec.storage.reclaimPolicy === 'Delete' && this.#ownsFolder(object);
     if (removes) await removeFolder(this.#files, object.metadata.name);

@@ -37,7 +37,12 @@ export function hasServed({ status }: MemoryCluster): boolean {
 export function clusterStatus(findings: Findings): MemoryClusterStatus {
   const { object, desired, run } = findings;
   const { generation = 1 } = object.metadata;
-  const { pendingUpdates: _, pointInTimeRecovery: _archive, parameterGroup: groupBefore, ...before } = object.status ?? NO_STATUS;
+  const {
+    pendingUpdates: _,
+    pointInTimeRecovery: _archive,
+    parameterGroup: groupBefore,
+    ...before
+  } = object.status ?? NO_STATUS;
   const cluster = run?.cluster ?? null;
   const observation = cluster?.observation ?? null;
   const current = run?.observationOf(desired.definition) ?? null;

@@ -1,6 +1,14 @@
 /** Tests the local control plane through its store, with real members and backup jobs. */
 import { execFile } from 'node:child_process';
-import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -223,7 +231,8 @@ test('a folder is shared only by processes that run different clusters without a
 
 test('an archived cluster has a history and past Snapshots, and is restored after its deletion', async () => {
   const pointInTimeRecovery = { retentionDays: 1, intervalSeconds: 1 };
-  const health = () => statusOf('shop')?.conditions.find(({ type }) => type === 'ArchiveHealthy')?.reason;
+  const health = () =>
+    statusOf('shop')?.conditions.find(({ type }) => type === 'ArchiveHealthy')?.reason;
   await create('MemoryCluster', 'shop', { ...DISPOSABLE, pointInTimeRecovery });
   await expect.poll(health, PATIENTLY).toBe('Archiving');
   await untilPhase('MemoryCluster', 'shop', 'available');
@@ -253,7 +262,11 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
   await create('MemoryCluster', 'shop', restoredTo('latest'));
   await create('MemoryCluster', 'early', restoredTo('2020-01-01T00:00:00Z'));
   await untilPhase('MemoryCluster', 'early', 'restore-failed');
-  expect(statusOf('early')?.conditions.map(({ message }) => message).join()).toContain(window?.earliestTime);
+  expect(
+    statusOf('early')
+      ?.conditions.map(({ message }) => message)
+      .join(),
+  ).toContain(window?.earliestTime);
   await remove('MemoryCluster', 'early');
   await untilPhase('MemoryCluster', 'shop', 'available');
   expect(await call('shop', {}, 'GET', KEY)).toBe('last');

@@ -102,7 +102,17 @@ export function desiredOf(
     generation: group.metadata.generation ?? 1,
   };
   return {
-    definition: { ...identity, spec, acl, users, ...keys, archiveLocation, inactive, snapshots: [], warnings: [] },
+    definition: {
+      ...identity,
+      spec,
+      acl,
+      users,
+      ...keys,
+      archiveLocation,
+      inactive,
+      snapshots: [],
+      warnings: [],
+    },
     refusals,
     parameterGroup: invalid.size === 0 ? version : status?.parameterGroup,
   };

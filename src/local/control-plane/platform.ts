@@ -101,7 +101,11 @@ export class LocalPlatform implements Platform {
     return complete.slice(-lines).join('\n');
   }
 
-  async history(cluster: KubeObject, query: HistoryQuery, signal: AbortSignal): Promise<HistoryReport> {
+  async history(
+    cluster: KubeObject,
+    query: HistoryQuery,
+    signal: AbortSignal,
+  ): Promise<HistoryReport> {
     const { metadata, spec, status } = asResource('MemoryCluster', cluster);
     const result = await runStoreJob(this.#plane, signal, 'history', (open) => ({
       ...open(archiveLocationOf(spec)),

@@ -49,7 +49,9 @@ export async function prepareRestore(
   run: RestoreRun,
 ): Promise<(cluster: ClusterAccess) => Promise<readonly string[]>> {
   const { signal } = run;
-  const { access, manifest } = (await replayArchive(context, definition, run)) ?? (await findBackup(context.store, definition, signal));
+  const { access, manifest } =
+    (await replayArchive(context, definition, run)) ??
+    (await findBackup(context.store, definition, signal));
   const { clusterMode, engineVersion, numShards, restoreFrom } = definition.spec;
   const source = {
     manifest,
@@ -95,7 +97,14 @@ async function replayArchive(
   const backups = hasLocation(given) ? given : archiveLocationOf(original?.spec ?? spec);
   const place = describeLocation(backups);
   const access: Backup['access'] = (open) => scratch.open(open(backups));
-  const task = { task: 'replay', cluster, clusterId, target, backup: name, memoryBytes: 0 } as const;
+  const task = {
+    task: 'replay',
+    cluster,
+    clusterId,
+    target,
+    backup: name,
+    memoryBytes: 0,
+  } as const;
   const replayed = await runStoreJob(
     context,
     signal,
@@ -114,12 +123,14 @@ async function findBackup(
 ): Promise<Backup> {
   const name = originOf(cluster);
   const from = cluster.spec.restoreFrom;
-  if (name === '' && from !== undefined) return { access: (open) => open(from.backups), manifest: from.manifest };
+  if (name === '' && from !== undefined)
+    return { access: (open) => open(from.backups), manifest: from.manifest };
   for (;;) {
     const snapshot = store.find('Snapshot', name);
     if (snapshot === undefined) throw new Error(`Snapshot ${name} not found`);
     const { backups, manifest, phase } = snapshot.status ?? {};
-    if (backups !== undefined && manifest !== undefined) return { access: (open) => open(backups), manifest };
+    if (backups !== undefined && manifest !== undefined)
+      return { access: (open) => open(backups), manifest };
     if (phase === 'failed') throw new Error(`Snapshot ${name} has failed`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }

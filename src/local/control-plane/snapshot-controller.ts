@@ -113,7 +113,10 @@ export class SnapshotController {
     const archive = archiveLocationOf(spec);
     const backups = hasLocation(snapshot.spec.backups) ? snapshot.spec.backups : archive;
     if (status?.clusterId === undefined) {
-      return notReady('ClusterNotReady', `waiting for cluster ${metadata.name} to become available`);
+      return notReady(
+        'ClusterNotReady',
+        `waiting for cluster ${metadata.name} to become available`,
+      );
     }
     if (Date.now() < planStartMs(target, cluster, snapshot.metadata.creationTimestamp)) {
       return notReady('Creating', 'waiting for the latest writes to be archived');

@@ -14,11 +14,26 @@ export const PATIENTLY = { timeout: 120_000 };
 export const ARCHIVED = { pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 1 } };
 
 /** Writes the manifest of a cluster and its Secrets, and returns the path. */
-export function writeManifest(folder: string, name: string, spec: object, secrets: Readonly<Record<string, object>> = {}): string {
+export function writeManifest(
+  folder: string,
+  name: string,
+  spec: object,
+  secrets: Readonly<Record<string, object>> = {},
+): string {
   const path = join(folder, `${name}.json`);
   const items = [
-    { apiVersion: API_VERSION, kind: 'MemoryCluster', metadata: { name }, spec: { tlsEnabled: false, ...spec } },
-    ...Object.entries(secrets).map(([name, stringData]) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData })),
+    {
+      apiVersion: API_VERSION,
+      kind: 'MemoryCluster',
+      metadata: { name },
+      spec: { tlsEnabled: false, ...spec },
+    },
+    ...Object.entries(secrets).map(([name, stringData]) => ({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name },
+      stringData,
+    })),
   ];
   writeFileSync(path, JSON.stringify({ kind: 'List', items }));
   return path;
@@ -29,9 +44,13 @@ export async function holdfast(...args: string[]): Promise<string> {
 }
 
 /** Runs `holdfast restore` for a cluster of one shard until the test ends. Resolves when the cluster serves. */
-export async function serveRestored(...args: string[]): Promise<{ readonly port: number; readonly output: string }> {
+export async function serveRestored(
+  ...args: string[]
+): Promise<{ readonly port: number; readonly output: string }> {
   const [{ client: port }] = await choosePorts(['data', 'log', 'log'], 0);
-  const child = spawn(process.execPath, [CLI, 'restore', ...args, '--base-port', `${port}`], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [CLI, 'restore', ...args, '--base-port', `${port}`], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const exited = once(child, 'exit');
   onTestFinished(async () => {
     child.kill('SIGTERM');

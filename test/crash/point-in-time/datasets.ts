@@ -26,14 +26,17 @@ export function loadBackup(folder: string, { parts, startedAt }: Manifest): Load
   const engines = parts.map(({ object }) => loadPart(join(folder, object), nowMs));
   const ownerOf = (key: string): Engine => {
     const slot = slotOfKey(fromLatin1(key), 0, key.length);
-    const at = parts.findIndex(({ slots }) => slots.some(([first, last]) => first <= slot && slot <= last));
+    const at = parts.findIndex(({ slots }) =>
+      slots.some(([first, last]) => first <= slot && slot <= last),
+    );
     return engines[at];
   };
   const catalogs = engines.map(({ keyspace }) => keyspace.indexCatalog.all);
   return {
     nowMs,
     catalogVersion: catalogVersion(newestCatalog(catalogs)),
-    keys: async () => (await Promise.all(engines.map((engine) => call(engine, ['KEYS', '*'])))).flat().map(String),
+    keys: async () =>
+      (await Promise.all(engines.map((engine) => call(engine, ['KEYS', '*'])))).flat().map(String),
     read: (command) => call(ownerOf(command[1]), command),
   };
 }

@@ -80,7 +80,13 @@ export class FaultRun {
     const period = { fromMs, toMs: Date.now() };
     const { status } = cluster.archiving;
     await cluster.stop();
-    return { period, status, writers: this.#writers, indexes: this.#indexes, messages: this.#messages };
+    return {
+      period,
+      status,
+      writers: this.#writers,
+      indexes: this.#indexes,
+      messages: this.#messages,
+    };
   }
 
   async close(): Promise<void> {
@@ -93,10 +99,11 @@ export class FaultRun {
   async #growDuringOutage(): Promise<void> {
     await this.#s3.kill();
     await this.#reshape(5);
-    const added = () => this.#cluster.observation?.shards.slice(3).map(({ primary }) => primary?.status.slots);
-    await expect.poll(added, PATIENTLY).toEqual([[], []]);
+    const added = () =>
+      this.#cluster.observation?.shards.slice(3).map(({ primary }) => primary?.status.slots);
+    await vi.waitFor(() => expect(added()).toEqual([[], []]), PATIENTLY);
     await this.#untilWritten();
-    await expect.poll(added, PATIENTLY).toEqual([[], []]);
+    await vi.waitFor(() => expect(added()).toEqual([[], []]), PATIENTLY);
     this.#s3 = await S3Server.start({ ...bucketIn(this.#folder), port: this.#s3.port });
     await this.#cluster.settled();
   }
@@ -142,12 +149,16 @@ export class FaultRun {
   /** Waits until every writer has completed a few more steps. */
   async #untilWritten(): Promise<void> {
     const goals = this.#writers.map(({ steps }) => steps.length + 4);
-    await vi.waitUntil(() => this.#writers.every(({ steps }, at) => steps.length >= goals[at]), PATIENTLY);
+    await vi.waitUntil(
+      () => this.#writers.every(({ steps }, at) => steps.length >= goals[at]),
+      PATIENTLY,
+    );
   }
 
   async #writeStaticKeys(): Promise<void> {
     const client = new Cluster(this.#cluster.endpoints).on('error', () => {});
-    const write = (): Promise<unknown> => Promise.all(STATIC_KEYS.map((key) => client.set(key, key)));
+    const write = (): Promise<unknown> =>
+      Promise.all(STATIC_KEYS.map((key) => client.set(key, key)));
     await vi.waitFor(write, PATIENTLY).finally(() => client.disconnect());
   }
 
@@ -156,7 +167,12 @@ export class FaultRun {
   }
 
   #definition(spec: object): ClusterDefinition {
-    const s3 = { bucket: 'backups', endpoint: this.#s3.endpoint, pathStyle: true, secretName: 'bucket' };
+    const s3 = {
+      bucket: 'backups',
+      endpoint: this.#s3.endpoint,
+      pathStyle: true,
+      secretName: 'bucket',
+    };
     const backups = { s3, encryption: { secretName: 'keys' } };
     const secrets = { bucket: TEST_KEYS, keys: { key: ENCRYPTION_KEY } };
     const path = writeManifest(this.#folder, 'shop', { ...spec, backups }, secrets);

@@ -80,7 +80,9 @@ export class Writer implements WriterHistory {
         this.#client.disconnect();
         await sleep(PAUSE_MS);
         const { endpoints } = this.#cluster;
-        this.#client = connect(Number(moved ?? endpoints[++this.#failures % endpoints.length].port));
+        this.#client = connect(
+          Number(moved ?? endpoints[++this.#failures % endpoints.length].port),
+        );
       }
     }
     return null;
@@ -94,6 +96,11 @@ export class Writer implements WriterHistory {
 
 /** Returns a client that never reconnects. */
 export function connect(port: number): Redis {
-  const client = new Redis({ host: LOOPBACK, port, retryStrategy: () => null, enableReadyCheck: false });
+  const client = new Redis({
+    host: LOOPBACK,
+    port,
+    retryStrategy: () => null,
+    enableReadyCheck: false,
+  });
   return client.on('error', () => {});
 }
