@@ -26,7 +26,7 @@ const DOCKERFILE = 'FROM scratch\nCOPY versitygw /versitygw\nENTRYPOINT ["/versi
 
 /** Starts the server and waits until it is ready. Returns the backup location for `backups.s3`. */
 export async function startBucket(namespace: Namespace): Promise<object> {
-  const image = await loadImage();
+  const image = bucketImage();
   // The server also needs write access to the bucket's parent folder.
   const volumes = { buckets: '/buckets', backups: '/buckets/backups', metadata: '/metadata' };
   await namespace.apply(
@@ -77,17 +77,21 @@ export function bucketKeys(): object {
   });
 }
 
-async function loadImage(): Promise<string> {
+function bucketImage(): string {
   if (VERSITY === undefined) throw new Error(NO_BUCKET ?? '');
   const digest = createHash('sha256').update(DOCKERFILE).update(readFileSync(VERSITY));
-  const image = `holdfast-s3:e2e-${digest.digest('hex').slice(0, 12)}`;
+  return `holdfast-s3:e2e-${digest.digest('hex').slice(0, 12)}`;
+}
+
+/** Builds the server's image and loads it into the nodes, if versitygw is installed. */
+export async function buildBucketImage(): Promise<void> {
+  if (VERSITY === undefined || NO_BUCKET !== null) return;
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-s3-'));
   try {
     copyFileSync(VERSITY, join(folder, 'versitygw'));
     writeFileSync(join(folder, 'Dockerfile'), DOCKERFILE);
-    await driver().buildAndLoadImage(image, folder);
+    await driver().buildAndLoadImage(bucketImage(), folder);
   } finally {
     rmSync(folder, { recursive: true });
   }
-  return image;
 }

@@ -9,7 +9,7 @@ import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import type { Node } from './driver.ts';
 import type { LedgerResult } from './ledger.ts';
-import { knownMembers, type Load, underLoad as runUnderLoad } from './load.ts';
+import { knownMembers, type Load, underLoad as runUnderLoad, withFastWriters } from './load.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl } from './shell.ts';
 import { Terms } from './terms.ts';
@@ -81,7 +81,7 @@ async function underLoad(
   what: string,
   fault: () => Promise<void>,
 ): Promise<readonly LedgerResult[]> {
-  const results = await runUnderLoad(load, what, async () => {
+  const results = await runUnderLoad(withFastWriters(load), what, async () => {
     await terms.read('shop');
     await fault();
   });

@@ -12,6 +12,8 @@ const SECONDS = Number(process.env['E2E_SECONDS'] ?? 12);
 const SECONDS_AFTER = 4;
 /** The minimum number of writes for each fault, across both clients. Set E2E_KEYS=20000 for the full-length test. */
 const KEYS = Number(process.env['E2E_KEYS'] ?? 1000);
+/** The pause after each write. Faster writers saturate a small machine and prolong every change of the cluster. */
+const PACE_MS = process.env['E2E_PACE_MS'] ?? '80';
 
 export interface Load {
   readonly namespace: Namespace;
@@ -20,6 +22,11 @@ export interface Load {
   readonly settings: Readonly<Record<string, string>>;
   /** True for standalone mode, in which clients do not discover members and connect only through the Service. */
   readonly standalone?: boolean;
+}
+
+/** Returns the load for a sudden fault, which must hit writes in flight. */
+export function withFastWriters(load: Load): Load {
+  return { ...load, settings: { ...load.settings, PACE_MS: '10' } };
 }
 
 /** The result of probe.mjs for one shard. */
@@ -65,7 +72,7 @@ export async function underLoad(
   fault: () => Promise<unknown>,
 ): Promise<readonly LedgerResult[]> {
   const { pod, standalone = false } = load;
-  const settings = { ...load.settings, ...(standalone ? { PLAIN: '1' } : {}) };
+  const settings = { PACE_MS, ...load.settings, ...(standalone ? { PLAIN: '1' } : {}) };
   if (!standalone) await waitForStableAddresses(load);
   const run = `${what}-${Date.now()}`;
   const js = pod.start(['node', 'ledger.mjs'], { ...settings, PREFIX: `js-${run}`, WORKERS: '6' });
@@ -73,8 +80,6 @@ export async function underLoad(
     ...settings,
     PREFIX: `py-${run}`,
     WORKERS: '3',
-    // By default, Python reads all system CAs for each connection, which takes CPU from a recovering cluster.
-    SSL_CERT_FILE: '/ca/ca.crt',
   });
   // Skip the probe in the full-size tests, which change most of the members and slots that it discovers at startup.
   const probe = standalone || IS_FULL ? null : pod.start(['node', 'probe.mjs'], settings);

@@ -3,6 +3,7 @@
  * uninstalls the chart unless `E2E_KEEP` is set. The chart's CRDs remain, as they do for users.
  */
 import { join } from 'node:path';
+import { buildBucketImage } from './bucket.ts';
 import { buildImages } from './build-images.ts';
 import { driver } from './choose-driver.ts';
 import { unprotect } from './cluster.ts';
@@ -22,7 +23,7 @@ export async function setup(): Promise<() => Promise<void>> {
   await cluster.heal();
   await refuseOtherOperators();
   // Install the operator first, because it removes the finalizers of objects that earlier runs left.
-  await install(image);
+  await Promise.all([install(image), buildBucketImage()]);
   await dropNamespaces();
   return async () => {
     if (process.env['E2E_KEEP'] !== undefined) return;

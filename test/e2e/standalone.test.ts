@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
-import { type Load, underLoad } from './load.ts';
+import { type Load, underLoad, withFastWriters } from './load.ts';
 import { eventually } from './shell.ts';
 import { StandalonePrograms } from './standalone-programs.ts';
 
@@ -55,8 +55,12 @@ async function primary(): Promise<{ readonly pod: string; readonly node: string 
   return { pod, node: String(spec?.['nodeName']) };
 }
 
-async function expectNothingLost(what: string, fault: () => Promise<void>): Promise<void> {
-  for (const { violations, acknowledged } of await underLoad(load, what, fault)) {
+async function expectNothingLost(
+  writers: Load,
+  what: string,
+  fault: () => Promise<void>,
+): Promise<void> {
+  for (const { violations, acknowledged } of await underLoad(writers, what, fault)) {
     expect(violations.slice(0, 5)).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
   }
@@ -67,7 +71,7 @@ async function expectNothingLost(what: string, fault: () => Promise<void>): Prom
 
 test("the primary's node is cut off from the other two", async () => {
   const { node } = await primary();
-  await expectNothingLost('standalone, node cut off', async () => {
+  await expectNothingLost(withFastWriters(load), 'standalone, node cut off', async () => {
     for (const { name } of await cluster.nodes()) {
       if (name !== node) await cluster.cutLink(node, name);
     }
@@ -76,14 +80,14 @@ test("the primary's node is cut off from the other two", async () => {
 
 test('the primary pod is deleted with grace 0', async () => {
   const { pod } = await primary();
-  await expectNothingLost('standalone, pod deleted', async () => {
+  await expectNothingLost(withFastWriters(load), 'standalone, pod deleted', async () => {
     await namespace.kubectl('delete', 'pod', pod, '--grace-period=0', '--force', '--wait=false');
   });
 });
 
 test('a memory increase restarts the data members', async () => {
   const resources = { limits: { memory: '640Mi' } };
-  await expectNothingLost('standalone, rollout', async () => {
+  await expectNothingLost(load, 'standalone, rollout', async () => {
     await namespace.apply(memoryCluster('shop', { ...SPEC, resources }));
     await eventually('the data members are restarted', 240_000, async () => {
       const { status } = await namespace.cluster('shop');

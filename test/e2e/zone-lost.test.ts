@@ -27,10 +27,7 @@ beforeAll(async () => {
   await namespace.settled('shop');
   clientNode = await nodeOf('shop-0001-l01');
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: clientNode });
-  // Reduce the clients' CPU use. Fifteen members nearly saturate a small machine, and by default Python reads all
-  // system CAs for each connection.
-  const sparing = IS_FULL ? { PACE_MS: '100', SSL_CERT_FILE: '/ca/ca.crt' } : {};
-  load = { namespace, pod, settings: { HOST: 'shop', ...sparing } };
+  load = { namespace, pod, settings: { HOST: 'shop', ...(IS_FULL ? { PACE_MS: '100' } : {}) } };
 });
 
 afterAll(async () => {

@@ -45,7 +45,12 @@ createInterface({ input: process.stdin }).once('line', () => {
 const going = () => !stopping;
 const now = () => performance.now();
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-const printLine = (line, written) => process.stdout.write(`${JSON.stringify(line)}\n`, written);
+
+// Output is batched, because each write passes through the container runtime, the kubelet and the API server.
+const unprinted = [];
+const printLine = (line) => unprinted.push(`${JSON.stringify(line)}\n`);
+const flush = (written) => process.stdout.write(unprinted.splice(0).join(''), written);
+setInterval(flush, 250);
 
 /** Returns the reply, or rejects on timeout. The command may still take effect after a timeout. */
 function within(promise) {
@@ -125,5 +130,6 @@ for (let attempt = 0; attempt < 300 && missing.size > 0; attempt++) {
   if (missing.size > 0) await pause(200);
 }
 client.disconnect();
+printLine({ op: 'end', unread: missing.size });
 // Flush before exiting. If a slow reader has let the pipe fill, buffered output would be lost.
-printLine({ op: 'end', unread: missing.size }, () => process.exit(0));
+flush(() => process.exit(0));

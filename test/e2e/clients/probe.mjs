@@ -4,7 +4,7 @@
 import { createInterface } from 'node:readline';
 import { client, encrypted, SILENT_MS, topology } from './member.mjs';
 
-const ASK_MS = 20;
+const ASK_MS = 2 * Number(process.env.PACE_MS ?? 10);
 
 /** Finds one key for each shard, from the slot ranges that the cluster reports. */
 async function keys(shards, redis) {
