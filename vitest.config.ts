@@ -5,7 +5,7 @@ import { TierReporter } from './test/tiers/reporter.ts';
 
 const WORKERS = {
   shared: { maxWorkers: '100%', isolate: false },
-  // CI prepares the Kubernetes cluster at the same time, so these tests may get only part of a CPU.
+  // CI runs other work at the same time, so these tests may get only part of a CPU.
   parallel: { maxWorkers: '100%', testTimeout: 300_000 },
   serial: { fileParallelism: false },
 };

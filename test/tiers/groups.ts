@@ -70,20 +70,38 @@ export const LOCAL_GROUPS: readonly Group[] = [
   },
   {
     // Vitest starts the groups of a phase in alphabetical order, so the longest file, the installation, starts first.
-    name: 'system:parallel-install',
+    name: 'system:install',
     phase: 5,
     workers: 'parallel',
     include: testsIn('test/package'),
     exclude: [],
   },
   {
-    name: 'system:parallel-logic',
+    // These tests only compute, so they can run at a low priority.
+    name: 'system:simulated',
     phase: 5,
     workers: 'parallel',
-    include: [SLOW_UNIT_TESTS, ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
+    include: [ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
     exclude: [],
   },
+  { name: 'system:units', phase: 5, workers: 'parallel', include: [SLOW_UNIT_TESTS], exclude: [] },
 ];
+
+function e2eFile(name: string): string {
+  return `test/e2e/${name}.test.ts`;
+}
+
+/** End-to-end files that disturb the nodes or the operator, mostly wait for Kubernetes, and tolerate competing load. */
+const E2E_DISRUPTIVE = [
+  'backup-pods',
+  'chart',
+  'failover',
+  'gateway',
+  'gone-node',
+  'install-file',
+  'rollout',
+  'zone-lost',
+].map(e2eFile);
 
 /** End-to-end files that leave the nodes and the operator alone, and whose results do not depend on latency. */
 const E2E_IN_OWN_NAMESPACE = [
@@ -100,22 +118,23 @@ const E2E_IN_OWN_NAMESPACE = [
   'reshape',
   'users-and-acl',
   'volume-loss',
-].map((name) => `test/e2e/${name}.test.ts`);
+].map(e2eFile);
 
 /** The groups that need Kubernetes. */
 export const E2E_GROUPS: readonly Group[] = [
+  { name: 'e2e:disruptive', phase: 1, workers: 'serial', include: E2E_DISRUPTIVE, exclude: [] },
   {
     name: 'e2e:parallel',
-    phase: 1,
+    phase: 2,
     workers: 'parallel',
     include: E2E_IN_OWN_NAMESPACE,
     exclude: [],
   },
   {
     name: 'e2e:serial',
-    phase: 2,
+    phase: 3,
     workers: 'serial',
     include: testsIn('test/e2e'),
-    exclude: E2E_IN_OWN_NAMESPACE,
+    exclude: [...E2E_DISRUPTIVE, ...E2E_IN_OWN_NAMESPACE],
   },
 ];
