@@ -21,7 +21,7 @@ export interface RecoveryTarget {
   readonly indexes: Readonly<Record<string, number>>;
 }
 
-/** Builds an ordinary backup in the task's own location from the archive in `from`. It reports `plan`, then `backup`. */
+/** Builds an ordinary backup in the task's location from the archive in `from`. It reports `plan`, then `backup`. */
 export interface ReplayTask extends Access, ArchiveSource {
   readonly task: 'replay';
   readonly from: Access;

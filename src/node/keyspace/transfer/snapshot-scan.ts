@@ -94,7 +94,7 @@ export class SnapshotScan {
     this.#store = store;
   }
 
-  /** Makes the steps of the next scan independent of earlier scans, so that an unchanged keyspace yields the same file. */
+  /** Makes the next scan independent of earlier ones, so that an unchanged keyspace yields the same file. */
   resetCostEstimate(): void {
     this.#costEach = FIRST_COST;
   }
