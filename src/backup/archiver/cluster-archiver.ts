@@ -16,9 +16,9 @@ import { TimelineCache } from './timeline-cache.ts';
 import { waitFor } from './wait.ts';
 
 /** The shards divide this size among their open ranges. */
-const OPEN_RANGES_BYTES = 32 << 20;
+const OPEN_RANGES_BYTES = 16 << 20;
 const MIN_RANGE_BYTES = 256 << 10;
-const MAX_RANGE_BYTES = 4 << 20;
+const MAX_RANGE_BYTES = 2 << 20;
 
 export interface Observers {
   readonly log: Logger;

@@ -14,6 +14,7 @@ import {
   lastTimeOf,
   type RangeHeader,
 } from '#backup/timeline/chain.ts';
+import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
 import { ORIGIN } from '#node/feed/position.ts';
 import { type ChainWriter, isChainDamage } from './chain-writer.ts';
 import { ChainEnd, type EndReason, feedError, LastError } from './errors.ts';
@@ -23,7 +24,6 @@ import { pause, waitFor } from './wait.ts';
 /** A request costs a member far more than an entry, so a reader that has caught up lets entries accumulate. */
 const POLL_MS = 250;
 const RETRY_MS = 1000;
-const MAX_PAGE_BYTES = 1 << 20;
 
 /** A range closes when it reaches either limit. */
 export interface RangeLimits {
@@ -62,7 +62,8 @@ export class ShardArchiver {
     this.members = members;
     this.error = new LastError(log, 'archiving');
     this.#options = options;
-    const pageBytes = Math.min(MAX_PAGE_BYTES, limits().sizeBytes);
+    // With a backlog, round trips limit the throughput, so each page then becomes one large range.
+    const pageBytes = Math.min(MAX_PAGE_BYTES, 2 * limits().sizeBytes);
     this.#feed = new FeedReader({ shard: name, members: () => members.clients(), pageBytes });
   }
 
