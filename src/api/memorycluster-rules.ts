@@ -5,7 +5,15 @@
 import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
 import { externalRules } from './external.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
-import { hasTarget, hasValidTime, isOneTarget, isSameTarget, TARGET_CEL, TARGET_RULE, TIME_RULE } from './point-in-time.ts';
+import {
+  hasTarget,
+  hasValidTime,
+  isOneTarget,
+  isSameTarget,
+  TARGET_CEL,
+  TARGET_RULE,
+  TIME_RULE,
+} from './point-in-time.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
 
@@ -256,10 +264,13 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
     cel:
       `!has(self.restoreFrom) || (${TARGET_CEL.hasTarget('self.restoreFrom')} ? ${orEmpty('self', ARCHIVED)} != '' : ` +
       `${orEmpty('self', ARCHIVED)} == '' && ${orEmpty('self', ARCHIVED_ID)} == '')`,
-    message: 'to restore from an archive, restoreFrom must set clusterName and either time or beforeFlush',
+    message:
+      'to restore from an archive, restoreFrom must set clusterName and either time or beforeFlush',
     check: ({ restoreFrom: from }) =>
       from === undefined ||
-      (hasTarget(from) ? from.clusterName !== '' : from.clusterName === '' && from.clusterId === ''),
+      (hasTarget(from)
+        ? from.clusterName !== ''
+        : from.clusterName === '' && from.clusterId === ''),
   }),
   rule({
     id: 'S23',

@@ -240,16 +240,26 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     ),
   }),
   pointInTimeRecovery: archiveStatus,
-  suspendRequestedAt: timestamp('The time since which a suspension waits for the log to be archived.'),
+  suspendRequestedAt: timestamp(
+    'The time since which a suspension waits for the log to be archived.',
+  ),
   restore: object('The backup that the cluster was restored from.', {
     place: required(text('The location of the backup.', { maxLength: 1024 })),
-    manifest: required(text('The name of the backup manifest. Empty until the replay of an archive is complete.', { maxLength: 1024 })),
+    manifest: required(
+      text('The name of the backup manifest. Empty until the replay of an archive is complete.', {
+        maxLength: 1024,
+      }),
+    ),
     progressPercentage: integer('The progress of the restore, in percent.', {
       minimum: 0,
       maximum: 100,
     }),
     recoveryPoint,
-    backups: { ...optionalBackupLocation, description: 'The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.' },
+    backups: {
+      ...optionalBackupLocation,
+      description:
+        'The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.',
+    },
     leftOut: list(
       'Unsupported data that the restore skipped, such as the data of Redis modules.',
       text('A kind of skipped data.', reference),

@@ -231,7 +231,7 @@ const durabilityFields = {
       adoptClusterId: defaulted(
         text(
           'The ID of a deleted cluster with the same name. This cluster adopts its claims and their data.',
-CLUSTER_ID,
+          CLUSTER_ID,
         ),
         '',
       ),
@@ -279,10 +279,12 @@ const backupFields = {
   pointInTimeRecovery,
   restoreFrom: object(
     'The backup to restore into a new cluster. Set snapshotName; or backups and manifest if the backup has no Snapshot; ' +
- 'or clusterName with time or beforeFlush to restore a past state from an archive.',
+      'or clusterName with time or beforeFlush to restore a past state from an archive.',
     {
       snapshotName: objectName('The name of a Snapshot in the same namespace.'),
-      backups: backupLocation('The location of the backup or archive. With clusterName, it defaults to spec.backups of that cluster if it exists, and otherwise to that of the new cluster.'),
+      backups: backupLocation(
+        'The location of the backup or archive. With clusterName, it defaults to spec.backups of that cluster if it exists, and otherwise to that of the new cluster.',
+      ),
       manifest: defaulted(
         text(
           'The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. ' +
@@ -302,7 +304,10 @@ const backupFields = {
         '',
       ),
       clusterId: defaulted(
-        text('The ID of that cluster. Required only if the archives of several clusters with its name cover the time.', CLUSTER_ID),
+        text(
+          'The ID of that cluster. Required only if the archives of several clusters with its name cover the time.',
+          CLUSTER_ID,
+        ),
         '',
       ),
       ...targetFields,

@@ -29,7 +29,11 @@ export function externalPort(clientPort: number): number {
 export const BACKUP_JOB_APP = 'holdfast-courier';
 
 /** The names of Holdfast's containers. Admission may add others to a pod, at any position. */
-export const CONTAINERS = { member: 'holdfast', backupJob: 'courier', archiver: 'archiver' } as const;
+export const CONTAINERS = {
+  member: 'holdfast',
+  backupJob: 'courier',
+  archiver: 'archiver',
+} as const;
 
 export const LABELS = {
   name: 'app.kubernetes.io/name',
@@ -211,7 +215,15 @@ export function archiverPolicyName(cluster: string): string {
 }
 
 /** The tasks that a backup job can run. */
-export type BackupTaskKind = 'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'plan' | 'replay' | 'restore';
+export type BackupTaskKind =
+  | 'backup'
+  | 'copy'
+  | 'verify'
+  | 'export'
+  | 'remove'
+  | 'plan'
+  | 'replay'
+  | 'restore';
 
 /**
  * Returns the name of a backup job's Job, Secret and NetworkPolicy. The name is stable across reconciles of the owning

@@ -22,11 +22,17 @@ export const pointInTimeRecovery = object(
     'of any past time can be restored. A change restarts no member.',
   {
     retentionDays: defaulted(
-      integer('The number of days that stay restorable. 0 disables archiving.', { minimum: 0, maximum: 35 }),
+      integer('The number of days that stay restorable. 0 disables archiving.', {
+        minimum: 0,
+        maximum: 35,
+      }),
       0,
     ),
     intervalSeconds: defaulted(
-      integer('The time between two uploads for each shard, in seconds.', { minimum: 1, maximum: 300 }),
+      integer('The time between two uploads for each shard, in seconds.', {
+        minimum: 1,
+        maximum: 300,
+      }),
       5,
     ),
     logRetention: quantity(
@@ -59,14 +65,16 @@ const gap = object('A period that cannot be restored.', {
     choice(
       'Compacted: the members deleted log entries before they were archived. Diverged: their log differs from the ' +
         'archive. Recovered: unsafe-recover was used. Unclosed: the shard was removed before its last entries were archived. ' +
-'Damaged: an archive file is missing or unreadable.',
+        'Damaged: an archive file is missing or unreadable.',
       GAP_REASONS,
     ),
   ),
 });
 
 export const archiveStatus = object('The restorable times. They are updated every 30 seconds.', {
-  earliestTime: timestamp('The earliest restorable time. Unset until the first base backup is complete.'),
+  earliestTime: timestamp(
+    'The earliest restorable time. Unset until the first base backup is complete.',
+  ),
   latestTime: timestamp('The latest time that was restorable at observedAt.'),
   lagSeconds: integer('The age of the newest archived entry of the slowest shard.', { minimum: 0 }),
   gaps: present(list('The most recent periods that cannot be restored.', gap, MAX_GAPS)),
@@ -137,7 +145,8 @@ const DATE =
 const MINUTE = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const TIME = `^(latest|${DATE}T${MINUTE}:[0-5][0-9]([.][0-9]+)?(Z|[-+]${MINUTE}))?$`;
 
-export const TIME_RULE = 'must be latest or an RFC 3339 time with a zone, such as 2026-03-01T12:30:00Z';
+export const TIME_RULE =
+  'must be latest or an RFC 3339 time with a zone, such as 2026-03-01T12:30:00Z';
 export const TARGET_RULE =
   'time and beforeFlush are mutually exclusive, and base and indexes require one of them';
 
@@ -164,7 +173,8 @@ export function isSameTarget(one: TargetFields, other: TargetFields): boolean {
 const timeCel = (path: string): string => orEmpty(path, ['time']);
 const baseCel = (path: string): string => orEmpty(path, ['base']);
 const flushCel = (path: string): string => `(has(${path}.beforeFlush) && ${path}.beforeFlush)`;
-const hasIndexesCel = (path: string): string => `(has(${path}.indexes) && ${path}.indexes.size() > 0)`;
+const hasIndexesCel = (path: string): string =>
+  `(has(${path}.indexes) && ${path}.indexes.size() > 0)`;
 
 /** The CEL forms of the functions with the same names. The objects at the paths must be present. */
 export const TARGET_CEL = {

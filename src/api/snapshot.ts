@@ -7,7 +7,17 @@ import {
   oneLocationRule,
   optionalBackupLocation,
 } from './backups.ts';
-import { hasTarget, hasValidTime, isOneTarget, isSameTarget, recoveryPoint, TARGET_CEL, TARGET_RULE, targetFields, TIME_RULE } from './point-in-time.ts';
+import {
+  hasTarget,
+  hasValidTime,
+  isOneTarget,
+  isSameTarget,
+  recoveryPoint,
+  TARGET_CEL,
+  TARGET_RULE,
+  targetFields,
+  TIME_RULE,
+} from './point-in-time.ts';
 import {
   conditions,
   timestamp,

@@ -1,6 +1,6 @@
 /**
  * Archives a cluster to a bucket, flushes it and deletes its namespace. The data is then recovered from the bucket
- * alone, with the code blocks of the manual.
+ * alone, with the code blocks of the manual. The first namespace denies all traffic by default.
  */
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,6 +18,12 @@ const NAMESPACE = 'e2e-point-in-time';
 const KEYS = 1000;
 const FILL = `for i = 2, ${KEYS} do redis.call("set", "{greeting}" .. i, i) end`;
 const ARCHIVER = 'holdfast.dev/archiver=shop';
+const DEFAULT_DENY = {
+  apiVersion: 'networking.k8s.io/v1',
+  kind: 'NetworkPolicy',
+  metadata: { name: 'default-deny' },
+  spec: { podSelector: {}, policyTypes: ['Ingress', 'Egress'] },
+};
 
 let namespace: Namespace;
 /** The namespace of the S3 server. */
@@ -30,7 +36,13 @@ async function redis(command: string): Promise<string> {
 }
 
 function patch(spec: object): Promise<string> {
-  return namespace.kubectl('patch', 'memorycluster/shop', '--type=merge', '-p', JSON.stringify({ spec }));
+  return namespace.kubectl(
+    'patch',
+    'memorycluster/shop',
+    '--type=merge',
+    '-p',
+    JSON.stringify({ spec }),
+  );
 }
 
 function archiving(): Promise<number> {
@@ -45,12 +57,17 @@ function gone(kinds: string, selector: string): Promise<boolean> {
 
 describe.skipIf(NO_BUCKET !== null)(NO_BUCKET ?? 'with an S3 bucket', () => {
   beforeAll(async () => {
-    [namespace, storage] = await Promise.all([NAMESPACE, `${NAMESPACE}-s3`].map((name) => Namespace.create(name)));
-    await namespace.apply(bucketKeys(), memoryCluster('shop', {}));
+    [namespace, storage] = await Promise.all(
+      [NAMESPACE, `${NAMESPACE}-s3`].map((name) => Namespace.create(name)),
+    );
+    await namespace.apply(DEFAULT_DENY, bucketKeys(), memoryCluster('shop', {}));
     s3 = await startBucket(storage);
     terminal = await Terminal.open(namespace);
     await mkdir(join(terminal.folder, 'bin'));
-    await symlink(join(PROJECT_FOLDER, 'bin/holdfast'), join(terminal.folder, 'bin/kubectl-holdfast'));
+    await symlink(
+      join(PROJECT_FOLDER, 'bin/holdfast'),
+      join(terminal.folder, 'bin/kubectl-holdfast'),
+    );
   });
 
   afterAll(async () => {
@@ -64,26 +81,37 @@ describe.skipIf(NO_BUCKET !== null)(NO_BUCKET ?? 'with an S3 bucket', () => {
       blockOf('docs/how-to/point-in-time-recovery.md', 'retentionDays'),
     );
     await archiving();
-    expect((await namespace.cluster('shop')).status.pointInTimeRecovery).toHaveProperty('earliestTime');
-    expect(await redis(`eval '${FILL} return redis.call("set", KEYS[1], "hello")' 1 greeting`)).toBe('OK');
+    expect((await namespace.cluster('shop')).status.pointInTimeRecovery).toHaveProperty(
+      'earliestTime',
+    );
+    expect(
+      await redis(`eval '${FILL} return redis.call("set", KEYS[1], "hello")' 1 greeting`),
+    ).toBe('OK');
   });
 
-  test.runIf(IS_FULL)('the archive has no gap after a CA rotation, resharding and a suspension', async () => {
-    const [{ metadata }] = await namespace.list('pod', ARCHIVER);
-    await terminal.paste('kubectl holdfast rotate-ca shop peer --yes');
-    for (const numShards of [2, 1]) {
-      await patch({ numShards });
+  test.runIf(IS_FULL)(
+    'the archive has no gap after a CA rotation, resharding and a suspension',
+    async () => {
+      const [{ metadata }] = await namespace.list('pod', ARCHIVER);
+      await terminal.paste('kubectl holdfast rotate-ca shop peer --yes');
+      for (const numShards of [2, 1]) {
+        await patch({ numShards });
+        await namespace.settled('shop');
+      }
+      expect(await namespace.list('pod', ARCHIVER)).toMatchObject([
+        { metadata: { uid: metadata.uid } },
+      ]);
+      await patch({ suspend: true });
+      await gone('pod', 'app.kubernetes.io/managed-by');
+      await patch({ suspend: false });
       await namespace.settled('shop');
-    }
-    expect(await namespace.list('pod', ARCHIVER)).toMatchObject([{ metadata: { uid: metadata.uid } }]);
-    await patch({ suspend: true });
-    await gone('pod', 'app.kubernetes.io/managed-by');
-    await patch({ suspend: false });
-    await namespace.settled('shop');
-    await archiving();
-    expect((await namespace.cluster('shop')).status.pointInTimeRecovery?.gaps).toEqual([]);
-    expect(await namespace.eventReasons('MemoryCluster', 'shop')).not.toContain('ArchiveIncomplete');
-  });
+      await archiving();
+      expect((await namespace.cluster('shop')).status.pointInTimeRecovery?.gaps).toEqual([]);
+      expect(await namespace.eventReasons('MemoryCluster', 'shop')).not.toContain(
+        'ArchiveIncomplete',
+      );
+    },
+  );
 
   test('history finds a flush, a Snapshot has the keys before it, and an earlier time is refused', async () => {
     expect(await redis('flushall')).toBe('OK');
@@ -94,17 +122,27 @@ describe.skipIf(NO_BUCKET !== null)(NO_BUCKET ?? 'with an S3 bucket', () => {
         metadata: { name: 'past' },
         spec: { clusterName: 'shop', beforeFlush: true },
       },
-      memoryCluster('early', { restoreFrom: { clusterName: 'shop', time: '2020-01-01T00:00:00Z' } }),
+      memoryCluster('early', {
+        restoreFrom: { clusterName: 'shop', time: '2020-01-01T00:00:00Z' },
+      }),
     );
-    await namespace.waitFor('memorycluster', 'early', { type: 'Stalled', status: 'True', reason: 'RestoreFailed' });
+    await namespace.waitFor('memorycluster', 'early', {
+      type: 'Stalled',
+      status: 'True',
+      reason: 'RestoreFailed',
+    });
     const { earliestTime } = (await namespace.cluster('shop')).status.pointInTimeRecovery ?? {};
-    expect(JSON.stringify((await namespace.cluster('early')).status.conditions)).toContain(earliestTime);
+    expect(JSON.stringify((await namespace.cluster('early')).status.conditions)).toContain(
+      earliestTime,
+    );
     expect(await namespace.list('statefulset,pvc', 'holdfast.dev/cluster=early')).toEqual([]);
     await namespace.kubectl('delete', 'memorycluster/early');
 
     await namespace.waitFor('snapshot', 'past', { type: 'Ready', status: 'True' });
     expect((await namespace.get<Snapshot>('snapshot', 'past')).status?.keys).toBe(KEYS);
-    const history = await terminal.paste(blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast history'));
+    const history = await terminal.paste(
+      blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast history'),
+    );
     expect(history).toMatch(/0001 +\d+ +flush[^]*0001 +\d+ +change/);
     await gone('job', '');
   });
@@ -127,15 +165,23 @@ describe.skipIf(NO_BUCKET !== null)(NO_BUCKET ?? 'with an S3 bucket', () => {
     await gone('job', 'app.kubernetes.io/managed-by');
   });
 
-  test.runIf(IS_FULL)('the restored cluster is archived, and its deletion waits for the last write', async () => {
-    await patch({ backups: { s3 }, pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 10 } });
-    await archiving();
-    const { clusterId } = (await namespace.cluster('shop')).status;
-    expect(await redis('set greeting goodbye')).toBe('OK');
-    await namespace.kubectl('delete', 'memorycluster/shop');
-    const restoreFrom = { clusterName: 'shop', clusterId, time: 'latest', backups: { s3 } };
-    await namespace.apply(memoryCluster('last', { restoreFrom }));
-    await namespace.ready('last');
-    expect(await terminal.paste('kubectl holdfast connect last -- get greeting')).toContain('goodbye');
-  });
+  test.runIf(IS_FULL)(
+    'the restored cluster is archived, and its deletion waits for the last write',
+    async () => {
+      await patch({
+        backups: { s3 },
+        pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 10 },
+      });
+      await archiving();
+      const { clusterId } = (await namespace.cluster('shop')).status;
+      expect(await redis('set greeting goodbye')).toBe('OK');
+      await namespace.kubectl('delete', 'memorycluster/shop');
+      const restoreFrom = { clusterName: 'shop', clusterId, time: 'latest', backups: { s3 } };
+      await namespace.apply(memoryCluster('last', { restoreFrom }));
+      await namespace.ready('last');
+      expect(await terminal.paste('kubectl holdfast connect last -- get greeting')).toContain(
+        'goodbye',
+      );
+    },
+  );
 });

@@ -327,7 +327,8 @@ export const CLUSTER_CONDITIONS = {
     reasons: {
       Creating: BEING_FORMED,
       Updating: 'Users are being applied.',
-      AwaitingArchive: 'A suspension waits until the log is archived, for at most a minute beyond the archive interval.',
+      AwaitingArchive:
+        'A suspension waits until the log is archived, for at most a minute beyond the archive interval.',
       ReplacingMember: 'A member that lost its disk is being replaced.',
       ChangingMembers: [
         'Members are being added or removed because `numReplicasPerShard` or `transactionLog.copies` was changed.',

@@ -31,22 +31,39 @@ export const RECOVERY_SAMPLES: readonly RuleSample[] = [
     previous: { restoreFrom: EXACT },
   },
   {
-    ...restore('with a changed index', { ...EXACT, indexes: { '0001': 8 } }, 'S5 RestoreTargetImmutable'),
+    ...restore(
+      'with a changed index',
+      { ...EXACT, indexes: { '0001': 8 } },
+      'S5 RestoreTargetImmutable',
+    ),
     previous: { restoreFrom: EXACT },
   },
   snapshot('of a past time', EXACT, null),
   snapshot('of an invalid time', { ...PAST, time: 'yesterday' }, 'P5 TimeFormat'),
   snapshot('with a base but no time', { clusterName: 'shop', base: 'base-1' }, 'P5 OneTarget'),
-  { ...snapshot('whose time is removed', { clusterName: 'shop' }, 'P1 TargetImmutable'), previous: PAST },
   {
-    ...snapshot('that copies a past time', { copyOf: 'a', backups: { s3: BUCKET }, time: TIME }, 'P5 CopyHasNoTarget'),
+    ...snapshot('whose time is removed', { clusterName: 'shop' }, 'P1 TargetImmutable'),
+    previous: PAST,
+  },
+  {
+    ...snapshot(
+      'that copies a past time',
+      { copyOf: 'a', backups: { s3: BUCKET }, time: TIME },
+      'P5 CopyHasNoTarget',
+    ),
     field: 'spec.copyOf',
   },
 ];
 
 function restore(what: string, restoreFrom: Spec, refusedBy: string | null): RuleSample {
   const field = refusedBy === null ? {} : { field: 'spec.restoreFrom' };
-  return { title: `a restore ${what}`, kind: 'MemoryCluster', spec: { restoreFrom }, refusedBy, ...field };
+  return {
+    title: `a restore ${what}`,
+    kind: 'MemoryCluster',
+    spec: { restoreFrom },
+    refusedBy,
+    ...field,
+  };
 }
 
 function snapshot(what: string, spec: Spec, refusedBy: string | null): RuleSample {

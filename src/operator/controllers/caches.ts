@@ -49,7 +49,8 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
       return {
         [INDEX.backupJob]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.backupJob] ?? '']),
-        [INDEX.archiver]: (object) => within(object, [object.metadata.labels?.[LABELS.archiver] ?? '']),
+        [INDEX.archiver]: (object) =>
+          within(object, [object.metadata.labels?.[LABELS.archiver] ?? '']),
         [INDEX.cluster]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.cluster] ?? '']),
       };

@@ -124,7 +124,10 @@ export function archiverDeployment(
   };
 }
 
-function podSpec({ name, spec, userId }: ClusterContext, { config, backups, image }: ArchiverRequest): object {
+function podSpec(
+  { name, spec, userId }: ClusterContext,
+  { config, backups, image }: ArchiverRequest,
+): object {
   const settings = podSettings(spec);
   const steps = Math.floor(config.cluster.shards.length / SHARDS_PER_STEP);
   const container = {

@@ -251,12 +251,16 @@ function resourcesFor({ task, source, settings, heldBytes = 0 }: BackupJobReques
   const shards = task.task === 'restore' ? task.cluster.shards.length : 0;
   const heldMib = Math.min(MAX_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
   const secondMib = source === undefined ? 0 : SECOND_STORE_MIB;
-  const keysMib = task.task === 'replay' ? Math.ceil((KEYS_TOLERANCE * task.memoryBytes) / 2 ** 20) : 0;
+  const keysMib =
+    task.task === 'replay' ? Math.ceil((KEYS_TOLERANCE * task.memoryBytes) / 2 ** 20) : 0;
   return backupResources(settings, BASE_MIB + secondMib + shards * SHARD_MIB + heldMib, keysMib);
 }
 
 /** Returns the memory for the keys of a replay: that of a data member, unless the pod's memory limit is set. */
-export function replayMemoryBytes(maxmemoryBytes: number, settings: BackupPods | undefined): number {
+export function replayMemoryBytes(
+  maxmemoryBytes: number,
+  settings: BackupPods | undefined,
+): number {
   const limitBytes = parseQuantity(settings?.resources.limits.memory ?? '');
   if (limitBytes === undefined) return maxmemoryBytes;
   return Math.floor(Math.max(limitBytes - BASE_MIB * 2 ** 20, limitBytes / 4) / KEYS_TOLERANCE);

@@ -78,10 +78,7 @@ export function backupPodSpec(request: BackupPod, container: object): object {
  * Returns the distinct ServiceAccounts that the job needs to authenticate to its stores. A pod has only one, so if
  * there are two, one of the locations must use credentials instead.
  */
-export function identitiesOf({
-  backups,
-  source,
-}: Locations): readonly string[] {
+export function identitiesOf({ backups, source }: Locations): readonly string[] {
   if (source === undefined) return [bucketOf(backups)?.serviceAccountName ?? ''];
   const names = [backups, source].flatMap((location) => {
     const { secretName = '', serviceAccountName = '' } = bucketOf(location) ?? {};
@@ -106,7 +103,11 @@ function withUserVariables(
  * Returns the container's resources. A default is adjusted so that no request exceeds its limit.
  * @param reservedMib memory that is added to both the request and the limit
  */
-export function backupResources(settings: BackupPods | undefined, limitMib: number, reservedMib = 0): object {
+export function backupResources(
+  settings: BackupPods | undefined,
+  limitMib: number,
+  reservedMib = 0,
+): object {
   const { requests = {}, limits = {} } = settings?.resources ?? {};
   const [request, limit] = [REQUEST_MIB, limitMib].map((mib) => `${mib + reservedMib}Mi`);
   return {
@@ -127,7 +128,11 @@ function ascending(quantity: string, other = quantity): readonly [string, string
  * A bucket and its identity provider may be anywhere, so egress is unrestricted by default. A volume needs none.
  * @param cluster the cluster whose members the pod calls; null if it calls none
  */
-export function backupEgress({ backups, source }: Locations, cluster: string | null, storeEgress: readonly object[] | undefined): readonly object[] {
+export function backupEgress(
+  { backups, source }: Locations,
+  cluster: string | null,
+  storeEgress: readonly object[] | undefined,
+): readonly object[] {
   const members =
     cluster === null
       ? []

@@ -24,7 +24,10 @@ export interface ArchiveHealth {
 const REFRESH_MS = 30_000;
 const TOLERATED_LAG_MS = 60_000;
 
-export function archiveCondition(reason: ArchiveCondition['reason'], message: string): ArchiveCondition {
+export function archiveCondition(
+  reason: ArchiveCondition['reason'],
+  message: string,
+): ArchiveCondition {
   const status = reason === 'Archiving' ? 'True' : 'False';
   return { type: 'ArchiveHealthy', status, reason, message };
 }
@@ -83,12 +86,17 @@ function conditionOf(
     return archiveCondition('ArchiveStarting', 'waiting for the first base backup');
   }
   if (lagMs > intervalSeconds * 1000 + TOLERATED_LAG_MS) {
-    return archiveCondition('ArchiveLagging', `the archive is ${Math.round(lagMs / 1000)} s behind`);
+    return archiveCondition(
+      'ArchiveLagging',
+      `the archive is ${Math.round(lagMs / 1000)} s behind`,
+    );
   }
   return archiveCondition('Archiving', 'the transaction log is being archived');
 }
 
-export function recoveryPointOf(plan: Extract<ArchiveReport, { readonly type: 'plan' }>): RecoveryPoint {
+export function recoveryPointOf(
+  plan: Extract<ArchiveReport, { readonly type: 'plan' }>,
+): RecoveryPoint {
   return {
     time: timeOf(plan.timeMs),
     clusterId: plan.clusterId,

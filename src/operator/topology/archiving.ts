@@ -43,7 +43,9 @@ export function recoveryTarget(fields: TargetFields): RecoveryTarget | null {
 }
 
 /** Returns the names of the reachable members whose version has no change feed. */
-export function membersWithoutFeed(shards: readonly Pick<ShardView, 'members'>[]): readonly string[] {
+export function membersWithoutFeed(
+  shards: readonly Pick<ShardView, 'members'>[],
+): readonly string[] {
   return shards
     .flatMap(({ members }) => members)
     .filter(({ status }) => status !== null && status.hasFeed !== true)

@@ -672,7 +672,7 @@ spec:
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 backupPods:
-                  description: Settings for the pods that create, copy, verify, export, delete and restore backups. A change restarts no member.
+                  description: Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver. A change restarts no member.
                   type: object
                   properties:
                     podMetadata:
@@ -890,8 +890,34 @@ spec:
                   minimum: 0
                   maximum: 35
                   default: 0
+                pointInTimeRecovery:
+                  description: Archives the transaction log to spec.backups, which must be a bucket or a ReadWriteMany claim, so that the data of any past time can be restored. A change restarts no member.
+                  type: object
+                  properties:
+                    retentionDays:
+                      description: The number of days that stay restorable. 0 disables archiving.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 35
+                      default: 0
+                    intervalSeconds:
+                      description: The time between two uploads for each shard, in seconds.
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 300
+                      default: 5
+                    logRetention:
+                      description: The amount of log that each member keeps, so that the archiver can catch up after an outage. Members keep less if disk space is short. Defaults to a quarter of spec.storage.size, and is at least 1Mi.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                      maxLength: 32
                 restoreFrom:
-                  description: The backup to restore into a new cluster. Set either snapshotName, or backups and manifest if the backup has no Snapshot.
+                  description: The backup to restore into a new cluster. Set snapshotName; or backups and manifest if the backup has no Snapshot; or clusterName with time or beforeFlush to restore a past state from an archive.
                   type: object
                   properties:
                     snapshotName:
@@ -900,7 +926,7 @@ spec:
                       maxLength: 253
                       pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     backups:
-                      description: The location of the backup.
+                      description: The location of the backup or archive. With clusterName, it defaults to spec.backups of that cluster if it exists, and otherwise to that of the new cluster.
                       type: object
                       properties:
                         volumeClaim:
@@ -1073,6 +1099,37 @@ spec:
                       type: string
                       maxLength: 1024
                       pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*/?)?$
+                    clusterName:
+                      description: The cluster whose archive is restored. It need not exist any longer.
+                      type: string
+                      maxLength: 40
+                      pattern: ^([a-z]([-a-z0-9]*[a-z0-9])?)?$
+                    clusterId:
+                      description: The ID of that cluster. Required only if the archives of several clusters with its name cover the time.
+                      type: string
+                      maxLength: 36
+                      pattern: ^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$
+                    time:
+                      description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed.
+                      type: string
+                      maxLength: 40
+                    beforeFlush:
+                      description: If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed.
+                      type: boolean
+                    base:
+                      description: The base backup to start from. Required only if two histories cover the time.
+                      type: string
+                      maxLength: 1024
+                      pattern: ^[-._/a-zA-Z0-9]*$
+                    indexes:
+                      description: The last log index to restore, by quoted shard name. It overrides the time for that shard.
+                      type: object
+                      maxProperties: 500
+                      additionalProperties:
+                        description: A log index.
+                        type: integer
+                        format: int64
+                        minimum: 0
                     expiry:
                       description: "How expiry times of keys and hash fields are restored. keep: use the original times, so expired data is dropped. shift: use the time to live that remained when the backup was created."
                       type: string
@@ -1581,9 +1638,18 @@ spec:
                 - rule: "!has(self.backupCopies) || ((has(self.backupCopies.volumeClaim) ? 1 : 0) + (has(self.backupCopies.s3) ? 1 : 0) + (has(self.backupCopies.gcs) ? 1 : 0) + (has(self.backupCopies.azure) ? 1 : 0)) <= 1"
                   message: backupCopies must set only one of volumeClaim, s3, gcs and azure
                   fieldPath: .backupCopies
-                - rule: "!has(self.restoreFrom) || ((has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == '' ? (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') != '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) == 1 : (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) == 0)"
-                  message: restoreFrom must set either snapshotName, or manifest together with one of volumeClaim, s3, gcs and azure in backups
+                - rule: "!has(self.restoreFrom) || ((has(self.restoreFrom) && has(self.restoreFrom.clusterName) ? self.restoreFrom.clusterName : '') != '' ? (has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == '' && (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) <= 1 : (has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == '' ? (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') != '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) == 1 : (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == '' && (has(self.restoreFrom.backups) ? ((has(self.restoreFrom.backups.volumeClaim) ? 1 : 0) + (has(self.restoreFrom.backups.s3) ? 1 : 0) + (has(self.restoreFrom.backups.gcs) ? 1 : 0) + (has(self.restoreFrom.backups.azure) ? 1 : 0)) : 0) == 0)"
+                  message: restoreFrom must set either snapshotName, or manifest together with one of volumeClaim, s3, gcs and azure in backups, or clusterName with at most one of them
                   fieldPath: .restoreFrom
+                - rule: "!has(self.restoreFrom) || (((has(self.restoreFrom.time) ? self.restoreFrom.time : '') != '' || (has(self.restoreFrom.beforeFlush) && self.restoreFrom.beforeFlush)) ? (has(self.restoreFrom) && has(self.restoreFrom.clusterName) ? self.restoreFrom.clusterName : '') != '' : (has(self.restoreFrom) && has(self.restoreFrom.clusterName) ? self.restoreFrom.clusterName : '') == '' && (has(self.restoreFrom) && has(self.restoreFrom.clusterId) ? self.restoreFrom.clusterId : '') == '')"
+                  message: to restore from an archive, restoreFrom must set clusterName and either time or beforeFlush
+                  fieldPath: .restoreFrom
+                - rule: "!has(self.restoreFrom) || ((has(self.restoreFrom.time) ? self.restoreFrom.time : '') != '' ? !(has(self.restoreFrom.beforeFlush) && self.restoreFrom.beforeFlush) : (has(self.restoreFrom.beforeFlush) && self.restoreFrom.beforeFlush) || ((has(self.restoreFrom.base) ? self.restoreFrom.base : '') == '' && !(has(self.restoreFrom.indexes) && self.restoreFrom.indexes.size() > 0)))"
+                  message: in restoreFrom, time and beforeFlush are mutually exclusive, and base and indexes require one of them
+                  fieldPath: .restoreFrom
+                - rule: "!has(self.restoreFrom) || (!has(self.restoreFrom.time) || self.restoreFrom.time.matches('^(latest|20([0-9]{2}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([02468][048]|[13579][26])-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[-+]([01][0-9]|2[0-3]):[0-5][0-9]))?$'))"
+                  message: restoreFrom.time must be latest or an RFC 3339 time with a zone, such as 2026-03-01T12:30:00Z
+                  fieldPath: .restoreFrom.time
                 - rule: "!has(self.restoreFrom) || (has(self.snapshotName) ? self.snapshotName : '') == ''"
                   message: snapshotName and restoreFrom are mutually exclusive
                   fieldPath: .restoreFrom
@@ -1607,8 +1673,11 @@ spec:
                 - rule: "(has(self.snapshotName) ? self.snapshotName : '') == (has(oldSelf.snapshotName) ? oldSelf.snapshotName : '')"
                   message: "snapshotName cannot be changed: only a new cluster can be restored from a snapshot"
                   fieldPath: .snapshotName
-                - rule: "(has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.manifest) ? oldSelf.restoreFrom.manifest : '') && (has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.snapshotName) ? oldSelf.restoreFrom.snapshotName : '')"
+                - rule: "(has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.manifest) ? oldSelf.restoreFrom.manifest : '') && (has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.snapshotName) ? oldSelf.restoreFrom.snapshotName : '') && (has(self.restoreFrom) && has(self.restoreFrom.clusterName) ? self.restoreFrom.clusterName : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.clusterName) ? oldSelf.restoreFrom.clusterName : '') && (has(self.restoreFrom) && has(self.restoreFrom.clusterId) ? self.restoreFrom.clusterId : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.clusterId) ? oldSelf.restoreFrom.clusterId : '')"
                   message: "restoreFrom cannot be changed to another backup: only a new cluster can be restored"
+                  fieldPath: .restoreFrom
+                - rule: "!has(self.restoreFrom) || !has(oldSelf.restoreFrom) || ((has(self.restoreFrom.time) ? self.restoreFrom.time : '') == (has(oldSelf.restoreFrom.time) ? oldSelf.restoreFrom.time : '') && (has(self.restoreFrom.beforeFlush) && self.restoreFrom.beforeFlush) == (has(oldSelf.restoreFrom.beforeFlush) && oldSelf.restoreFrom.beforeFlush) && (has(self.restoreFrom.base) ? self.restoreFrom.base : '') == (has(oldSelf.restoreFrom.base) ? oldSelf.restoreFrom.base : '') && (has(self.restoreFrom.indexes) && self.restoreFrom.indexes.size() > 0) == (has(oldSelf.restoreFrom.indexes) && oldSelf.restoreFrom.indexes.size() > 0) && (!(has(self.restoreFrom.indexes) && self.restoreFrom.indexes.size() > 0) || self.restoreFrom.indexes == oldSelf.restoreFrom.indexes))"
+                  message: "restoreFrom cannot be changed to another time: only a new cluster can be restored"
                   fieldPath: .restoreFrom
                 - rule: "(has(oldSelf.storage.encryption) && has(oldSelf.storage.encryption.secretName) ? oldSelf.storage.encryption.secretName : '') == '' || (has(self.storage.encryption) && has(self.storage.encryption.secretName) ? self.storage.encryption.secretName : '') == (has(oldSelf.storage.encryption) && has(oldSelf.storage.encryption.secretName) ? oldSelf.storage.encryption.secretName : '')"
                   message: storage.encryption.secretName cannot be changed once set
@@ -2103,6 +2172,75 @@ spec:
                     begun:
                       description: Whether the change has started. A started change continues outside the maintenance window.
                       type: boolean
+                pointInTimeRecovery:
+                  description: The restorable times. They are updated every 30 seconds.
+                  type: object
+                  properties:
+                    earliestTime:
+                      description: The earliest restorable time. Unset until the first base backup is complete.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    latestTime:
+                      description: The latest time that was restorable at observedAt.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    lagSeconds:
+                      description: The age of the newest archived entry of the slowest shard.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    gaps:
+                      description: The most recent periods that cannot be restored.
+                      type: array
+                      maxItems: 20
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: A period that cannot be restored.
+                        type: object
+                        required:
+                          - from
+                          - shard
+                          - reason
+                        properties:
+                          from:
+                            description: The start of the gap.
+                            type: string
+                            maxLength: 64
+                            format: date-time
+                          to:
+                            description: The end of the gap. Unset until a new base backup is complete.
+                            type: string
+                            maxLength: 64
+                            format: date-time
+                          shard:
+                            description: The name of the shard, such as 0001.
+                            type: string
+                            maxLength: 63
+                          reason:
+                            description: "Compacted: the members deleted log entries before they were archived. Diverged: their log differs from the archive. Recovered: unsafe-recover was used. Unclosed: the shard was removed before its last entries were archived. Damaged: an archive file is missing or unreadable."
+                            type: string
+                            enum:
+                              - Compacted
+                              - Diverged
+                              - Recovered
+                              - Unclosed
+                              - Damaged
+                    base:
+                      description: The manifest of the newest base backup.
+                      type: string
+                      maxLength: 1024
+                    observedAt:
+                      description: The time when the archiver reported these values.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                suspendRequestedAt:
+                  description: The time since which a suspension waits for the log to be archived.
+                  type: string
+                  maxLength: 64
+                  format: date-time
                 restore:
                   description: The backup that the cluster was restored from.
                   type: object
@@ -2115,7 +2253,7 @@ spec:
                       type: string
                       maxLength: 1024
                     manifest:
-                      description: The name of the backup manifest.
+                      description: The name of the backup manifest. Empty until the replay of an archive is complete.
                       type: string
                       maxLength: 1024
                     progressPercentage:
@@ -2124,6 +2262,225 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 100
+                    recoveryPoint:
+                      description: The past state that was rebuilt from the archive.
+                      type: object
+                      required:
+                        - time
+                        - clusterId
+                        - base
+                      properties:
+                        time:
+                          description: The restored time.
+                          type: string
+                          maxLength: 64
+                          format: date-time
+                        clusterId:
+                          description: The ID of the archived cluster.
+                          type: string
+                          maxLength: 63
+                        base:
+                          description: The base backup that the replay started from.
+                          type: string
+                          maxLength: 1024
+                        cuts:
+                          description: The last replayed log entry of each shard.
+                          type: array
+                          maxItems: 1000
+                          x-kubernetes-list-type: map
+                          x-kubernetes-list-map-keys:
+                            - shard
+                          items:
+                            description: A log entry.
+                            type: object
+                            required:
+                              - shard
+                              - index
+                              - time
+                            properties:
+                              shard:
+                                description: The name of the shard, such as 0001.
+                                type: string
+                                maxLength: 63
+                              index:
+                                description: The index of the entry.
+                                type: integer
+                                format: int64
+                                minimum: 0
+                              time:
+                                description: The time of the entry, by the clock of the shard.
+                                type: string
+                                maxLength: 64
+                                format: date-time
+                    backups:
+                      description: The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.
+                      type: object
+                      properties:
+                        volumeClaim:
+                          description: Stores backups on a PersistentVolumeClaim in the same namespace.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              description: The name of the PersistentVolumeClaim.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            path:
+                              description: The folder on the volume. Defaults to the root of the volume.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        s3:
+                          description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            bucket:
+                              description: The name of the bucket, which must exist.
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                              pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            region:
+                              description: The region of the bucket.
+                              type: string
+                              maxLength: 63
+                              pattern: ^[-a-zA-Z0-9]*$
+                              default: us-east-1
+                            pathStyle:
+                              description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
+                              type: boolean
+                              default: false
+                            secretName:
+                              description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serverSideEncryption:
+                              description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
+                              type: string
+                              enum:
+                                - ""
+                                - AES256
+                                - aws:kms
+                            kmsKeyId:
+                              description: The KMS key for aws:kms. Defaults to the key of the bucket.
+                              type: string
+                              maxLength: 2048
+                        gcs:
+                          description: Stores backups in a bucket of Google Cloud Storage.
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            bucket:
+                              description: The name of the bucket, which must exist.
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                              pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the service. Defaults to https://storage.googleapis.com.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            secretName:
+                              description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        azure:
+                          description: Stores backups in a container of Azure Blob Storage.
+                          type: object
+                          required:
+                            - account
+                            - container
+                          properties:
+                            account:
+                              description: The name of the storage account.
+                              type: string
+                              minLength: 3
+                              maxLength: 24
+                              pattern: ^[a-z0-9]+$
+                            container:
+                              description: The name of the container, which must exist.
+                              type: string
+                              minLength: 3
+                              maxLength: 63
+                              pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            secretName:
+                              description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        encryption:
+                          description: Encrypts the backup before it leaves the cluster.
+                          type: object
+                          properties:
+                            secretName:
+                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     leftOut:
                       description: Unsupported data that the restore skipped, such as the data of Redis modules.
                       type: array

@@ -250,6 +250,27 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                time:
+                  description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed.
+                  type: string
+                  maxLength: 40
+                beforeFlush:
+                  description: If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed.
+                  type: boolean
+                base:
+                  description: The base backup to start from. Required only if two histories cover the time.
+                  type: string
+                  maxLength: 1024
+                  pattern: ^[-._/a-zA-Z0-9]*$
+                indexes:
+                  description: The last log index to restore, by quoted shard name. It overrides the time for that shard.
+                  type: object
+                  maxProperties: 500
+                  additionalProperties:
+                    description: A log index.
+                    type: integer
+                    format: int64
+                    minimum: 0
                 deletionPolicy:
                   description: Whether the backup is retained or deleted when this Snapshot is deleted.
                   type: string
@@ -281,6 +302,18 @@ spec:
                 - rule: "(has(self.copyOf) ? self.copyOf : '') == '' || (has(self.backups) && ((has(self.backups.volumeClaim) ? 1 : 0) + (has(self.backups.s3) ? 1 : 0) + (has(self.backups.gcs) ? 1 : 0) + (has(self.backups.azure) ? 1 : 0)) > 0)"
                   message: "a copy requires a destination: set one of volumeClaim, s3, gcs and azure in backups"
                   fieldPath: .backups
+                - rule: (!has(self.time) || self.time.matches('^(latest|20([0-9]{2}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([02468][048]|[13579][26])-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[-+]([01][0-9]|2[0-3]):[0-5][0-9]))?$'))
+                  message: time must be latest or an RFC 3339 time with a zone, such as 2026-03-01T12:30:00Z
+                  fieldPath: .time
+                - rule: "((has(self.time) ? self.time : '') != '' ? !(has(self.beforeFlush) && self.beforeFlush) : (has(self.beforeFlush) && self.beforeFlush) || ((has(self.base) ? self.base : '') == '' && !(has(self.indexes) && self.indexes.size() > 0)))"
+                  message: time and beforeFlush are mutually exclusive, and base and indexes require one of them
+                  fieldPath: .time
+                - rule: "(has(self.copyOf) ? self.copyOf : '') == '' || !((has(self.time) ? self.time : '') != '' || (has(self.beforeFlush) && self.beforeFlush))"
+                  message: a copy cannot set time or beforeFlush
+                  fieldPath: .copyOf
+                - rule: "(has(self.time) ? self.time : '') == (has(oldSelf.time) ? oldSelf.time : '') && (has(self.beforeFlush) && self.beforeFlush) == (has(oldSelf.beforeFlush) && oldSelf.beforeFlush) && (has(self.base) ? self.base : '') == (has(oldSelf.base) ? oldSelf.base : '') && (has(self.indexes) && self.indexes.size() > 0) == (has(oldSelf.indexes) && oldSelf.indexes.size() > 0) && (!(has(self.indexes) && self.indexes.size() > 0) || self.indexes == oldSelf.indexes)"
+                  message: time, beforeFlush, base and indexes cannot be changed
+                  fieldPath: .time
             status:
               description: The observed state of the Snapshot.
               type: object
@@ -737,6 +770,56 @@ spec:
                         type: integer
                         format: int64
                         minimum: 0
+                recoveryPoint:
+                  description: The past state that was rebuilt from the archive.
+                  type: object
+                  required:
+                    - time
+                    - clusterId
+                    - base
+                  properties:
+                    time:
+                      description: The restored time.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    clusterId:
+                      description: The ID of the archived cluster.
+                      type: string
+                      maxLength: 63
+                    base:
+                      description: The base backup that the replay started from.
+                      type: string
+                      maxLength: 1024
+                    cuts:
+                      description: The last replayed log entry of each shard.
+                      type: array
+                      maxItems: 1000
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - shard
+                      items:
+                        description: A log entry.
+                        type: object
+                        required:
+                          - shard
+                          - index
+                          - time
+                        properties:
+                          shard:
+                            description: The name of the shard, such as 0001.
+                            type: string
+                            maxLength: 63
+                          index:
+                            description: The index of the entry.
+                            type: integer
+                            format: int64
+                            minimum: 0
+                          time:
+                            description: The time of the entry, by the clock of the shard.
+                            type: string
+                            maxLength: 64
+                            format: date-time
                 cutSpreadMs:
                   description: The time between the earliest and the latest shard checkpoint, in milliseconds, by the clocks of the shards.
                   type: integer

@@ -28,7 +28,11 @@ const CLOCK_SKEW_MS = 10_000;
  * @param archived the archived cluster; null if it no longer exists
  * @param requestedAt RFC 3339
  */
-export function planStartMs({ time }: RecoveryTarget, archived: MemoryCluster | null, requestedAt: string | undefined): number {
+export function planStartMs(
+  { time }: RecoveryTarget,
+  archived: MemoryCluster | null,
+  requestedAt: string | undefined,
+): number {
   const settings = archived === null ? null : archiveSettings(archived.spec);
   if (settings === null || requestedAt === undefined) return 0;
   const neededMs = Math.min(Date.parse(requestedAt), typeof time === 'number' ? time : Infinity);
@@ -43,7 +47,11 @@ export function toleratingLag(job: BackupJobState, { time }: RecoveryTarget): Ba
   return mayArrive ? { state: 'busy', percentage: null, problem: '' } : job;
 }
 
-export function planJob(backups: BackupLocation, source: ArchiveSource, target: RecoveryTarget): RecoveryJob {
+export function planJob(
+  backups: BackupLocation,
+  source: ArchiveSource,
+  target: RecoveryTarget,
+): RecoveryJob {
   return { task: { task: 'plan', ...accessTo(backups), ...source, target }, backups };
 }
 

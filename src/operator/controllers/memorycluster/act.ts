@@ -328,7 +328,11 @@ class Run implements Outcome {
     }
   }
 
-  async #markRetired({ record, uid, waitsSince }: Extract<Action, { type: 'retire-shard' }>): Promise<void> {
+  async #markRetired({
+    record,
+    uid,
+    waitsSince,
+  }: Extract<Action, { type: 'retire-shard' }>): Promise<void> {
     const { applier, log } = this.#tools.env;
     const mark =
       waitsSince === undefined

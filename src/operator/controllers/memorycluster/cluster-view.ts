@@ -112,7 +112,11 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const members = memberList.filter((member) => !departed.includes(member));
   const external = externalAccess(observed, members);
   const pause =
-    pauseOf(observed) || whyUnreachableByClients({ observed, context, external }, shards, now) || (isArchived({ observed, context, shards }) ? archivePause(observed.archiver?.status ?? null, shards) : '');
+    pauseOf(observed) ||
+    whyUnreachableByClients({ observed, context, external }, shards, now) ||
+    (isArchived({ observed, context, shards })
+      ? archivePause(observed.archiver?.status ?? null, shards)
+      : '');
   return {
     observed,
     intent,

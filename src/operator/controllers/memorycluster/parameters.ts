@@ -39,7 +39,9 @@ export function decideParameters(
       !PARAMETER_NAMES.has(name) &&
       previous?.inactiveFields.includes(`parameters.${name}`) !== true,
   );
-  const dropped = Object.keys(applied).filter((name) => !Object.hasOwn(wanted, name) && name !== LOG_RETENTION_PARAMETER);
+  const dropped = Object.keys(applied).filter(
+    (name) => !Object.hasOwn(wanted, name) && name !== LOG_RETENTION_PARAMETER,
+  );
   if (unknown.length > 0 && dropped.length > 0) {
     for (const name of unknown) parameters.delete(name);
     for (const name of dropped) parameters.set(name, applied[name]);

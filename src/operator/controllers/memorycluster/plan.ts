@@ -84,7 +84,17 @@ export function plan(observed: Observed, now: string): Plan {
   const rotation = planRotation(view, now);
   const archive = reportArchive(view, now);
   const status = report(
-    { view, settings, operations, rollout, spread: spreadOf(view), upgrade, deletion, rotation, archive },
+    {
+      view,
+      settings,
+      operations,
+      rollout,
+      spread: spreadOf(view),
+      upgrade,
+      deletion,
+      rotation,
+      archive,
+    },
     now,
   );
   const follows = upgrade.image !== view.intent.image;
@@ -95,7 +105,9 @@ export function plan(observed: Observed, now: string): Plan {
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
   }
   const { context } = view;
-  const deleting = observed.object.metadata.deletionTimestamp !== undefined && (heldBy === null || heldBy === 'archive');
+  const deleting =
+    observed.object.metadata.deletionTimestamp !== undefined &&
+    (heldBy === null || heldBy === 'archive');
   if (deleting || context.spec.paused || view.intent.waits) {
     // The spec may be waiting for a Secret, and Secrets are not watched.
     const isPolling = view.intent.waits || heldBy === 'snapshot' || heldBy === 'archive';
@@ -198,7 +210,10 @@ function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly
   });
   events.push(...reshardingEvents(observed.previous, status));
   events.push(...rotationEvents(observed.previous, status));
-  events.push(...archiveEvents(observed.previous, status), ...archiveRestoreEvents(observed, status));
+  events.push(
+    ...archiveEvents(observed.previous, status),
+    ...archiveRestoreEvents(observed, status),
+  );
   const notBefore = status.pendingUpdates?.notBefore;
   if (notBefore !== undefined && notBefore !== observed.previous?.pendingUpdates?.notBefore) {
     const note = `restarts are deferred until the maintenance window at ${notBefore}; set the annotation holdfast.dev/apply-now to start them now`;

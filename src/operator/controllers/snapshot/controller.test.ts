@@ -417,9 +417,15 @@ test("a Snapshot of a past time replays its plan from the cluster's location int
   const timeMs = Date.parse('2025-12-31T11:00:00Z');
   const cuts = [{ shard: '0001', index: 41, timeMs }];
   const backups = { s3: { bucket: 'other' } };
-  await planPastTime(0, { type: 'plan', clusterId: 'id', timeMs, base: 'base-1', cuts }, { backups });
+  await planPastTime(
+    0,
+    { type: 'plan', clusterId: 'id', timeMs, base: 'base-1', cuts },
+    { backups },
+  );
   expect(at('Job', PLAN_JOB)).toBeUndefined();
-  const memoryBytes = Number(fieldAt(at('MemoryCluster', 'shop'), 'status', 'effective', 'maxmemoryBytes'));
+  const memoryBytes = Number(
+    fieldAt(at('MemoryCluster', 'shop'), 'status', 'effective', 'maxmemoryBytes'),
+  );
   expect(JSON.parse(atob(stringAt(at('Secret', REPLAY_JOB), 'data', 'task.json')))).toMatchObject({
     from: { store: { path: '/source/backups' } },
     store: backups.s3,
@@ -427,10 +433,16 @@ test("a Snapshot of a past time replays its plan from the cluster's location int
     memoryBytes,
   });
   const [container] = listAt(at('Job', REPLAY_JOB), 'spec', 'template', 'spec', 'containers');
-  expect(parseQuantity(stringAt(container, 'resources', 'requests', 'memory'))).toBeGreaterThan(memoryBytes);
+  expect(parseQuantity(stringAt(container, 'resources', 'requests', 'memory'))).toBeGreaterThan(
+    memoryBytes,
+  );
   pod('replay-1', ended(0, '', JSON.stringify(REPORT)), REPLAY_JOB);
   await reconcile();
-  expect(at('Snapshot', 'monday')?.['status']).toMatchObject({ phase: 'available', backups, recoveryPoint: { base: 'base-1' } });
+  expect(at('Snapshot', 'monday')?.['status']).toMatchObject({
+    phase: 'available',
+    backups,
+    recoveryPoint: { base: 'base-1' },
+  });
 });
 
 test('a time outside the archive fails the Snapshot after the first attempt', async () => {

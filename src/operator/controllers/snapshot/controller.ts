@@ -23,7 +23,15 @@ import type { ObservedSnapshot, JobInput } from './step.ts';
 import { clusterNameOf, nextTask, podSettingsOf } from './task.ts';
 import type { SnapshotTask } from './task.ts';
 
-const TASKS: readonly SnapshotTask[] = ['backup', 'copy', 'plan', 'replay', 'verify', 'export', 'remove'];
+const TASKS: readonly SnapshotTask[] = [
+  'backup',
+  'copy',
+  'plan',
+  'replay',
+  'verify',
+  'export',
+  'remove',
+];
 
 export class SnapshotController {
   readonly #env: ControllerEnv;

@@ -18,7 +18,8 @@ const WAITING_MS = 10_000;
 export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: string): Step {
   const { refusal } = observed;
   const target = recoveryTarget(snapshot.spec);
-  const backupJob = target === null ? observed.backupJob : toleratingLag(observed.backupJob, target);
+  const backupJob =
+    target === null ? observed.backupJob : toleratingLag(observed.backupJob, target);
   const startedAt = snapshot.status?.startedAt ?? now;
   switch (backupJob.state) {
     case 'absent': {
@@ -64,7 +65,11 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
   }
 }
 
-function jobInputOf({ cluster, source, clusterDomain }: ObservedSnapshot, snapshot: Snapshot, now: string): JobInput | Blocker {
+function jobInputOf(
+  { cluster, source, clusterDomain }: ObservedSnapshot,
+  snapshot: Snapshot,
+  now: string,
+): JobInput | Blocker {
   const target = recoveryTarget(snapshot.spec);
   if (target !== null) return pastTimeJobInput(snapshot, target, cluster, now);
   return snapshot.spec.copyOf === ''

@@ -26,11 +26,17 @@ export function pastTimeJobInput(
   }
   const { clusterId, effective } = (cluster.ok && cluster.value.status) || {};
   if (!cluster.ok || clusterId === undefined || effective?.maxmemoryBytes === undefined) {
-    return { reason: 'ClusterNotReady', message: `MemoryCluster ${clusterName} is invalid or not created yet` };
+    return {
+      reason: 'ClusterNotReady',
+      message: `MemoryCluster ${clusterName} is invalid or not created yet`,
+    };
   }
   const of = cluster.value.spec;
   if (!hasLocation(of.backups)) {
-    return { reason: 'NoPlace', message: `MemoryCluster ${clusterName} has no archive: spec.backups is not set` };
+    return {
+      reason: 'NoPlace',
+      message: `MemoryCluster ${clusterName} has no archive: spec.backups is not set`,
+    };
   }
   const archive = withIdentity(of.backups, of.serviceAccountName);
   const point = status?.recoveryPoint;

@@ -32,7 +32,8 @@ function planned(spec: object = {}) {
   const observed = archived(spec);
   const { context, actions, status } = plan(observed, NOW);
   const action = actions.find((one) => one.type === 'apply-archiver');
-  if (context === null || action === undefined || !observed.cluster.ok) throw new Error('no archiver is planned');
+  if (context === null || action === undefined || !observed.cluster.ok)
+    throw new Error('no archiver is planned');
   return { context, action, cluster: { ...observed.cluster.value, status } };
 }
 
@@ -59,7 +60,9 @@ async function apply(spec: object = {}, elapsedMs = 0): Promise<readonly unknown
   nowMs += elapsedMs;
   server.requests.length = 0;
   await objects.apply(context, action);
-  return server.requests.filter(({ method }) => method !== 'GET').map(({ path }) => path.split('/').at(-2));
+  return server.requests
+    .filter(({ method }) => method !== 'GET')
+    .map(({ path }) => path.split('/').at(-2));
 }
 
 function at(kind: KindName, name = 'shop-archiver'): KubeObject | null {
@@ -79,11 +82,20 @@ function startPod(): void {
 const file = (name: string): string => secretText(at('Secret'), name);
 
 test('the pod has the settings and identity of a backup job, and no label that selects members', async () => {
-  const backupPods = { podMetadata: { labels: { team: 'a' } }, resources: { limits: { memory: '1Gi' } } };
-  expect(await apply({ backupPods, serviceAccountName: 'writer' })).toEqual(['networkpolicies', 'secrets', 'deployments']);
+  const backupPods = {
+    podMetadata: { labels: { team: 'a' } },
+    resources: { limits: { memory: '1Gi' } },
+  };
+  expect(await apply({ backupPods, serviceAccountName: 'writer' })).toEqual([
+    'networkpolicies',
+    'secrets',
+    'deployments',
+  ]);
   const template = fieldAt(at('Deployment'), 'spec', 'template');
   expect(template).toMatchObject({
-    metadata: { labels: { team: 'a', [LABELS.backupJobOf]: 'shop', [LABELS.name]: 'holdfast-archiver' } },
+    metadata: {
+      labels: { team: 'a', [LABELS.backupJobOf]: 'shop', [LABELS.name]: 'holdfast-archiver' },
+    },
     spec: {
       serviceAccountName: 'writer',
       securityContext: { runAsNonRoot: true },
@@ -116,17 +128,26 @@ test('a new configuration reaches the running pod', async () => {
 test('the certificate follows a CA rotation and is renewed, without a new pod', async () => {
   await apply();
   for (const step of ['begin', 'adopt', 'drop'] as const) {
-    await new Authorities(env).rotate(CONTEXT, { type: 'rotate-ca', ca: 'peer', step, token: '', time: NOW });
+    await new Authorities(env).rotate(CONTEXT, {
+      type: 'rotate-ca',
+      ca: 'peer',
+      step,
+      token: '',
+      time: NOW,
+    });
     expect(await apply({}, 20_000)).toEqual(['secrets']);
     expect(splitBundle(file('ca.crt'))).toHaveLength(step === 'drop' ? 1 : 2);
-    expect(signerOf(file('tls.crt'), secretText(at('Secret', 'shop-peer-ca'), 'tls.crt'))).not.toBeNull();
+    expect(
+      signerOf(file('tls.crt'), secretText(at('Secret', 'shop-peer-ca'), 'tls.crt')),
+    ).not.toBeNull();
   }
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 61 * 86_400_000 });
   expect(await apply({}, 20_000)).toEqual(['secrets']);
 });
 
 test('the Secret and the NetworkPolicy are deleted after the pod has ended', async () => {
-  const existing = (): readonly boolean[] => [at('Deployment'), at('Secret'), at('NetworkPolicy', 'shop.archiver')].map(Boolean);
+  const existing = (): readonly boolean[] =>
+    [at('Deployment'), at('Secret'), at('NetworkPolicy', 'shop.archiver')].map(Boolean);
   await apply();
   startPod();
   await objects.delete(CONTEXT);
@@ -166,7 +187,9 @@ test('an invalid status is ignored, and is reported if it lasts', async () => {
 
 test('reconciles continue while one request to the archiver is unanswered', async () => {
   const answers: (() => void)[] = [];
-  const observe = await observing((_, response) => answers.push(() => response.end(JSON.stringify(archiverStatus()))));
+  const observe = await observing((_, response) =>
+    answers.push(() => response.end(JSON.stringify(archiverStatus()))),
+  );
   expect([await observe(), await observe()]).toMatchObject([{ status: null }, { status: null }]);
   await expect.poll(() => answers).toHaveLength(1);
   answers[0]();
@@ -174,7 +197,9 @@ test('reconciles continue while one request to the archiver is unanswered', asyn
 });
 
 test('only an existing ReadWriteMany claim can hold an archive', async () => {
-  const observe = await observing((_, response) => response.end(), { backups: { volumeClaim: { name: 'shared' } } });
+  const observe = await observing((_, response) => response.end(), {
+    backups: { volumeClaim: { name: 'shared' } },
+  });
   const problems = [(await observe())?.claimProblem];
   for (const mode of ['ReadWriteOnce', 'ReadWriteMany']) {
     put('PersistentVolumeClaim', 'shared', { spec: { accessModes: [mode] } });

@@ -14,7 +14,11 @@ import { INDEX } from '#operator/controllers/context.ts';
 import type { ApplyArchiver } from '#operator/controllers/memorycluster/actions.ts';
 import type { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { REFERENCED_SECRET_MS } from '#operator/controllers/secrets.ts';
-import { archiverDeployment, archiverPolicy, archiverSecret } from '#operator/resources/archiver.ts';
+import {
+  archiverDeployment,
+  archiverPolicy,
+  archiverSecret,
+} from '#operator/resources/archiver.ts';
 import { contentHash } from '#operator/resources/content-hash.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { archiverPod } from './archiver-observer.ts';
@@ -32,7 +36,11 @@ export class ArchiverObjects {
   readonly #nowMs: () => number;
   readonly #applied = new Map<string, Applied>();
 
-  constructor(env: ControllerEnv, certificates: CertificateStore, nowMs = (): number => performance.now()) {
+  constructor(
+    env: ControllerEnv,
+    certificates: CertificateStore,
+    nowMs = (): number => performance.now(),
+  ) {
     this.#env = env;
     this.#certificates = certificates;
     this.#nowMs = nowMs;
@@ -93,7 +101,8 @@ export class ArchiverObjects {
    */
   async #refreshPod(key: string, version: string): Promise<void> {
     const pod = archiverPod(this.#env, key);
-    if (pod === undefined || pod.metadata.annotations?.[ANNOTATIONS.certificates] === version) return;
+    if (pod === undefined || pod.metadata.annotations?.[ANNOTATIONS.certificates] === version)
+      return;
     const { namespace = '', name, uid = '' } = pod.metadata;
     const annotations = { [ANNOTATIONS.certificates]: version };
     try {

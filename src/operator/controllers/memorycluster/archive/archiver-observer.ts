@@ -59,7 +59,11 @@ export class ArchiverObserver {
    * Returns null if archiving is off.
    * @param isDeployed true if the operator has created the archiver's objects
    */
-  async observe(key: string, { spec, status }: MemoryCluster, isDeployed: boolean): Promise<ObservedArchiver | null> {
+  async observe(
+    key: string,
+    { spec, status }: MemoryCluster,
+    isDeployed: boolean,
+  ): Promise<ObservedArchiver | null> {
     if (archiveSettings(spec) === null) {
       this.forget(key);
       return null;
@@ -115,7 +119,8 @@ export class ArchiverObserver {
     if (this.#nowMs() - seenMs < RESTART_MS) return '';
     if (pod === undefined) return this.#whyNoPod(key);
     const { name, namespace = '' } = pod.metadata;
-    if (stringAt(pod, 'status', 'phase') !== 'Pending') return `pod ${name} does not respond: ${error}`;
+    if (stringAt(pod, 'status', 'phase') !== 'Pending')
+      return `pod ${name} does not respond: ${error}`;
     const why = unscheduled(pod) || (await this.#warnings.about('Pod', namespace, name));
     return why || `pod ${name} has not started`;
   }
@@ -138,7 +143,11 @@ export class ArchiverObserver {
     return modes.includes('ReadWriteMany') ? '' : `claim ${name} is ${modes.join(' and ')}`;
   }
 
-  async #read(key: string, kind: 'Deployment' | 'PersistentVolumeClaim', name: string): Promise<KubeObject | null> {
+  async #read(
+    key: string,
+    kind: 'Deployment' | 'PersistentVolumeClaim',
+    name: string,
+  ): Promise<KubeObject | null> {
     const { objects } = this.#pollingOf(key);
     const kept = objects.get(`${kind}/${name}`);
     const readMs = this.#nowMs();

@@ -6,8 +6,23 @@ import type { ShardArchiveStatus } from '#backup/catalog/archiver.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { after, archived, ARCHIVED_SPEC, archiverStatus, NOW_MS, withArchiver } from '#operator/controllers/memorycluster/testing/archived.ts';
-import { changed, NOW, plannedChanges, reasonOf, running, serving, withMember } from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
+  after,
+  archived,
+  ARCHIVED_SPEC,
+  archiverStatus,
+  NOW_MS,
+  withArchiver,
+} from '#operator/controllers/memorycluster/testing/archived.ts';
+import {
+  changed,
+  NOW,
+  plannedChanges,
+  reasonOf,
+  running,
+  serving,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
 
 const OFF = { pointInTimeRecovery: { retentionDays: 0 } };
 const GAP = { fromMs: NOW_MS, toMs: null, shard: '0001', reason: 'Compacted' } as const;
@@ -25,9 +40,15 @@ function reported(observed: Observed): Observed {
   return { ...observed, previous: plan(observed, NOW).status };
 }
 
-function withStatuses(observed: Observed, change: (name: string) => Partial<MemberStatus>): Observed {
+function withStatuses(
+  observed: Observed,
+  change: (name: string) => Partial<MemberStatus>,
+): Observed {
   const names = [...observed.members.keys()];
-  return { ...observed, members: new Map(names.map((name) => [name, changed(observed, name, change(name))])) };
+  return {
+    ...observed,
+    members: new Map(names.map((name) => [name, changed(observed, name, change(name))])),
+  };
 }
 
 test('a cluster without archiving has no archiver, parameter, finalizer or archive status', () => {
@@ -38,7 +59,9 @@ test('a cluster without archiving has no archiver, parameter, finalizer or archi
 test('switching archiving on starts an archiver and sets the log retention, and restarts no member', () => {
   const planned = plan({ ...archived(), live: serving().live }, NOW);
   expect(plannedChanges(planned)).toEqual(['store-settings 2', 'apply-archiver']);
-  expect(actionOf(planned, 'store-settings')?.settings.parameters).toEqual({ 'log-retention-bytes': String(2 ** 28) });
+  expect(actionOf(planned, 'store-settings')?.settings.parameters).toEqual({
+    'log-retention-bytes': String(2 ** 28),
+  });
   expect(actionOf(planned, 'apply-archiver')?.config).toMatchObject({
     store: { bucket: 'backups' },
     retentionMs: 7 * 86_400_000,
@@ -48,13 +71,17 @@ test('switching archiving on starts an archiver and sets the log retention, and 
 });
 
 test('the archiver starts after the shards are formed', () => {
-  expect(plannedChanges(plan(running({ spec: ARCHIVED_SPEC }), NOW))).not.toContain('apply-archiver');
+  expect(plannedChanges(plan(running({ spec: ARCHIVED_SPEC }), NOW))).not.toContain(
+    'apply-archiver',
+  );
 });
 
 test('an unreachable member stays in the configuration', () => {
   const observed = archived();
   const down = withMember(observed, { ...changed(observed, 'shop-0001-002', {}), status: null });
-  expect(actionOf(plan(down, NOW), 'apply-archiver')).toEqual(actionOf(plan(observed, NOW), 'apply-archiver'));
+  expect(actionOf(plan(down, NOW), 'apply-archiver')).toEqual(
+    actionOf(plan(observed, NOW), 'apply-archiver'),
+  );
 });
 
 test('switching archiving off removes the archiver, the parameter and the status', () => {
@@ -67,7 +94,10 @@ test('switching archiving off removes the archiver, the parameter and the status
 });
 
 test('members without the change feed do not get the parameter', () => {
-  const planned = plan(withStatuses(archived(), (name) => ({ hasFeed: !name.endsWith('-001') })), NOW);
+  const planned = plan(
+    withStatuses(archived(), (name) => ({ hasFeed: !name.endsWith('-001') })),
+    NOW,
+  );
   expect(plannedChanges(planned)).toEqual(['delete-archiver']);
   expect(reasonOf(planned.status, 'ArchiveHealthy')).toBe('MembersOutdated');
 });
@@ -76,12 +106,18 @@ test.each([
   ['NoPlace', { backups: {} }, {}],
   ['ClaimNotShared', {}, { claimProblem: 'claim backups is ReadWriteOnce' }],
   ['ArchiverUnavailable', {}, { status: null, problem: 'exceeded quota' }],
-  ['ArchiveFailing', {}, { status: archiverStatus(0, { error: { code: 'Denied', message: 'denied' } }) }],
+  [
+    'ArchiveFailing',
+    {},
+    { status: archiverStatus(0, { error: { code: 'Denied', message: 'denied' } }) },
+  ],
   ['ArchiveGap', {}, { status: archiverStatus(0, { gaps: [GAP] }) }],
   ['ArchiveLagging', {}, { status: archiverStatus(0, { lagMs: 66_000 }) }],
 ])('%s is reported immediately, and the cluster stays ready', (reason, spec, archiver) => {
   const planned = plan(withArchiver(archived(spec, reported(archived())), archiver), after(1));
-  const reasons = ['ArchiveHealthy', 'Ready', 'Stalled'].map((type) => reasonOf(planned.status, type));
+  const reasons = ['ArchiveHealthy', 'Ready', 'Stalled'].map((type) =>
+    reasonOf(planned.status, type),
+  );
   expect(reasons).toEqual([reason, 'AllSlotsServed', '']);
   expect(eventsOf(planned)).toContain(reason);
   expect(plannedChanges(planned).includes('apply-archiver')).toBe(reason.startsWith('Archive'));
@@ -92,8 +128,14 @@ test('the window in the status advances every 30 seconds, and survives a restart
   const at = (seconds: number): Plan['status'] =>
     plan(withArchiver(observed, { status: archiverStatus(seconds) }), after(seconds)).status;
   expect(at(29)).toEqual(observed.previous);
-  expect(at(30).pointInTimeRecovery).toMatchObject({ earliestTime: after(-3600), latestTime: after(30), lagSeconds: 2 });
-  expect(plan(withArchiver(observed, { status: null }), after(40)).status).toEqual(observed.previous);
+  expect(at(30).pointInTimeRecovery).toMatchObject({
+    earliestTime: after(-3600),
+    latestTime: after(30),
+    lagSeconds: 2,
+  });
+  expect(plan(withArchiver(observed, { status: null }), after(40)).status).toEqual(
+    observed.previous,
+  );
 });
 
 test('a gap that has ended between two reconciles records one Event', () => {
@@ -104,19 +146,26 @@ test('a gap that has ended between two reconciles records one Event', () => {
 });
 
 /** Returns a cluster whose second shard owns no slots and has this archive state. */
-function withEmptyShard(spec: object, state: ShardArchiveStatus['state'], pauseMigrations = false): Observed {
+function withEmptyShard(
+  spec: object,
+  state: ShardArchiveStatus['state'],
+  pauseMigrations = false,
+): Observed {
   const base = withStatuses(serving({ spec: { numShards: 2 } }), (name) => ({
     moves: { slotsToGo: 0, moving: null, importing: 0, lastFailure: null },
     slots: name.includes('0001') ? ['0-16383'] : [],
     clientHost: `${name}.app.svc.cluster.local`,
   }));
   const shards = [...archiverStatus().shards, { name: '0002', state, index: 0, timeMs: 0 }];
-  return withArchiver(archived(spec, base), { status: archiverStatus(0, { shards, pauseMigrations }) });
+  return withArchiver(archived(spec, base), {
+    status: archiverStatus(0, { shards, pauseMigrations }),
+  });
 }
 
 test('a new shard gets slots only after it is archived, and not while a base backup captures the shards', () => {
   const spec = { numShards: 2 };
-  const migrates = (observed: Observed): boolean => actionOf(plan(observed, NOW), 'put-moves') !== undefined;
+  const migrates = (observed: Observed): boolean =>
+    actionOf(plan(observed, NOW), 'put-moves') !== undefined;
   const starting = withEmptyShard(spec, 'starting');
   expect(migrates(starting)).toBe(false);
   expect(JSON.stringify(plan(starting, NOW).status)).toContain('shard 0002 gets no slots until');
@@ -130,7 +179,11 @@ test('a retired shard stays until its chain is closed or the wait has expired', 
   const retiring = (state: ShardArchiveStatus['state'], seconds: number): Plan => {
     const observed = withEmptyShard({}, state);
     const annotations = seconds === 0 ? {} : { [ANNOTATIONS.retiredAt]: NOW };
-    const record = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'shop-0002-identity', annotations } };
+    const record = {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'shop-0002-identity', annotations },
+    };
     const live = new Map(observed.live).set('ConfigMap/shop-0002-identity', record);
     return plan({ ...observed, live, retiring: new Set(['0002']) }, after(seconds));
   };
@@ -152,7 +205,9 @@ test('a suspension waits until the archive has passed the request or the wait ha
   const expired = plan(observed, after(65));
   const afterward = plan({ ...observed, previous: expired.status }, after(66));
   for (const one of [stored, expired, afterward]) {
-    expect(plannedChanges(one)).toEqual(expect.arrayContaining(['apply StatefulSet shop-0001-001', 'delete-archiver']));
+    expect(plannedChanges(one)).toEqual(
+      expect.arrayContaining(['apply StatefulSet shop-0001-001', 'delete-archiver']),
+    );
     expect(eventsOf(one).includes('ArchiveIncomplete')).toBe(one === expired);
   }
 });
@@ -161,8 +216,14 @@ test('a deletion waits until the archive has passed it, the archiver is gone or 
   const { object, ...rest } = archived();
   const metadata = { ...object.metadata, deletionTimestamp: NOW, finalizers: [FINALIZERS.archive] };
   const observed = { ...rest, object: { ...object, metadata } };
-  expect(plan(observed, after(64))).toMatchObject({ finalizers: null, actions: [], requeueAfterMs: 2000 });
-  expect(plan(withArchiver(observed, { status: archiverStatus(2) }), after(5)).finalizers).toEqual([]);
+  expect(plan(observed, after(64))).toMatchObject({
+    finalizers: null,
+    actions: [],
+    requeueAfterMs: 2000,
+  });
+  expect(plan(withArchiver(observed, { status: archiverStatus(2) }), after(5)).finalizers).toEqual(
+    [],
+  );
   expect(plan(withArchiver(observed, { status: null, hasPod: false }), NOW).finalizers).toEqual([]);
   const expired = plan(observed, after(65));
   expect(expired.finalizers).toEqual([]);

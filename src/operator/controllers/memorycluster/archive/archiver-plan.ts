@@ -33,7 +33,8 @@ export function archiverActions(view: ClusterView, status: MemoryClusterStatus):
   const { spec } = context;
   const settings = archiveSettings(spec);
   const isDeployed = isArchiverDeployed(observed);
-  if (settings === null || !isArchived(view)) return isDeployed ? [{ type: 'delete-archiver' }] : [];
+  if (settings === null || !isArchived(view))
+    return isDeployed ? [{ type: 'delete-archiver' }] : [];
   if (clusterId === '' || !(isDeployed || view.settled.every(({ serves }) => serves))) return [];
   const shards = status.shards
     .filter(({ name }) => observed.records.has(name))
@@ -41,9 +42,12 @@ export function archiverActions(view: ClusterView, status: MemoryClusterStatus):
       name,
       // The archiver reads the slots from the log, so a migration does not change its configuration.
       slots: [],
-      members: members.flatMap(({ memberId, ...member }) => (memberId === undefined ? [] : [{ ...member, memberId }])),
+      members: members.flatMap(({ memberId, ...member }) =>
+        memberId === undefined ? [] : [{ ...member, memberId }],
+      ),
     }));
-  const { engineVersion = spec.engineVersion, durability = spec.durability } = status.effective ?? {};
+  const { engineVersion = spec.engineVersion, durability = spec.durability } =
+    status.effective ?? {};
   const config = {
     ...accessTo(spec.backups),
     ...archiverOptions(spec, settings),

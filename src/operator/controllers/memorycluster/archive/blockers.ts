@@ -19,7 +19,11 @@ export function isArchived(view: ArchiveInputs): boolean {
   return archiveSettings(view.context.spec) !== null && blockerOf(view) === null;
 }
 
-export function blockerOf({ observed, context: { spec }, shards }: ArchiveInputs): ArchiveCondition | null {
+export function blockerOf({
+  observed,
+  context: { spec },
+  shards,
+}: ArchiveInputs): ArchiveCondition | null {
   if (!hasLocation(spec.backups)) {
     return archiveCondition('NoPlace', 'no backup location: set spec.backups');
   }
@@ -34,4 +38,3 @@ export function blockerOf({ observed, context: { spec }, shards }: ArchiveInputs
   const message = `the image of ${truncatedList(outdated)} is too old for archiving: upgrade the members`;
   return archiveCondition('MembersOutdated', message);
 }
-

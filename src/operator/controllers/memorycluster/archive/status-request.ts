@@ -22,7 +22,8 @@ function orNull(check: Check): Check {
 }
 
 function record(fields: Readonly<Record<string, Check>>): Check {
-  return (value) => isRecord(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+  return (value) =>
+    isRecord(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
 }
 
 function records(fields: Readonly<Record<string, Check>>): Check {

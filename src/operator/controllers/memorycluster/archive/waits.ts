@@ -33,7 +33,11 @@ export function removalWait(view: ArchiveInputs, shard: string, now: string): Ar
 }
 
 /** Returns null unless a requested suspension has not begun and the archive lacks the writes before the request. */
-export function suspensionWait(observed: Observed, spec: MemoryClusterSpec, now: string): ArchiveWait | null {
+export function suspensionWait(
+  observed: Observed,
+  spec: MemoryClusterSpec,
+  now: string,
+): ArchiveWait | null {
   if (!spec.suspend || spec.paused) return null;
   const { live, previous } = observed;
   const hasBegun =
@@ -43,14 +47,22 @@ export function suspensionWait(observed: Observed, spec: MemoryClusterSpec, now:
 }
 
 /** Returns null unless the cluster is deleted and the archive lacks the writes before the deletion. */
-export function deletionWait({ observed, context }: ArchiveInputs, now: string): ArchiveWait | null {
+export function deletionWait(
+  { observed, context }: ArchiveInputs,
+  now: string,
+): ArchiveWait | null {
   const { deletionTimestamp, finalizers = [] } = observed.object.metadata;
   if (deletionTimestamp === undefined || !finalizers.includes(FINALIZERS.archive)) return null;
   return stopWait(observed, context.spec, deletionTimestamp, now);
 }
 
 /** Without a pod, as in a terminating namespace, waiting cannot help. */
-function stopWait({ archiver }: Observed, spec: MemoryClusterSpec, since: string, now: string): ArchiveWait | null {
+function stopWait(
+  { archiver }: Observed,
+  spec: MemoryClusterSpec,
+  since: string,
+  now: string,
+): ArchiveWait | null {
   if (archiver?.hasPod !== true) return null;
   const isStored = hasArchivedPast(archiver.status, Date.parse(since) + TRUNCATION_MS);
   return isStored ? null : waitSince(spec, since, now);
@@ -64,7 +76,10 @@ function waitSince(spec: MemoryClusterSpec, since: string, now: string): Archive
 }
 
 /** Returns a Warning for each wait that has expired. */
-export function expiredWaitEvents(view: ArchiveInputs & { readonly suspension: ArchiveWait | null }, now: string): readonly EventInput[] {
+export function expiredWaitEvents(
+  view: ArchiveInputs & { readonly suspension: ArchiveWait | null },
+  now: string,
+): readonly EventInput[] {
   const waits = [
     { step: 'the suspension', wait: view.suspension },
     { step: 'the deletion', wait: deletionWait(view, now) },

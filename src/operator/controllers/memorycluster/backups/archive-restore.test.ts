@@ -7,8 +7,21 @@ import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { BackupJobState, Result } from '#operator/controllers/backup-job/job-state.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { after, ARCHIVED_SPEC, NOW_MS } from '#operator/controllers/memorycluster/testing/archived.ts';
-import { changed, CLUSTER_ID, created, NOW, plannedChanges, reasonOf, running, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
+  after,
+  ARCHIVED_SPEC,
+  NOW_MS,
+} from '#operator/controllers/memorycluster/testing/archived.ts';
+import {
+  changed,
+  CLUSTER_ID,
+  created,
+  NOW,
+  plannedChanges,
+  reasonOf,
+  running,
+  serving,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
 import { taskHash } from '#operator/resources/backup-job.ts';
 import { archiveOrigin } from './archive-restore.ts';
 
@@ -26,7 +39,9 @@ const [RUNNING, SERVING] = [running(), serving()];
 const WITHOUT_MEMBERS = { ...RUNNING, live: new Map(), members: created().members };
 const UNFORMED = {
   ...RUNNING,
-  members: new Map([...RUNNING.members.keys()].map((name) => [name, changed(RUNNING, name, { seed: null })])),
+  members: new Map(
+    [...RUNNING.members.keys()].map((name) => [name, changed(RUNNING, name, { seed: null })]),
+  ),
 };
 
 function clusterOf({ cluster }: Observed, status: Observed['previous']): MemoryCluster {
@@ -88,11 +103,17 @@ test('each job runs once and replays exactly the plan, wherever the operator cra
     const { status } = restore.settle(NOW, crashAt);
     expect(restore.tasks).toMatchObject([
       { task: 'plan', cluster: 'old', clusterId: '', target: { time: 'latest' } },
-      { task: 'replay', clusterId: 'id', target: { time: NOW_MS - 5, base: 'base-1', indexes: { '0001': 41 } } },
+      {
+        task: 'replay',
+        clusterId: 'id',
+        target: { time: NOW_MS - 5, base: 'base-1', indexes: { '0001': 41 } },
+      },
       { task: 'restore', manifest: MANIFEST },
       { task: 'remove', manifest: MANIFEST },
     ]);
-    expect(status.restore?.recoveryPoint?.cuts).toEqual([{ shard: '0001', index: 41, time: after(-0.007) }]);
+    expect(status.restore?.recoveryPoint?.cuts).toEqual([
+      { shard: '0001', index: 41, time: after(-0.007) },
+    ]);
     expect(restore.backupJob).toBe(NO_BACKUP_JOB);
   }
 });
@@ -104,7 +125,9 @@ test.each([
   const restore = new Restore();
   restore.failures = { [task]: failure(code) };
   const { status } = restore.settle();
-  expect(status.conditions).toContainEqual(expect.objectContaining({ reason: 'RestoreFailed', message: 'the error of the job' }));
+  expect(status.conditions).toContainEqual(
+    expect.objectContaining({ reason: 'RestoreFailed', message: 'the error of the job' }),
+  );
   expect(restore.stage).toBe(WITHOUT_MEMBERS);
 });
 
@@ -128,7 +151,9 @@ test('an existing source supplies its location and ID, gets one interval to arch
   expect(restore.tasks).toMatchObject([{ clusterId: CLUSTER_ID, target: { time: 'beforeFlush' } }]);
   restore.source = null;
   expect(reasonOf(restore.settle(after(9)).status, 'Accepted')).toBe('Accepted');
-  expect(restore.tasks).toMatchObject(Array.from({ length: 4 }, () => ({ store: { bucket: 'backups' } })));
+  expect(restore.tasks).toMatchObject(
+    Array.from({ length: 4 }, () => ({ store: { bucket: 'backups' } })),
+  );
 });
 
 test('a restore without any location is not accepted', () => {

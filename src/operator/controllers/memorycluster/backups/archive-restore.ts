@@ -8,7 +8,12 @@ import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
-import { planJob, planStartMs, replayJob, toleratingLag } from '#operator/controllers/backup-job/recovery.ts';
+import {
+  planJob,
+  planStartMs,
+  replayJob,
+  toleratingLag,
+} from '#operator/controllers/backup-job/recovery.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 import { podSettings, taskHash } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
@@ -72,7 +77,11 @@ export function planReplay(
     const preparation = 'the requested time is being looked up in the archive';
     if (Date.parse(now) < archive.startMs) return { jobRequest: null, problem: '', preparation };
     const jobRequest = planJob(backups, source, target);
-    return { jobRequest, preparation, problem: problemOf(toleratingLag(stateOf(restore, jobRequest), target)) };
+    return {
+      jobRequest,
+      preparation,
+      problem: problemOf(toleratingLag(stateOf(restore, jobRequest), target)),
+    };
   }
   const jobRequest = replayJob(
     { backups },
@@ -97,12 +106,16 @@ function stateOf({ backupJob }: RestoreState, request: RestoreRequest | null): B
 
 function problemOf(job: BackupJobState): string {
   if (job.state !== 'failed') return job.state === 'busy' ? job.problem : '';
-  const remedy = job.code === 'DoesNotFit' ? ', or raise spec.backupPods.resources.limits.memory' : '';
+  const remedy =
+    job.code === 'DoesNotFit' ? ', or raise spec.backupPods.resources.limits.memory' : '';
   return `${job.message}${remedy}`;
 }
 
 /** Returns the fields of `status.restore` that record the results of the plan job and the replay job. */
-export function reportReplay(restore: RestoreState, request: RestoreRequest | null): Partial<RestoreStatus> {
+export function reportReplay(
+  restore: RestoreState,
+  request: RestoreRequest | null,
+): Partial<RestoreStatus> {
   const { archive, origin } = restore;
   if (archive === undefined || origin === null) return {};
   const job = stateOf(restore, request);
@@ -116,7 +129,8 @@ export function reportReplay(restore: RestoreState, request: RestoreRequest | nu
 /** Returns the job that removes the temporary backup of a restored cluster; null if there is no such backup. */
 export function cleanupJob({ restore, cluster, previous }: Observed): RestoreRequest | null {
   const { backups: recorded, manifest = '' } = previous?.restore ?? {};
-  if (restore?.archive === undefined || !cluster.ok || recorded === undefined || manifest === '') return null;
+  if (restore?.archive === undefined || !cluster.ok || recorded === undefined || manifest === '')
+    return null;
   // The user may have corrected the credentials of the same location.
   const location = restore.origin?.manifest === manifest ? restore.origin.backups : recorded;
   const backups = withIdentity(location, cluster.value.spec.serviceAccountName);
@@ -124,7 +138,9 @@ export function cleanupJob({ restore, cluster, previous }: Observed): RestoreReq
 }
 
 function cleanupState(observed: Observed): BackupJobState {
-  return observed.restore === null ? { state: 'absent' } : stateOf(observed.restore, cleanupJob(observed));
+  return observed.restore === null
+    ? { state: 'absent' }
+    : stateOf(observed.restore, cleanupJob(observed));
 }
 
 /** Drops the location of the temporary backup from the status once that backup is removed. */
@@ -133,7 +149,10 @@ export function reportCleanup(observed: Observed, before: RestoreStatus): Restor
   return cleanupState(observed).state === 'done' ? rest : before;
 }
 
-export function archiveRestoreEvents(observed: Observed, { restore }: MemoryClusterStatus): readonly EventInput[] {
+export function archiveRestoreEvents(
+  observed: Observed,
+  { restore }: MemoryClusterStatus,
+): readonly EventInput[] {
   const point = restore?.recoveryPoint;
   if (restore === undefined || point === undefined) return [];
   if (observed.previous?.restore?.recoveryPoint === undefined) {
@@ -143,5 +162,7 @@ export function archiveRestoreEvents(observed: Observed, { restore }: MemoryClus
   const job = cleanupState(observed);
   if (job.state !== 'failed') return [];
   const note = `cannot remove the temporary backup ${restore.manifest}: ${job.message}`;
-  return [{ type: 'Warning', reason: 'RemovalFailed', action: 'Restore', note, occasion: job.endedAt }];
+  return [
+    { type: 'Warning', reason: 'RemovalFailed', action: 'Restore', note, occasion: job.endedAt },
+  ];
 }

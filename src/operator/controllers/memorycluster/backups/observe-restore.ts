@@ -37,7 +37,10 @@ export async function observeRestore(
   };
 }
 
-function archivedCluster({ env, operator }: RestoreTools, { spec, metadata }: MemoryCluster): MemoryCluster | null {
+function archivedCluster(
+  { env, operator }: RestoreTools,
+  { spec, metadata }: MemoryCluster,
+): MemoryCluster | null {
   const name = spec.restoreFrom?.clusterName ?? '';
   const object = env.caches.MemoryCluster.get(`${metadata.namespace ?? ''}/${name}`);
   if (object === undefined || name === metadata.name) return null;

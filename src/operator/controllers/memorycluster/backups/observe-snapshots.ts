@@ -35,7 +35,10 @@ function summarize(snapshot: KubeObject): SnapshotSummary {
     completedAt: stringAt(snapshot, 'status', 'completedAt'),
     ...conditionOf('Ready'),
     copyOf: stringAt(snapshot, 'spec', 'copyOf'),
-    isCut: fieldAt(snapshot, 'status', 'progressPercentage') !== undefined || stringAt(snapshot, 'spec', 'time') !== '' || fieldAt(snapshot, 'spec', 'beforeFlush') === true,
+    isCut:
+      fieldAt(snapshot, 'status', 'progressPercentage') !== undefined ||
+      stringAt(snapshot, 'spec', 'time') !== '' ||
+      fieldAt(snapshot, 'spec', 'beforeFlush') === true,
     verify: fieldAt(snapshot, 'spec', 'verify') === true,
     verifiedAt: stringAt(snapshot, 'status', 'verifiedAt'),
     verification: conditionOf('Verified'),

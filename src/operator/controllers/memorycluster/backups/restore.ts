@@ -72,9 +72,9 @@ export function planRestoration(
   if (replay !== null) return { ...replay, snapshotDigests: unknown };
   const check = planCheck(observed, context, shards, inputs);
   if (check !== null) {
- const preparation = 'the RDB files are being checked before the members are created';
- return { ...check, snapshotDigests: unknown, preparation };
-}
+    const preparation = 'the RDB files are being checked before the members are created';
+    return { ...check, snapshotDigests: unknown, preparation };
+  }
   const waits = shards.some(({ members }) => members.some(({ status }) => status === null));
   if (inputs.clusterId === '' || waits)
     return { jobRequest: null, snapshotDigests: unknown, problem: '' };
@@ -225,11 +225,16 @@ export function restoreActions(
 }
 
 /** Returns `status.restore`, which identifies the restored backup. It is kept after the restore has ended. */
-export function reportRestore(observed: Observed, restoration: Restoration | null): Pick<MemoryClusterStatus, 'restore'> {
+export function reportRestore(
+  observed: Observed,
+  restoration: Restoration | null,
+): Pick<MemoryClusterStatus, 'restore'> {
   const { restore, previous } = observed;
   const origin = restore?.origin ?? null;
   if (restore === null || origin === null || hasServed(previous)) {
-    return previous?.restore === undefined ? {} : { restore: reportCleanup(observed, previous.restore) };
+    return previous?.restore === undefined
+      ? {}
+      : { restore: reportCleanup(observed, previous.restore) };
   }
   const { job } = restore.backupJob;
   const percentage = job.state === 'busy' ? job.percentage : null;

@@ -25,7 +25,8 @@ export function migrationActions(
 ): readonly Action[] {
   const { shards, resharding, context } = view;
   if (context.spec.suspend) return [];
-  if (holdsSlots) return exportActions({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) }, now);
+  if (holdsSlots)
+    return exportActions({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) }, now);
   const { toDivide } = resharding;
   if (toDivide !== undefined) {
     const members = shards.flatMap(({ primary }) => primary?.name ?? []);
@@ -116,7 +117,9 @@ export function describeResharding(view: ClusterView): string {
   const parts = [
     ...(added.length > 0 ? [`shard ${names(added)} is being formed`] : []),
     ...(leaving.length > 0 ? [`shard ${names(leaving)} is being emptied`] : []),
-    ...(isArchived(view) && view.observed.retiring.size > 0 ? ['waiting for the last log entries to be archived'] : []),
+    ...(isArchived(view) && view.observed.retiring.size > 0
+      ? ['waiting for the last log entries to be archived']
+      : []),
     ...(gone.length > 0 ? [`shard ${truncatedList(gone)} is being removed`] : []),
     ...(resharding.blocker === '' ? [] : [resharding.blocker]),
   ];

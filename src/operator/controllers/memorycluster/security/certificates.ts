@@ -185,8 +185,12 @@ export class CertificateStore {
     if (ca === null) return null;
     const names = { uris: [backupJobUri(ca.clusterId)] };
     const kept = pairOf(secret);
-    const isGood = kept !== null && renewalReason(kept.certificate, names, ca.current.certificate, Date.now()) === null;
-    const pair = isGood ? kept : await issue({ ca: ca.current, commonName: 'holdfast-archiver', ...names });
+    const isGood =
+      kept !== null &&
+      renewalReason(kept.certificate, names, ca.current.certificate, Date.now()) === null;
+    const pair = isGood
+      ? kept
+      : await issue({ ca: ca.current, commonName: 'holdfast-archiver', ...names });
     return { ...pair, ca: trustBundle(ca) };
   }
 

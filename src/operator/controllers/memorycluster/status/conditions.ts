@@ -158,8 +158,7 @@ export function ready({ view, settings }: Findings): ClusterIntent {
     return { type, status: 'False', reason: 'NobodyAdmitted', message };
   }
   if (!wasReady(view)) {
-    const message =
-      view.restoration?.preparation ?? 'the backup is being restored to the members';
+    const message = view.restoration?.preparation ?? 'the backup is being restored to the members';
     return view.restoration === null
       ? { type, status: 'False', reason: 'Creating', message: 'the cluster is being formed' }
       : { type, status: 'False', reason: 'Restoring', message };

@@ -40,7 +40,11 @@ const SNAPSHOT_FAULTS = [
 ];
 
 /** @param view null if the spec cannot be parsed */
-export function planDeletion(observed: Observed, view: ClusterView | null, now: string): DeletionPlan {
+export function planDeletion(
+  observed: Observed,
+  view: ClusterView | null,
+  now: string,
+): DeletionPlan {
   const { object } = observed;
   const { finalizers = [], deletionTimestamp } = object.metadata;
   // An invalid field elsewhere in the spec must not switch off either safeguard.
@@ -129,7 +133,11 @@ function isFinalOf(snapshot: SnapshotSummary, view: ClusterView, deletedAt: stri
 
 /** Returns the finalizers with Holdfast's own set to exactly `wanted`; null if nothing changes. */
 function withOurs(present: readonly string[], wanted: readonly string[]): readonly string[] | null {
-  const ours: readonly string[] = [FINALIZERS.deletionProtection, FINALIZERS.finalSnapshot, FINALIZERS.archive];
+  const ours: readonly string[] = [
+    FINALIZERS.deletionProtection,
+    FINALIZERS.finalSnapshot,
+    FINALIZERS.archive,
+  ];
   const kept = present.filter((one) => !ours.includes(one) || wanted.includes(one));
   const added = wanted.filter((one) => !present.includes(one));
   return kept.length === present.length && added.length === 0 ? null : [...kept, ...added];
