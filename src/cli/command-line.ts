@@ -7,7 +7,7 @@ import { webConsole } from '#cli/commands/console.ts';
 import { failover } from '#cli/commands/failover.ts';
 import { history } from '#cli/commands/history.ts';
 import { local } from '#cli/commands/local.ts';
-import { backups, exportRdb } from '#cli/commands/local-backups.ts';
+import { backups, exportRdb } from '#cli/commands/local-backups/backups.ts';
 import { logs } from '#cli/commands/logs.ts';
 import { quickstart } from '#cli/commands/quickstart.ts';
 import { rebuild } from '#cli/commands/rebuild.ts';

@@ -10,7 +10,7 @@ import { ManagementError } from '#management/errors.ts';
 import { readCommandLine, SUBCOMMANDS } from './command-line.ts';
 import { complete, parsePartial } from './complete.ts';
 import { helpText, usageHint } from './help.ts';
-import { BackupError } from './local-tasks.ts';
+import { BackupError } from './commands/local-backups/tasks.ts';
 import { PACKAGE_ROOT } from './package-root.ts';
 import { CommandError, UsageError } from './subcommand.ts';
 

@@ -8,8 +8,8 @@ import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { manifestDocuments } from '#local/manifest/yaml.ts';
 import { backup } from './backup.ts';
-import { localBackup } from './local-backups.ts';
-import { localRestore } from './local-restore.ts';
+import { localBackup } from './local-backups/backups.ts';
+import { localRestore } from './local-backups/restore.ts';
 import { restore } from './restore.ts';
 
 const SNAPSHOTS = CLUSTERS.replace('memoryclusters', 'snapshots');

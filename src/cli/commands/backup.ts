@@ -5,7 +5,7 @@ import type { Subcommand } from '#cli/subcommand.ts';
 import { follow, readWaitOptions, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { createBackup } from '#management/backup.ts';
 import { targetSpec } from '#management/model/recovery/target.ts';
-import { localBackup, readBackupName } from './local-backups.ts';
+import { localBackup, readBackupName } from './local-backups/backups.ts';
 
 export const backup: Subcommand = {
   group: 'backup',

@@ -7,7 +7,7 @@ import { untilInterrupted } from '#cli/terminal.ts';
 import { findCluster } from '#management/kube.ts';
 import { searchHistory } from '#management/kubernetes/history.ts';
 import { historyView } from '#management/model/recovery/history.ts';
-import { localHistory } from './local-history.ts';
+import { localHistory } from './local-backups/history.ts';
 
 export const history: Subcommand = {
   group: 'backup',

@@ -7,7 +7,7 @@ import { follow, readWaitOptions, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { createNew } from '#management/kube.ts';
 import { targetSpec } from '#management/model/recovery/target.ts';
 import { planRestore, type RestoreRequest } from '#management/restore.ts';
-import { EXPIRY_FLAG, localRestore, readExpiry } from './local-restore.ts';
+import { EXPIRY_FLAG, localRestore, readExpiry } from './local-backups/restore.ts';
 
 export const restore: Subcommand = {
   group: 'backup',

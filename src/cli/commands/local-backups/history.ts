@@ -12,12 +12,12 @@ import {
   locationArguments,
   requireOperands,
   runTask,
-} from '#cli/local-tasks.ts';
+} from './tasks.ts';
 import { HISTORY_OPTIONS, readHistoryQuery, TIME_HELP } from '#cli/recovery-flags.ts';
 import { type CommandForm, type ParsedFlags, programName, UsageError } from '#cli/subcommand.ts';
 import { clusterFiles, readJson } from '#local/files.ts';
 import { historyView } from '#management/model/recovery/history.ts';
-import { DATA_FLAG } from './local.ts';
+import { DATA_FLAG } from '#cli/commands/local.ts';
 
 export const localHistory: CommandForm = {
   synopsis: 'history CLUSTER [KEY] --data DIR | --location LOCATION',

@@ -6,7 +6,7 @@ import {
   LOCATION_OPTIONS,
   requireOperands,
   runTask,
-} from '#cli/local-tasks.ts';
+} from './tasks.ts';
 import {
   type CommandForm,
   type ParsedFlags,
@@ -17,7 +17,7 @@ import { backupLine } from '#cli/terminal.ts';
 import { clusterFiles } from '#local/files.ts';
 import { sourceOf } from '#local/member-access.ts';
 import { size } from '#management/model/units.ts';
-import { DATA_FLAG } from './local.ts';
+import { DATA_FLAG } from '#cli/commands/local.ts';
 
 export const localBackup: CommandForm = {
   synopsis: 'backup CLUSTER LOCATION [--name NAME] [--data DIR]',

@@ -8,7 +8,7 @@ import {
   LOCATION_OPTIONS,
   requireOperands,
   runTask,
-} from '#cli/local-tasks.ts';
+} from './tasks.ts';
 import {
   CLUSTER_ID_OPTIONS,
   readClusterId,
@@ -24,7 +24,7 @@ import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { newShardsOf, sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
-import { readBasePort, RUN_OPTIONS, runClusters, type RunOptions } from './local.ts';
+import { readBasePort, RUN_OPTIONS, runClusters, type RunOptions } from '#cli/commands/local.ts';
 
 export const EXPIRY_FLAG = {
   type: 'string',

@@ -20,7 +20,7 @@ import { defineClusters } from '#local/definition.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 
 async function holdfast(...args: string[]): Promise<string> {
-  const main = join(import.meta.dirname, '../main.ts');
+  const main = join(import.meta.dirname, '../../main.ts');
   return (await promisify(execFile)(process.execPath, [main, ...args])).stdout;
 }
 

@@ -3,8 +3,8 @@ import { resolve } from 'node:path';
 import { BUCKET_URL_FORMS, parseLocation } from '#backup/catalog/location.ts';
 import type { Access, Report, Task } from '#backup/catalog/task.ts';
 import { size } from '#management/model/units.ts';
-import { planLines } from './format/recovery.ts';
-import { type Flags, type ParsedFlags, UsageError } from './subcommand.ts';
+import { planLines } from '#cli/format/recovery.ts';
+import { type Flags, type ParsedFlags, UsageError } from '#cli/subcommand.ts';
 
 export const LOCATION_OPTIONS = {
   endpoint: {
