@@ -100,13 +100,13 @@ describe.skipIf(VERSITY === undefined)(
       return fromMs + random.below(toMs - fromMs + 1);
     }
 
-    /** Copies the bucket to a folder, and returns the path of a range in the middle of a random shard's chain. */
+    /** Copies the bucket to a folder, and returns the path of a range with many writes of a random shard. */
     function rangeInCopy(copy: string): string {
       cpSync(join(objects, 'shop'), join(copy, 'shop'), { recursive: true });
       const ranges = globSync(
         `${copy}/shop/log-ranges/*/000${1 + random.below(2)}-1/*.range`,
       ).sort();
-      return ranges[ranges.length - 2];
+      return ranges.slice(0, -1).sort((one, other) => statSync(other).size - statSync(one).size)[0];
     }
 
     test('the archive has one window and no gap, up to the stop of the cluster', async () => {
@@ -119,9 +119,10 @@ describe.skipIf(VERSITY === undefined)(
     test(`each of ${TIMES} random times equals the model`, async () => {
       for (let round = 0; round < TIMES; round++) {
         const timeMs = randomTime(round < TIMES_IN_MIGRATIONS);
-        const backup = await restoreTo(bucket, timeMs);
+        // The S3 server stores objects as files, which are faster to read.
+        const backup = await restoreTo({ ...folderAt(objects), encryptionKeyFile }, timeMs);
         await expectStateAt(backup, recording.writers, timeMs);
-        expect(possibleCounts(recording.indexes, timeMs)).toContain(backup.catalogVersion);
+        expect(possibleCounts(recording.indexes, timeMs)).toContain(backup.indexCount);
       }
     });
 
@@ -137,7 +138,7 @@ describe.skipIf(VERSITY === undefined)(
         const restore = holdfast('restore', copy, ...newCluster, '--at', 'latest', '--once');
         await expect(restore).rejects.toMatchObject({
           code: 1,
-          stderr: expect.stringMatching(/\.range/),
+          stderr: expect.stringMatching(/log-ranges/),
         });
         expect(existsSync(restored)).toBe(false);
       },

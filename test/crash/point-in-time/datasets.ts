@@ -9,15 +9,15 @@ import { slotOfKey } from '#base/slot.ts';
 import { ReplyReader } from '#management/model/data/reply-reader.ts';
 import type { Reply } from '#management/model/data/reply.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { catalogVersion, newestCatalog } from '#node/keyspace/index-catalog.ts';
+import { newestCatalog } from '#node/keyspace/index-catalog.ts';
+import { Catalog } from '#node/search/catalog/catalog.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import type { Command, Dataset } from './model.ts';
 
 const NO_LIMITS = { stringBytes: Infinity, values: Infinity, keptBytes: Infinity, skippedBytes: 0 };
 
 export interface LoadedBackup extends Dataset {
-  /** The number of changes to index definitions. */
-  readonly catalogVersion: number;
+  readonly indexCount: number;
 }
 
 /** Loads an unencrypted backup from a folder, with the clock stopped at the time of the backup. */
@@ -34,7 +34,7 @@ export function loadBackup(folder: string, { parts, startedAt }: Manifest): Load
   const catalogs = engines.map(({ keyspace }) => keyspace.indexCatalog.all);
   return {
     nowMs,
-    catalogVersion: catalogVersion(newestCatalog(catalogs)),
+    indexCount: new Catalog(newestCatalog(catalogs)).indexes.length,
     keys: async () =>
       (await Promise.all(engines.map((engine) => call(engine, ['KEYS', '*'])))).flat().map(String),
     read: (command) => call(ownerOf(command[1]), command),

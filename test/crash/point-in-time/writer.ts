@@ -99,6 +99,7 @@ export function connect(port: number): Redis {
   const client = new Redis({
     host: LOOPBACK,
     port,
+    protocol: 2,
     retryStrategy: () => null,
     enableReadyCheck: false,
   });
