@@ -80,20 +80,23 @@ async function measure(
     seconds: ROUND_SECONDS * scale,
   };
   await until(() => restorableUntilMs(archived) > 0, 'the base backup');
-  const warm = await runLoad({ ...writes, port: plain.port, seconds: warmUpSeconds });
-  // The light load runs first, because a process seldom returns memory. It also warms up the archived cluster.
-  const light = await archivedRound(archived, { ...writes, maxPerSecond: warm.perSecond / 10 });
-  const full: ArchivedRound[] = [];
-  const without: number[] = [];
-  for (let round = 0; round < rounds; round++) {
+  const warmUp = ({ port }: HoldfastServer): Promise<LoadResult> =>
+    runLoad({ ...writes, port, seconds: warmUpSeconds });
+  const plainRound = async (): Promise<number> =>
+    (await runLoad({ ...writes, port: plain.port })).perSecond;
+  await warmUp(plain);
+  const without = [await plainRound()];
+  // The light load runs before the full load, because a process seldom returns memory.
+  const light = await archivedRound(archived, { ...writes, maxPerSecond: without[0] / 10 });
+  const warm = await warmUp(archived);
+  const full = [await archivedRound(archived, writes)];
+  while (full.length < rounds) {
+    progress(`archive, P${pipeline}: round ${full.length + 1}`);
+    without.push(await plainRound());
     full.push(await archivedRound(archived, writes));
-    without.push((await runLoad({ ...writes, port: plain.port })).perSecond);
-    progress(
-      `archive, P${pipeline}: ${formatNumber(full[round].perSecond)}/s with, ${formatNumber(without[round])}/s without`,
-    );
   }
   await Promise.all([archived.stop(), plain.stop()]);
-  const written = [light, ...full].reduce((sum, round) => sum + round.commands, 0);
+  const written = [light, warm, ...full].reduce((sum, round) => sum + round.commands, 0);
   const replayed = written / (await replaySeconds(directory));
   const all = (figure: keyof ArchivedRound): number[] => full.map((round) => round[figure]);
   const perSecond = median(all('perSecond'));

@@ -92,6 +92,8 @@ function define(
   }
   const acl = aclOf(spec.aclName, manifests, problem, problems);
   const { users } = decideSettings(acl, null, 0).settings;
+  // Unlike on Kubernetes, the archive has a default location.
+  const overridden = inactiveFields(spec).filter((field) => field !== 'pointInTimeRecovery');
   const snapshots = defineSnapshots(cluster, manifests, problems);
   return {
     name: metadata.name,
@@ -105,7 +107,7 @@ function define(
     ),
     snapshots,
     inactive: [
-      ...new Set([...onlyOnKubernetes(spec), ...inactiveFields(spec)]),
+      ...new Set([...onlyOnKubernetes(spec), ...overridden]),
       ...(group !== undefined || isBuiltInParameterGroup(spec.parameterGroupName)
         ? []
         : ['parameterGroupName']),

@@ -56,9 +56,9 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** Replays the archive of the cluster `shop` and loads the result. Rejects with the code of a failure. */
 async function restoreTo(from: Access, time: number): Promise<LoadedBackup> {
-  const replayed = join(folder, 'replayed');
+  const replayed = mkdtempSync(join(folder, 'replayed-'));
   const source = { from, cluster: 'shop', clusterId: '', target: { time, base: '', indexes: {} } };
-  const task = { task: 'replay', backup: randomUUID(), memoryBytes: 0 } as const;
+  const task = { task: 'replay', backup: 'past', memoryBytes: 0 } as const;
   const report = await lastReport({ ...folderAt(replayed), ...source, ...task });
   if (report?.type !== 'backup') throw new Error(JSON.stringify(report));
   expect(slotCoverageError(report.manifest.parts)).toBe('');
@@ -117,13 +117,16 @@ describe.skipIf(VERSITY === undefined)(
     });
 
     test(`each of ${TIMES} random times equals the model`, async () => {
-      for (let round = 0; round < TIMES; round++) {
-        const timeMs = randomTime(round < TIMES_IN_MIGRATIONS);
-        // The S3 server stores objects as files, which are faster to read.
-        const backup = await restoreTo({ ...folderAt(objects), encryptionKeyFile }, timeMs);
-        await expectStateAt(backup, recording.writers, timeMs);
-        expect(possibleCounts(recording.indexes, timeMs)).toContain(backup.indexCount);
-      }
+      const times = Array.from({ length: TIMES }, (_, at) => randomTime(at < TIMES_IN_MIGRATIONS));
+      // The S3 server stores objects as files, which are faster to read.
+      const files = { ...folderAt(objects), encryptionKeyFile };
+      await Promise.all(
+        times.map(async (timeMs) => {
+          const backup = await restoreTo(files, timeMs);
+          await expectStateAt(backup, recording.writers, timeMs);
+          expect(possibleCounts(recording.indexes, timeMs)).toContain(backup.indexCount);
+        }),
+      );
     });
 
     test.for([

@@ -95,13 +95,17 @@ export class FaultRun {
     await this.#s3.kill();
   }
 
-  /** Writes continue without the bucket, but new shards get no slots. */
+  /** Writes continue without the bucket, but the error is reported and new shards get no slots. */
   async #growDuringOutage(): Promise<void> {
     await this.#s3.kill();
     await this.#reshape(5);
     const added = () =>
       this.#cluster.observation?.shards.slice(3).map(({ primary }) => primary?.status.slots);
     await vi.waitFor(() => expect(added()).toEqual([[], []]), PATIENTLY);
+    await vi.waitUntil(
+      () => this.#messages.some((text) => text.includes('s3://backups')),
+      PATIENTLY,
+    );
     await this.#untilWritten();
     await vi.waitFor(() => expect(added()).toEqual([[], []]), PATIENTLY);
     this.#s3 = await S3Server.start({ ...bucketIn(this.#folder), port: this.#s3.port });
