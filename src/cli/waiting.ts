@@ -53,8 +53,8 @@ export async function follow(
     return;
   }
   const { object, progress } = await waitUntilReady(kube, kind, made, timeoutMs, {
- onProgress: (text) => void process.stderr.write(`${what}: ${text}\n`),
- onPlan: (plan) => void process.stderr.write(`${planLines(plan).join('\n')}\n`),
+    onProgress: (text) => void process.stderr.write(`${what}: ${text}\n`),
+    onPlan: (plan) => void process.stderr.write(`${planLines(plan).join('\n')}\n`),
   });
   const { state, text } = progress;
   if (asJson) writeJson(object);

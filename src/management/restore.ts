@@ -56,7 +56,10 @@ export async function planRestore(kube: Objects, request: RestoreRequest): Promi
   if (request.aclName === '')
     throw new ManagementError('invalid-argument', 'the ACL name must not be empty');
   const clusters = await listClusters(kube, kube.namespace);
-  const origin = 'snapshotName' in source ? snapshotOrigin(await findSnapshot(kube, source.snapshotName)) : archiveOrigin(source, clusters);
+  const origin =
+    'snapshotName' in source
+      ? snapshotOrigin(await findSnapshot(kube, source.snapshotName))
+      : archiveOrigin(source, clusters);
   // This also applies to a dry run: applying its manifest would modify the existing cluster.
   const taken = clusters.find(({ metadata }) => metadata.name === name);
   if (taken !== undefined) throw nameTaken('MemoryCluster', name);
@@ -123,7 +126,9 @@ async function baseSpec(
   // Match by ID, because a newer cluster with the same name may admit different users.
   const model =
     like === undefined
-      ? clusters.find((one) => clusterId !== '' && stringAt(one, 'status', 'clusterId') === clusterId)
+      ? clusters.find(
+          (one) => clusterId !== '' && stringAt(one, 'status', 'clusterId') === clusterId,
+        )
       : await findCluster(kube, like);
   if (model !== undefined) {
     const { spec, leftOut } = inheritance(model['spec']);

@@ -51,7 +51,9 @@ test('status shows the window, the lag and the gaps, and reports an open gap as 
       pointInTimeRecovery: { earliestTime: START, latestTime: END, lagSeconds: 65, gaps },
     };
   });
-  const { stdout, exitCode } = await kube.runLine(blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast status'));
+  const { stdout, exitCode } = await kube.runLine(
+    blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast status'),
+  );
   expect(stdout).toContain(`point-in-time recovery:
   window  ${START} to ${END}
   lag     1m 5s
@@ -62,8 +64,13 @@ test('status shows the window, the lag and the gaps, and reports an open gap as 
 });
 
 test('restore copies the ACL, selects the archive by cluster ID and prints the cuts', async () => {
-  operatorSetsStatus(CLUSTERS, 'shop-rescued', { restore: { recoveryPoint: POINT }, ...conditions('Ready', 'Available') });
-  const { stderr } = await kube.runLine(blockOf('docs/how-to/point-in-time-recovery.md', 'shop-rescued'));
+  operatorSetsStatus(CLUSTERS, 'shop-rescued', {
+    restore: { recoveryPoint: POINT },
+    ...conditions('Ready', 'Available'),
+  });
+  const { stderr } = await kube.runLine(
+    blockOf('docs/how-to/point-in-time-recovery.md', 'shop-rescued'),
+  );
   expect(stderr).toContain(PLAN);
   expect(kube.server.object(`${CLUSTERS}/shop-rescued`)?.['spec']).toEqual({
     aclName: 'app',
@@ -80,11 +87,18 @@ test('a refused time ends restore at the first poll', async () => {
 });
 
 test('backup stores a past state, even of a suspended cluster', async () => {
-  operatorSetsStatus(SNAPSHOTS, 'before-the-flush', { recoveryPoint: POINT, ...conditions('Ready', 'Complete') });
-  const { stderr } = await kube.runLine(blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast backup'));
+  operatorSetsStatus(SNAPSHOTS, 'before-the-flush', {
+    recoveryPoint: POINT,
+    ...conditions('Ready', 'Complete'),
+  });
+  const { stderr } = await kube.runLine(
+    blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast backup'),
+  );
   expect(stderr).toBe(PLAN);
   const created = kube.server.requests.find(({ method }) => method === 'POST')?.body;
-  expect(parseManifest('Snapshot', created)).toMatchObject({ value: { spec: { clusterName: 'shop', beforeFlush: true } } });
+  expect(parseManifest('Snapshot', created)).toMatchObject({
+    value: { spec: { clusterName: 'shop', beforeFlush: true } },
+  });
 });
 
 test('the flags that select a history reach restoreFrom', async () => {

@@ -35,7 +35,11 @@ export const backup: Subcommand = {
     const name = readBackupName(options, `${clusterName}-`);
     const waiting = readWaitOptions(options);
     const target = readTarget(options);
-    const spec = { clusterName, verify: options['verify'] === true, ...(target && targetSpec(target)) };
+    const spec = {
+      clusterName,
+      verify: options['verify'] === true,
+      ...(target && targetSpec(target)),
+    };
     await withKube(options, async (kube) => {
       const snapshot = await createBackup(kube, name, spec);
       await follow(kube, 'Snapshot', snapshot, waiting);

@@ -9,7 +9,11 @@ import { type KindName, pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { readHistoryQuery } from '#cli/recovery-flags.ts';
 import { searchHistory } from '#management/kubernetes/history.ts';
-import { archiverDeployment, archiverPolicy, archiverSecret } from '#operator/resources/archiver.ts';
+import {
+  archiverDeployment,
+  archiverPolicy,
+  archiverSecret,
+} from '#operator/resources/archiver.ts';
 import { accessTo } from '#operator/resources/backup-location.ts';
 
 const JOBS = pathOf('Job', 'app');
@@ -34,7 +38,8 @@ beforeEach(async () => {
   kube = new Kubernetes();
   await kube.start();
   cluster = kube.putCluster({ spec: SPEC });
-  for (const object of archiverObjects()) kube.server.put(pathOf(object.kind as KindName, 'app'), object);
+  for (const object of archiverObjects())
+    kube.server.put(pathOf(object.kind as KindName, 'app'), object);
   // The command's signal handlers must not outlive the test.
   vi.spyOn(process, 'on').mockReturnThis();
   return async () => {
@@ -49,7 +54,14 @@ function archiverObjects(): KubeObject[] {
   const { spec } = parsed.value;
   const { backups } = spec;
   const names = { name: 'shop', namespace: 'app', clusterId: 'id' };
-  const context = { ...names, uid: 'id', spec, clusterDomain: 'cluster.local', operatorNamespace: '', userId: null };
+  const context = {
+    ...names,
+    uid: 'id',
+    spec,
+    clusterDomain: 'cluster.local',
+    operatorNamespace: '',
+    userId: null,
+  };
   const config: ArchiverConfig = {
     ...accessTo(backups),
     cluster: { ...names, shards: [], tlsDir: '' },
@@ -83,7 +95,9 @@ function jobHasPod(state: object, report: object): void {
 }
 
 function created(): KubeObject[] {
-  return kube.server.requests.filter(({ method }) => method === 'POST').map(({ body }) => body as KubeObject);
+  return kube.server.requests
+    .filter(({ method }) => method === 'POST')
+    .map(({ body }) => body as KubeObject);
 }
 
 function remainingJobs(): KubeObject[] {
@@ -93,7 +107,9 @@ function remainingJobs(): KubeObject[] {
 test('history prints the events and the time before each, and deletes its Job', async () => {
   jobHasPod(EXITED, REPORT);
   const { stdout } = await kube.runLine('history shop cart');
-  expect(stdout).toContain('1970-01-01T00:00:05.000Z  0001   7      delete  1970-01-01T00:00:04.999Z  deleted\n');
+  expect(stdout).toContain(
+    '1970-01-01T00:00:05.000Z  0001   7      delete  1970-01-01T00:00:04.999Z  deleted\n',
+  );
   expect(stdout).toMatch(/holdfast restore shop NAME .*--namespace app --at BEFORE\n$/);
   expect(remainingJobs()).toEqual([]);
 });
@@ -112,8 +128,12 @@ test("the Job has the archiver's access to the store, but not its certificate, l
   });
   expect(JSON.stringify(job)).toMatch(new RegExp(`AWS_ACCESS_KEY_ID.*"secretName":"${name}"`));
   expect(JSON.stringify(job)).not.toMatch(/archiver|Probe|managed-by|sent-by/);
-  expect(policy['spec']).toMatchObject({ podSelector: { matchLabels: selector }, egress: expect.arrayContaining([STORE_EGRESS]) });
-  for (const { metadata } of [policy, secret]) expect(metadata.ownerReferences).toMatchObject([{ kind: 'Job', name }]);
+  expect(policy['spec']).toMatchObject({
+    podSelector: { matchLabels: selector },
+    egress: expect.arrayContaining([STORE_EGRESS]),
+  });
+  for (const { metadata } of [policy, secret])
+    expect(metadata.ownerReferences).toMatchObject([{ kind: 'Job', name }]);
   expect(JSON.parse(stringAt(secret, 'stringData', 'task.json'))).toMatchObject({
     store: { bucket: 'backups' },
     clusterId: 'id',
@@ -144,12 +164,18 @@ test.each([
   ['GET', 'get', 'secrets'],
   ['POST', 'create', 'jobs'],
   ['POST', 'create', 'networkpolicies'],
-])('a denied %s names the permission to %s %s, and leaves no Job', async (denied, verb, resource) => {
-  const message = `User "ann" cannot ${verb} resource "${resource}" in the namespace "app"`;
-  kube.refuse = ({ method, path }) => (method === denied && path.includes(resource) ? { status: 403, body: { message } } : null);
-  await expect(kube.runLine('history shop')).rejects.toMatchObject({
-    message: expect.stringContaining(`history of shop: user ann lacks permission to ${verb} ${resource}`),
-    exitCode: 3,
-  });
-  expect(remainingJobs()).toEqual([]);
-});
+])(
+  'a denied %s names the permission to %s %s, and leaves no Job',
+  async (denied, verb, resource) => {
+    const message = `User "ann" cannot ${verb} resource "${resource}" in the namespace "app"`;
+    kube.refuse = ({ method, path }) =>
+      method === denied && path.includes(resource) ? { status: 403, body: { message } } : null;
+    await expect(kube.runLine('history shop')).rejects.toMatchObject({
+      message: expect.stringContaining(
+        `history of shop: user ann lacks permission to ${verb} ${resource}`,
+      ),
+      exitCode: 3,
+    });
+    expect(remainingJobs()).toEqual([]);
+  },
+);

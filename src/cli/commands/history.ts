@@ -33,7 +33,8 @@ export const history: Subcommand = {
       process.stderr.write(`searching the archive of ${name}\n`);
       const view = historyView(await searchHistory(kube, cluster, query, abort.signal));
       if (asJson) writeJson(view);
-      else process.stdout.write(`${historyLines(view, restoreCommand(name, options)).join('\n')}\n`);
+      else
+        process.stdout.write(`${historyLines(view, restoreCommand(name, options)).join('\n')}\n`);
     });
   },
 };

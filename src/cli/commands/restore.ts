@@ -1,7 +1,13 @@
 /** `holdfast restore`: creates a cluster on Kubernetes from a Snapshot or a log archive. */
 import { stringify } from 'yaml';
 import { KUBE_OPTIONS, withKube, writeJson } from '#cli/kube.ts';
-import { CLUSTER_ID_OPTIONS, readClusterId, readTarget, TARGET_OPTIONS, TIME_HELP } from '#cli/recovery-flags.ts';
+import {
+  CLUSTER_ID_OPTIONS,
+  readClusterId,
+  readTarget,
+  TARGET_OPTIONS,
+  TIME_HELP,
+} from '#cli/recovery-flags.ts';
 import { type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { follow, readWaitOptions, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { createNew } from '#management/kube.ts';
@@ -19,7 +25,12 @@ export const restore: Subcommand = {
     'With `--at` or `--before-flush`, the data comes from the log archive of `CLUSTER` (`spec.pointInTimeRecovery`).',
     TIME_HELP,
   ],
-  examples: ['restore monday shop-copy', 'restore monday shop-copy --shards 3 --dry-run', 'restore shop shop-rescued --before-flush', 'restore shop shop-earlier --at 2026-03-01T14:30:00Z'],
+  examples: [
+    'restore monday shop-copy',
+    'restore monday shop-copy --shards 3 --dry-run',
+    'restore shop shop-rescued --before-flush',
+    'restore shop shop-earlier --at 2026-03-01T14:30:00Z',
+  ],
   options: {
     ...KUBE_OPTIONS,
     ...TARGET_OPTIONS,
@@ -57,7 +68,9 @@ export const restore: Subcommand = {
     const source = readSource(options, from);
     if (name === undefined || `${from}${name}`.includes('/')) {
       throw new UsageError(
-        'snapshotName' in source ? 'restore requires SNAPSHOT and NAME on Kubernetes, or LOCATION, BACKUP and MANIFEST in local mode' : 'restore to a time requires CLUSTER and NAME on Kubernetes, or LOCATION, CLUSTER and MANIFEST in local mode',
+        'snapshotName' in source
+          ? 'restore requires SNAPSHOT and NAME on Kubernetes, or LOCATION, BACKUP and MANIFEST in local mode'
+          : 'restore to a time requires CLUSTER and NAME on Kubernetes, or LOCATION, CLUSTER and MANIFEST in local mode',
       );
     }
     const waiting = readWaitOptions(options);

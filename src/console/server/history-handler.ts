@@ -4,7 +4,14 @@ import type { HistorySearch } from '#console/protocol/clusters.ts';
 import { ManagementError } from '#management/errors.ts';
 import { findCluster } from '#management/kube.ts';
 import { unescapeBytes } from '#management/model/data/escapes.ts';
-import { ALL_TIME, type HistoryQuery, historyView, type HistoryView, MAX_DATABASE, MAX_HISTORY_LIMIT } from '#management/model/recovery/history.ts';
+import {
+  ALL_TIME,
+  type HistoryQuery,
+  historyView,
+  type HistoryView,
+  MAX_DATABASE,
+  MAX_HISTORY_LIMIT,
+} from '#management/model/recovery/history.ts';
 import { parseTime } from '#management/model/recovery/time.ts';
 import { objectsIn, type Platform } from '#management/platform.ts';
 import { type Handler, OBJECT_NAME } from './handler.ts';
@@ -12,7 +19,10 @@ import { type Handler, OBJECT_NAME } from './handler.ts';
 const MAX_KEY_LENGTH = 65_536;
 const TIME = v.pipe(v.string(), v.trim(), v.maxLength(64));
 
-export function historyHandler(platform: Platform, closed: AbortSignal): Handler<HistorySearch, HistoryView> {
+export function historyHandler(
+  platform: Platform,
+  closed: AbortSignal,
+): Handler<HistorySearch, HistoryView> {
   return {
     input: v.object({
       ...OBJECT_NAME,
@@ -32,7 +42,8 @@ export function historyHandler(platform: Platform, closed: AbortSignal): Handler
 function queryOf({ key, database, since, until }: HistorySearch): HistoryQuery {
   const fromMs = since === '' ? ALL_TIME.fromMs : timeOf('Since', since);
   const toMs = until === '' ? ALL_TIME.toMs : timeOf('Until', until);
-  if (fromMs > toMs) throw new ManagementError('invalid-argument', 'Since must not be later than Until');
+  if (fromMs > toMs)
+    throw new ManagementError('invalid-argument', 'Since must not be later than Until');
   return {
     clusterId: '',
     key: key === '' ? null : Buffer.from(unescapeBytes(key)).toString('base64'),
@@ -44,6 +55,7 @@ function queryOf({ key, database, since, until }: HistorySearch): HistoryQuery {
 
 function timeOf(label: string, text: string): number {
   const parsed = parseTime(text, Date.now());
-  if ('problem' in parsed) throw new ManagementError('invalid-argument', `${label}: ${parsed.problem}`);
+  if ('problem' in parsed)
+    throw new ManagementError('invalid-argument', `${label}: ${parsed.problem}`);
   return parsed.timeMs;
 }

@@ -3,7 +3,13 @@
  * caller creates the Job, so a search needs the permissions that also give access to the backups.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ARCHIVER_CONFIG_FILE, archiverName, archiverPolicyName, CONTAINERS, LABELS } from '#api/names.ts';
+import {
+  ARCHIVER_CONFIG_FILE,
+  archiverName,
+  archiverPolicyName,
+  CONTAINERS,
+  LABELS,
+} from '#api/names.ts';
 import type { HistoryTask } from '#backup/catalog/archive-tasks.ts';
 import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
 import { ApiError, isForbidden, isNotFound } from '#kube/errors.ts';
@@ -14,7 +20,11 @@ import { linesIn } from '#management/logs.ts';
 import { describeApiFailure } from '#management/model/api-failure.ts';
 import { podView } from '#management/model/pods.ts';
 import type { HistoryQuery, HistoryReport } from '#management/model/recovery/history.ts';
-import { historyJob, historyPolicy, historySecret } from '#management/model/recovery/history-job.ts';
+import {
+  historyJob,
+  historyPolicy,
+  historySecret,
+} from '#management/model/recovery/history-job.ts';
 
 const POLL_INTERVAL_MS = 500;
 const START_TIMEOUT_MS = 180_000;
@@ -37,7 +47,10 @@ export async function searchHistory(
   try {
     const archiver = await readArchiver(kube, cluster);
     const { store, encryptionKeyFile } = archiver.config;
-    const source = { cluster: name, clusterId: query.clusterId || archiver.config.cluster.clusterId };
+    const source = {
+      cluster: name,
+      clusterId: query.clusterId || archiver.config.cluster.clusterId,
+    };
     const task: HistoryTask = { task: 'history', store, encryptionKeyFile, ...query, ...source };
     return await runJob(kube, archiver, task, signal);
   } catch (error) {
@@ -59,7 +72,11 @@ async function readArchiver({ client, namespace }: Kube, cluster: KubeObject): P
   }
   const name = archiverName(clusterName);
   try {
-    const config = stringAt(await client.get('Secret', namespace, name), 'data', ARCHIVER_CONFIG_FILE);
+    const config = stringAt(
+      await client.get('Secret', namespace, name),
+      'data',
+      ARCHIVER_CONFIG_FILE,
+    );
     if (config !== '') {
       return {
         config: JSON.parse(Buffer.from(config, 'base64').toString()) as ArchiverConfig,
@@ -73,7 +90,12 @@ async function readArchiver({ client, namespace }: Kube, cluster: KubeObject): P
   throw new ManagementError('invalid-state', `${clusterName} has no archiver`, clusterName);
 }
 
-async function runJob(kube: Kube, archiver: Archiver, task: HistoryTask, signal: AbortSignal): Promise<HistoryReport> {
+async function runJob(
+  kube: Kube,
+  archiver: Archiver,
+  task: HistoryTask,
+  signal: AbortSignal,
+): Promise<HistoryReport> {
   const name = `${task.cluster}-history-${crypto.randomUUID().slice(0, 8)}`;
   const job = await createNew(kube, historyJob(name, archiver.deployment));
   try {
@@ -88,14 +110,20 @@ async function runJob(kube: Kube, archiver: Archiver, task: HistoryTask, signal:
 }
 
 /** Returns the pod once its container has exited. A sidecar may keep the Job itself from completing. */
-async function waitForExit({ client, namespace }: Kube, name: string, signal: AbortSignal): Promise<KubeObject> {
+async function waitForExit(
+  { client, namespace }: Kube,
+  name: string,
+  signal: AbortSignal,
+): Promise<KubeObject> {
   const startByMs = performance.now() + START_TIMEOUT_MS;
   const labelSelector = `${LABELS.backupJob}=${name}`;
   while (!signal.aborted) {
     const job = await client.get('Job', namespace, name);
     const pod = (await client.list('Pod', namespace, { labelSelector })).items.at(0);
     if (pod !== undefined && containerState(pod, 'terminated') !== undefined) return pod;
-    const failure = listAt(job, 'status', 'conditions').find((one) => stringAt(one, 'type') === 'Failed');
+    const failure = listAt(job, 'status', 'conditions').find(
+      (one) => stringAt(one, 'type') === 'Failed',
+    );
     if (failure !== undefined) {
       const cause = stringAt(pod, 'status', 'message') || stringAt(failure, 'message');
       throw new ManagementError('failed', `the Job ${name} failed: ${cause}`);
@@ -113,7 +141,11 @@ async function waitForExit({ client, namespace }: Kube, name: string, signal: Ab
 }
 
 function containerState(pod: KubeObject | undefined, state: 'running' | 'terminated'): unknown {
-  return fieldAt(itemNamed(CONTAINERS.backupJob, pod, 'status', 'containerStatuses'), 'state', state);
+  return fieldAt(
+    itemNamed(CONTAINERS.backupJob, pod, 'status', 'containerStatuses'),
+    'state',
+    state,
+  );
 }
 
 async function readReport({ client, namespace }: Kube, pod: KubeObject): Promise<HistoryReport> {
@@ -121,7 +153,8 @@ async function readReport({ client, namespace }: Kube, pod: KubeObject): Promise
   const log = await client.log(namespace, name, CONTAINERS.backupJob, LOG_LINES);
   const report: unknown = linesIn(log, name).findLast(({ fields }) => fields !== null)?.fields;
   if (stringAt(report, 'type') === 'history') return report as HistoryReport;
-  if (stringAt(report, 'type') === 'failed') throw new ManagementError('failed', stringAt(report, 'message'));
+  if (stringAt(report, 'type') === 'failed')
+    throw new ManagementError('failed', stringAt(report, 'message'));
   const exit = containerState(pod, 'terminated');
   throw new ManagementError(
     'failed',

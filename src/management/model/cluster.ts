@@ -116,7 +116,13 @@ export const PROBLEMS = [
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread', 'ParameterGroupSynced'];
 /** Reasons that are transient or expected, and therefore not problems. */
-const TRANSIENT_REASONS = new Set(['Applying', 'Exposing', 'Issuing', 'Bootstrapping', 'ArchiveStarting']);
+const TRANSIENT_REASONS = new Set([
+  'Applying',
+  'Exposing',
+  'Issuing',
+  'Bootstrapping',
+  'ArchiveStarting',
+]);
 
 /** The reasons of problem conditions whose remedy is to wait. Waiting does not help while the cluster is stalled. */
 export const WAIT_REASONS: ReadonlySet<string> = new Set([

@@ -56,7 +56,10 @@ export function restoreProgress(cluster: KubeObject): Progress {
   }
   const stalled = conditionOf(cluster, 'Stalled');
   if (stalled.isTrue) {
-    if (stalled.reason === 'RestoreFailed' && selectsPast(fieldAt(cluster, 'spec', 'restoreFrom'))) {
+    if (
+      stalled.reason === 'RestoreFailed' &&
+      selectsPast(fieldAt(cluster, 'spec', 'restoreFrom'))
+    ) {
       const remedy = 'To restore another time, delete this cluster or choose another name.';
       return { state: 'failed', text: `${stalled.message}\n${remedy}` };
     }

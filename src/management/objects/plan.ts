@@ -7,7 +7,12 @@ import type { ObjectStore } from '#kube/store.ts';
 import { checkBackup } from '#management/backup.ts';
 import { ManagementError } from '#management/errors.ts';
 import { findCluster } from '#management/kube.ts';
-import type { Change, InputError, RestoreOperation, SpecVersion } from '#management/model/objects/change.ts';
+import type {
+  Change,
+  InputError,
+  RestoreOperation,
+  SpecVersion,
+} from '#management/model/objects/change.ts';
 import { type Manifest, redactedManifest, unredact } from '#management/model/objects/redaction.ts';
 import { OPEN_ACCESS_RISK, risksOf } from '#management/model/objects/risks.ts';
 import {
@@ -146,7 +151,10 @@ async function planRestored(
   };
 }
 
-function restoreSource(operation: RestoreOperation, restoreFrom: unknown): RestoreRequest['source'] {
+function restoreSource(
+  operation: RestoreOperation,
+  restoreFrom: unknown,
+): RestoreRequest['source'] {
   if ('snapshotName' in operation) return { snapshotName: operation.snapshotName };
   return {
     clusterName: operation.clusterName,

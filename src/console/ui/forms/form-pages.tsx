@@ -69,10 +69,7 @@ export function BackUpPage({ cluster }: { cluster: ObjectName }): ReactNode {
 export function RestorePage({ backup }: { backup: ObjectName }): ReactNode {
   const { namespace, name: snapshotName } = backup;
   return (
-    <Page
-      title={`Restore ${snapshotName}`}
-      description={RESTORE_NOTE}
-    >
+    <Page title={`Restore ${snapshotName}`} description={RESTORE_NOTE}>
       <ChangeForm
         initial={{
           kind: 'MemoryCluster',
@@ -88,7 +85,13 @@ export function RestorePage({ backup }: { backup: ObjectName }): ReactNode {
   );
 }
 
-export function RestoreToTimePage({ cluster, time }: { cluster: ObjectName; time: string | undefined }): ReactNode {
+export function RestoreToTimePage({
+  cluster,
+  time,
+}: {
+  cluster: ObjectName;
+  time: string | undefined;
+}): ReactNode {
   const { namespace, name: clusterName } = cluster;
   const archive = useRead('cluster', cluster).data?.pointInTimeRecovery;
   return (

@@ -83,7 +83,8 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ],
   }),
   Snapshot: complete('Snapshot', ['clusterName', 'deletionPolicy', 'verify'], {
- 'A past time': ['time', 'beforeFlush', 'base', 'indexes'] }),
+    'A past time': ['time', 'beforeFlush', 'base', 'indexes'],
+  }),
   User: complete('User', ['accessString', 'authenticationMode.type'], {
     'Existing Secrets and ServiceAccounts': ['authenticationMode'],
   }),

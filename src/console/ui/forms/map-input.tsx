@@ -7,13 +7,20 @@ import { type InputProps, textOf } from './form-state.ts';
 
 type Row = readonly [key: string, value: unknown];
 
-export function MapInput({ value, onChange, error, hasIntegers, ...texts }: InputProps & { hasIntegers: boolean }): ReactNode {
+export function MapInput({
+  value,
+  onChange,
+  error,
+  hasIntegers,
+  ...texts
+}: InputProps & { hasIntegers: boolean }): ReactNode {
   const [rows, setRows] = useState<readonly Row[]>(isRecord(value) ? Object.entries(value) : []);
   const update = (next: readonly Row[]): void => {
     setRows(next);
     onChange(mapOf(next));
   };
-  const valueOf = (text: string): unknown => (hasIntegers && /^\d+$/.test(text) ? Number(text) : text);
+  const valueOf = (text: string): unknown =>
+    hasIntegers && /^\d+$/.test(text) ? Number(text) : text;
   const problem = Array.isArray(value) ? 'each entry needs a unique key' : error;
   return (
     <Input.Wrapper {...texts} labelElement="div" error={problem} className={classes.wide}>

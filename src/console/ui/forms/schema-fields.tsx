@@ -107,7 +107,8 @@ function ValueField({ form, path, node }: FieldProps): ReactNode {
     value: valueAt(spec, path),
     onChange: (value) => form.set(path, value),
   };
-  if (schema.type === 'map') return <MapInput {...input} hasIntegers={schema.value.schema.type === 'integer'} />;
+  if (schema.type === 'map')
+    return <MapInput {...input} hasIntegers={schema.value.schema.type === 'integer'} />;
   if (schema.type === 'list') {
     if (schema.item.schema.type !== 'string') return <YamlInput {...input} item={schema.item} />;
     const tags = {

@@ -14,7 +14,11 @@ export function HistorySearch({ id }: { id: ObjectName }): ReactNode {
   const [query, setQuery] = useSetState({ key: '', database: 0, since: '1h', until: '' });
   const denial = useDenial('history', { namespace: id.namespace });
   const search = useWrite('history');
-  const field = (name: 'key' | 'since' | 'until', label: string, placeholder: string): ReactNode => (
+  const field = (
+    name: 'key' | 'since' | 'until',
+    label: string,
+    placeholder: string,
+  ): ReactNode => (
     <TextInput
       label={label}
       placeholder={placeholder}
@@ -25,7 +29,9 @@ export function HistorySearch({ id }: { id: ObjectName }): ReactNode {
   );
   return (
     <>
-      <Title order={2} size="h4" mt="sm">History</Title>
+      <Title order={2} size="h4" mt="sm">
+        History
+      </Title>
       <form
         autoComplete="off"
         spellCheck={false}
@@ -53,7 +59,8 @@ export function HistorySearch({ id }: { id: ObjectName }): ReactNode {
           </ActionButton>
         </Group>
         <Text size="xs" c="dimmed" mt={6}>
-          Without a key, the search lists flushes and mass deletions. Enter times as 2026-03-01T14:30:00Z, or as an age such as 10m.
+          Without a key, the search lists flushes and mass deletions. Enter times as
+          2026-03-01T14:30:00Z, or as an age such as 10m.
         </Text>
       </form>
       <ErrorAlert error={search.error} />
@@ -86,7 +93,12 @@ function Events({ id, history }: { id: ObjectName; history: HistoryView }): Reac
             before === null ? (
               'Not restorable'
             ) : (
-              <RestoreToTimeAction id={id} time={before} size="compact-sm" aria-label={`Restore to before ${time}`}>
+              <RestoreToTimeAction
+                id={id}
+                time={before}
+                size="compact-sm"
+                aria-label={`Restore to before ${time}`}
+              >
                 Restore to before
               </RestoreToTimeAction>
             ),

@@ -81,7 +81,11 @@ export function RestoreAction({
   );
 }
 
-export function RestoreToTimeAction({ id, time, ...button }: ButtonProps & { id: ObjectName; time?: string }): ReactNode {
+export function RestoreToTimeAction({
+  id,
+  time,
+  ...button
+}: ButtonProps & { id: ObjectName; time?: string }): ReactNode {
   const denial = useDenial('create MemoryCluster', { namespace: id.namespace });
   const page = time === undefined ? 'restore' : `restore/${time}`;
   return <FormButton {...button} to={objectPath('MemoryCluster', id, page)} denial={denial} />;

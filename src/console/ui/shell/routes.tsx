@@ -4,7 +4,13 @@ import { useRoute } from 'wouter';
 import { ClusterPage } from '#console/ui/cluster/cluster-page.tsx';
 import { ClustersPage } from '#console/ui/clusters/clusters-page.tsx';
 import { Page } from '#console/ui/components/page.tsx';
-import { BackUpPage, CreatePage, RestorePage, RestoreToTimePage, UpdatePage } from '#console/ui/forms/form-pages.tsx';
+import {
+  BackUpPage,
+  CreatePage,
+  RestorePage,
+  RestoreToTimePage,
+  UpdatePage,
+} from '#console/ui/forms/form-pages.tsx';
 import { ListPage } from '#console/ui/resources/list-page.tsx';
 import { ObjectPage } from '#console/ui/resources/object-page.tsx';
 import type { ObjectId } from '#management/model/objects/change.ts';

@@ -15,7 +15,13 @@ export interface ArchiveView {
 export function archiveView(status: Partial<MemoryClusterStatus>): ArchiveView | null {
   const { conditions = [], pointInTimeRecovery } = status;
   if (!conditions.some(({ type }) => type === 'ArchiveHealthy')) return null;
-  const { earliestTime: from, latestTime: to, lagSeconds = null, gaps = [], observedAt = null } = pointInTimeRecovery ?? {};
+  const {
+    earliestTime: from,
+    latestTime: to,
+    lagSeconds = null,
+    gaps = [],
+    observedAt = null,
+  } = pointInTimeRecovery ?? {};
   const isOpen = from !== undefined && to !== undefined;
   return { window: isOpen ? { from, to } : null, lagSeconds, gaps, observedAt };
 }

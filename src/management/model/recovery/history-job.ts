@@ -4,21 +4,42 @@
  */
 import { ANNOTATIONS, BACKUP_JOB_APP, CONTAINERS, LABELS, PATHS } from '#api/names.ts';
 import type { HistoryTask } from '#backup/catalog/archive-tasks.ts';
-import { fieldAt, isRecord, itemNamed, type KubeObject, listAt, type ObjectMeta, stringAt } from '#kube/object.ts';
+import {
+  fieldAt,
+  isRecord,
+  itemNamed,
+  type KubeObject,
+  listAt,
+  type ObjectMeta,
+  stringAt,
+} from '#kube/object.ts';
 
 const TASK_FILE = 'task.json';
 const DEADLINE_SECONDS = 3600;
 /** Kubernetes deletes a finished Job after this time, in case its creator was killed. */
 const TTL_SECONDS = 120;
 /** With these labels and annotations, the operator or a selector could mistake the pod for the archiver. */
-const OPERATOR_KEYS: ReadonlySet<string> = new Set([...Object.values(LABELS), ...Object.values(ANNOTATIONS)]);
-const INHERITED_CONTAINER_FIELDS = ['image', 'imagePullPolicy', 'env', 'resources', 'securityContext'];
+const OPERATOR_KEYS: ReadonlySet<string> = new Set([
+  ...Object.values(LABELS),
+  ...Object.values(ANNOTATIONS),
+]);
+const INHERITED_CONTAINER_FIELDS = [
+  'image',
+  'imagePullPolicy',
+  'env',
+  'resources',
+  'securityContext',
+];
 
 export function historyJob(name: string, archiver: KubeObject): KubeObject {
   const template = fieldAt(archiver, 'spec', 'template');
   const labels = { [LABELS.name]: BACKUP_JOB_APP, [LABELS.backupJob]: name };
   const inherited = (field: 'labels' | 'annotations'): object =>
- Object.fromEntries(Object.entries(recordAt(template, 'metadata', field)).filter(([key]) => !OPERATOR_KEYS.has(key)));
+    Object.fromEntries(
+      Object.entries(recordAt(template, 'metadata', field)).filter(
+        ([key]) => !OPERATOR_KEYS.has(key),
+      ),
+    );
   const annotations = {
     ...inherited('annotations'),
     [ANNOTATIONS.defaultContainer]: CONTAINERS.backupJob,
@@ -42,7 +63,9 @@ export function historyJob(name: string, archiver: KubeObject): KubeObject {
 function podSpec(name: string, archiverName: string, spec: Record<string, unknown>): object {
   const archiver = itemNamed(CONTAINERS.archiver, spec, 'containers');
   const container = {
-    ...Object.fromEntries(INHERITED_CONTAINER_FIELDS.map((field) => [field, fieldAt(archiver, field)])),
+    ...Object.fromEntries(
+      INHERITED_CONTAINER_FIELDS.map((field) => [field, fieldAt(archiver, field)]),
+    ),
     name: CONTAINERS.backupJob,
     args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],
     volumeMounts: listAt(archiver, 'volumeMounts').map((mount) => ({
@@ -55,7 +78,13 @@ function podSpec(name: string, archiverName: string, spec: Record<string, unknow
       ? { ...recordAt(volume), secret: { ...recordAt(volume, 'secret'), secretName: name } }
       : volume,
   );
-  return { ...spec, restartPolicy: 'Never', terminationGracePeriodSeconds: 1, containers: [container], volumes };
+  return {
+    ...spec,
+    restartPolicy: 'Never',
+    terminationGracePeriodSeconds: 1,
+    containers: [container],
+    volumes,
+  };
 }
 
 /** Allows the archiver's egress, and no ingress. */

@@ -1,5 +1,10 @@
 /** Builds history tasks from a user's query, and presents their reports. */
-import { type ArchiveReport, FLUSH_SPREAD_MS, type HistoryEvent, type HistoryTask } from '#backup/catalog/archive-tasks.ts';
+import {
+  type ArchiveReport,
+  FLUSH_SPREAD_MS,
+  type HistoryEvent,
+  type HistoryTask,
+} from '#backup/catalog/archive-tasks.ts';
 import { formatTime } from './time.ts';
 
 export const DEFAULT_HISTORY_LIMIT = 50;
@@ -36,10 +41,15 @@ export function historyView(report: HistoryReport): HistoryView {
   const { clusterId, windows, events, isTruncated } = report;
   const starts = startTimes(events);
   const restorable = (timeMs: number): string | null =>
-    windows.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs) ? formatTime(timeMs) : null;
+    windows.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs)
+      ? formatTime(timeMs)
+      : null;
   return {
     clusterId,
-    windows: windows.map(({ fromMs, toMs }) => ({ from: formatTime(fromMs), to: formatTime(toMs) })),
+    windows: windows.map(({ fromMs, toMs }) => ({
+      from: formatTime(fromMs),
+      to: formatTime(toMs),
+    })),
     events: events.map(({ timeMs, ...event }, at) => ({
       time: formatTime(timeMs),
       ...event,

@@ -44,8 +44,16 @@ test('the time before an event is restorable, and precedes a flush on all shards
     type: 'history',
     clusterId: 'id',
     windows: [{ fromMs: 100, toMs: 80_000 }],
-    events: cases.map(([type, shard, timeMs], index) => ({ type, shard, timeMs, index, detail: '' })),
+    events: cases.map(([type, shard, timeMs], index) => ({
+      type,
+      shard,
+      timeMs,
+      index,
+      detail: '',
+    })),
     isTruncated: false,
   });
-  expect(events.map(({ before }) => before && Date.parse(before))).toEqual(cases.map((one) => one[3]));
+  expect(events.map(({ before }) => before && Date.parse(before))).toEqual(
+    cases.map((one) => one[3]),
+  );
 });

@@ -12,7 +12,9 @@ const LAST_TIME_MS = Date.UTC(10_000, 0) - 1;
 export function parseTime(text: string, nowMs: number): ParsedTime {
   const parsed = parseTimestamp(text.trim()) ?? parseAge(text.trim(), nowMs);
   if (parsed === null)
-    return { problem: 'expected a time such as 2026-03-01T14:30:00Z, or an age such as 10m or 1h30m' };
+    return {
+      problem: 'expected a time such as 2026-03-01T14:30:00Z, or an age such as 10m or 1h30m',
+    };
   if ('timeMs' in parsed && (parsed.timeMs < 0 || parsed.timeMs > LAST_TIME_MS))
     return { problem: 'the year must be between 1970 and 9999' };
   return parsed;
