@@ -71,7 +71,7 @@ function overview(subcommands: ReadonlyMap<string, Subcommand>): string[] {
     ...[...groups].flatMap(([group, members]) =>
       // These share one line, so that the help fits on a 24-line screen.
       group === 'other'
-        ? [`${GROUP_TITLES.other}: ${members.map(([name]) => name).join(', ')}, help, --version`]
+        ? [`${GROUP_TITLES.other}: ${members.map(([name]) => name).join(', ')}, --version`]
         : [
             `${GROUP_TITLES[group]}:`,
             ...members.map(([name, { summary }]) => `  ${name.padEnd(width)}  ${summary}`),

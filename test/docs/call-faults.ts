@@ -10,6 +10,7 @@ import { parse } from 'yaml';
 import { CONDITIONS } from '#api/conditions/page.ts';
 import { CATEGORY, type KindDefinition, KINDS } from '#api/kinds.ts';
 import {
+  archiverName,
   clientServiceName,
   LABELS,
   memberServiceName,
@@ -127,6 +128,7 @@ const OTHER_KINDS = [
 ];
 const MEMBERS = ['shop-0001-001', 'shop-0001-002'];
 const TARGETS = [
+  `deployment/${archiverName('shop')}`,
   `svc/${clientServiceName('shop')}`,
   `svc/${primaryServiceName('shop')}`,
   ...MEMBERS.flatMap((member) => [

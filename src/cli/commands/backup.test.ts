@@ -95,8 +95,8 @@ test.each([
 });
 
 test('the local form rejects the flags of the Kubernetes form', () => {
-  expect(() => readCommandLine(['restore', 'a', 'b', 'c', '--dry-run'])).toThrow(
-    'restore in local mode does not accept --dry-run',
+  expect(() => readCommandLine(['restore', 'a', 'b', 'c', '--no-wait'])).toThrow(
+    'restore in local mode does not accept --no-wait',
   );
 });
 

@@ -43,7 +43,7 @@ interface Backup extends Access {
 }
 
 export const localRestore: CommandForm = {
-  synopsis: 'restore LOCATION BACKUP MANIFEST… [--at TIME] [--data DIR]',
+  synopsis: 'restore LOCATION BACKUP MANIFEST… [--at TIME]',
   description: [
     'Run a new cluster on this machine, as `local` does, with the data of a backup. `MANIFEST` is the Kubernetes manifest of the new cluster, which may have any number of shards.',
     '`BACKUP` is a path that `backups` prints, an RDB file of Redis or Valkey, or a folder of RDB files (ending in `/`). An RDB file may be compressed with gzip or zstd. The source is checked before any member starts. Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',

@@ -27,7 +27,7 @@ export type RestoreOperation =
 
 export interface Change extends ObjectId {
   readonly operation: Operation;
-  /** The whole spec. For a restore, only the ACL, the numbers of shards and replicas, the expiry mode and the target. */
+  /** The whole spec. For a restore, only the ACL, the shard and replica counts, the expiry mode and the target. */
   readonly spec: Spec;
 }
 
