@@ -1,4 +1,4 @@
-/** Provides a temporary folder for a replayed backup. It is in the data folder, which has space for the restored data. */
+/** Provides a temporary folder for a replayed backup inside the data folder, because /tmp may be too small. */
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';

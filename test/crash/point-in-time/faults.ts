@@ -99,15 +99,13 @@ export class FaultRun {
   async #growDuringOutage(): Promise<void> {
     await this.#s3.kill();
     await this.#reshape(5);
-    const added = () =>
-      this.#cluster.observation?.shards.slice(3).map(({ primary }) => primary?.status.slots);
-    await vi.waitFor(() => expect(added()).toEqual([[], []]), PATIENTLY);
+    await vi.waitFor(() => expectTwoEmptyShards(this.#cluster), PATIENTLY);
     await vi.waitUntil(
       () => this.#messages.some((text) => text.includes('s3://backups')),
       PATIENTLY,
     );
     await this.#untilWritten();
-    await vi.waitFor(() => expect(added()).toEqual([[], []]), PATIENTLY);
+    await vi.waitFor(() => expectTwoEmptyShards(this.#cluster), PATIENTLY);
     this.#s3 = await S3Server.start({ ...bucketIn(this.#folder), port: this.#s3.port });
     await this.#cluster.settled();
   }
@@ -142,9 +140,9 @@ export class FaultRun {
       const primary = await this.#cluster.primaryOf('0001');
       const [{ ports }] = this.#cluster.members().filter((member) => member.name === primary);
       const client = connect(ports.client);
-      const reply = await client.call('FT.CREATE', name, ...schema).catch(String);
+      const reply = await client.call('FT.CREATE', name, ...schema).then(String, String);
       client.disconnect();
-      expect(reply).toMatch(/^OK$|already exists/);
+      if (!/^OK$|already exists/.test(reply)) throw new Error(reply);
     }, PATIENTLY);
     this.#indexes.push({ earliestMs, acknowledgedMs: Date.now() + 1 });
     await this.#untilWritten();
@@ -182,4 +180,9 @@ export class FaultRun {
     const path = writeManifest(this.#folder, 'shop', { ...spec, backups }, secrets);
     return defineClusters(loadManifests([path]))[0];
   }
+}
+
+function expectTwoEmptyShards({ observation }: LocalCluster): void {
+  const added = observation?.shards.slice(3);
+  expect(added?.map(({ primary }) => primary?.status.slots)).toEqual([[], []]);
 }

@@ -85,7 +85,7 @@ function expectedReads(
   ];
 }
 
-/** Returns how many of the consecutive changes can have taken effect at a time. Two counts mean that one was in flight. */
+/** Returns how many of the consecutive changes can have taken effect at a time. One may have been in flight. */
 export function possibleCounts(changes: readonly Timing[], timeMs: number): number[] {
   const least = changes.filter(({ acknowledgedMs }) => acknowledgedMs <= timeMs).length;
   const most = changes.filter(({ earliestMs }) => earliestMs <= timeMs).length;
