@@ -55,7 +55,7 @@ function gone(kinds: string, selector: string): Promise<boolean> {
   );
 }
 
-describe.skipIf(NO_BUCKET !== null)(NO_BUCKET ?? 'with an S3 bucket', () => {
+describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () => {
   beforeAll(async () => {
     [namespace, storage] = await Promise.all(
       [NAMESPACE, `${NAMESPACE}-s3`].map((name) => Namespace.create(name)),

@@ -410,7 +410,6 @@ async function planPastTime(exitCode: number, report: object, more: object = {})
   see('NetworkPolicy', PLAN_JOB);
   pod('plan-1', ended(exitCode, '', JSON.stringify(report)), PLAN_JOB);
   await reconcile();
-  await reconcile();
 }
 
 test("a Snapshot of a past time replays its plan from the cluster's location into its own", async () => {
@@ -422,6 +421,8 @@ test("a Snapshot of a past time replays its plan from the cluster's location int
     { type: 'plan', clusterId: 'id', timeMs, base: 'base-1', cuts },
     { backups },
   );
+  expect(stringAt(at('Snapshot', 'monday'), 'status', 'place')).toBe('s3://other');
+  await reconcile();
   expect(at('Job', PLAN_JOB)).toBeUndefined();
   const memoryBytes = Number(
     fieldAt(at('MemoryCluster', 'shop'), 'status', 'effective', 'maxmemoryBytes'),
@@ -448,5 +449,6 @@ test("a Snapshot of a past time replays its plan from the cluster's location int
 test('a time outside the archive fails the Snapshot after the first attempt', async () => {
   await planPastTime(1, { type: 'failed', code: 'NotRestorable', message: 'too early' });
   expect(ready()).toBe('Failed: too early');
+  await reconcile();
   expect([at('Job', PLAN_JOB), at('Job', REPLAY_JOB)]).toEqual([undefined, undefined]);
 });

@@ -1,6 +1,7 @@
 /** Plans the next step in creating a Snapshot's backup, from a cluster, its archive or another backup. Pure. */
 import { describeLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
+import type { RecoveryPoint } from '#api/point-in-time.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
@@ -44,7 +45,7 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
     }
     case 'done':
       if (backupJob.result.type === 'plan' && snapshot.status?.recoveryPoint === undefined) {
-        const fields = { recoveryPoint: recoveryPointOf(backupJob.result) };
+        const fields = plannedFields(observed, snapshot, recoveryPointOf(backupJob.result), now);
         return { ready: CREATING, fields, requeueAfterMs: SOON_MS };
       }
       if (backupJob.result.type === 'backup') {
@@ -75,6 +76,19 @@ function jobInputOf(
   return snapshot.spec.copyOf === ''
     ? backupJobInput(snapshot, cluster, clusterDomain)
     : copyJobInput(snapshot, source, cluster);
+}
+
+/** Records the destination together with the plan, because the operator may crash after it starts the replay job. */
+function plannedFields(
+  observed: ObservedSnapshot,
+  snapshot: Snapshot,
+  recoveryPoint: RecoveryPoint,
+  now: string,
+): Partial<SnapshotStatus> {
+  const status = { shards: [], conditions: [], recoveryPoint };
+  const replay = jobInputOf(observed, { ...snapshot, status }, now);
+  if (isBlocker(replay)) return { recoveryPoint };
+  return { recoveryPoint, backups: replay.backups, place: describeLocation(replay.backups) };
 }
 
 function isBlocker(jobInput: JobInput | Blocker): jobInput is Blocker {

@@ -205,7 +205,7 @@ export function restoreActions(
   const { job, taskHash: runningHash, repair } = restore.backupJob;
   if (repair !== undefined) return [{ type: 'repair-backup-job', repair }];
   if (jobRequest === null) {
-    // The members record that the source is prepared. A sidecar in the job's pod would otherwise keep using their quota.
+    // The members record that the source is prepared. A sidecar in the job's pod would keep using their quota.
     const isPrepared = job.state === 'done' && ['checked', 'backup'].includes(job.result.type);
     return isPrepared && [...live.keys()].some((key) => key.startsWith('StatefulSet/'))
       ? [dismiss]
