@@ -127,6 +127,8 @@ type KnownShard = Omit<ShardAccess, 'members'> & {
     readonly name: string;
     readonly memberId: string;
     readonly kind: 'data' | 'log';
+    /** Replaces the member's host name. */
+    readonly address?: string | undefined;
   }[];
 };
 
@@ -147,7 +149,7 @@ export function clusterAccess(
         name: member.name,
         memberId: member.memberId,
         kind: member.kind,
-        host: memberHost(cluster, member.name),
+        host: member.address ?? memberHost(cluster, member.name),
         adminPort: ADMIN_PORT,
       })),
     })),

@@ -134,7 +134,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...commandActions(view),
     ...recoveryActions(view),
     ...rollout.actions,
-    ...archiverActions(view, status),
+    ...archiverActions(view, status, now),
     ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const requeueAfterMs = follows ? BUSY_MS : requeueAfter(view, status);

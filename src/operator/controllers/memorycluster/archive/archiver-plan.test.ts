@@ -84,6 +84,20 @@ test('an unreachable member stays in the configuration', () => {
   );
 });
 
+test('the archiver reaches a new pod by its IP address until DNS caches have expired', () => {
+  const member = changed(archived(), 'shop-0001-001', {});
+  const observed = withMember(archived(), {
+    ...member,
+    pod: member.pod && { ...member.pod, readySince: NOW },
+  });
+  const hosts = [34, 35].map(
+    (seconds) =>
+      actionOf(plan(observed, after(seconds)), 'apply-archiver')?.config.cluster.shards[0]
+        .members[0].host,
+  );
+  expect(hosts).toEqual(['10.0.0.1', 'shop-0001-001-0.shop-nodes.app.svc.cluster.local']);
+});
+
 test('switching archiving off removes the archiver, the parameter and the status', () => {
   const settings = actionOf(plan(archived(), NOW), 'store-settings')?.settings ?? null;
   const spec = { ...OFF, parameters: { unknown: '1' } };

@@ -4,6 +4,7 @@ import { archiverPolicyName, METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { NAMES_KNOWN_MS } from '#operator/controllers/memorycluster/membership/addresses.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { clusterAccess } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
@@ -28,7 +29,11 @@ export function isArchiverDeployed({ live, object }: Pick<Observed, 'live' | 'ob
 }
 
 /** @param status the new status, which also has the IDs of unreachable members */
-export function archiverActions(view: ClusterView, status: MemoryClusterStatus): readonly Action[] {
+export function archiverActions(
+  view: ClusterView,
+  status: MemoryClusterStatus,
+  now: string,
+): readonly Action[] {
   const { observed, context, clusterId } = view;
   const { spec } = context;
   const settings = archiveSettings(spec);
@@ -43,7 +48,9 @@ export function archiverActions(view: ClusterView, status: MemoryClusterStatus):
       // The archiver reads the slots from the log, so a migration does not change its configuration.
       slots: [],
       members: members.flatMap(({ memberId, ...member }) =>
-        memberId === undefined ? [] : [{ ...member, memberId }],
+        memberId === undefined
+          ? []
+          : [{ ...member, memberId, address: newAddress(observed, member.name, now) }],
       ),
     }));
   const { engineVersion = spec.engineVersion, durability = spec.durability } =
@@ -65,6 +72,16 @@ export function archiverActions(view: ClusterView, status: MemoryClusterStatus):
       caPhase: observed.certificates.authorities.peer?.phase ?? 'stable',
     },
   ];
+}
+
+/**
+ * Returns the IP address of a pod that DNS caches may not know yet. Afterward the host name is better, because it stays
+ * correct while the operator is down.
+ */
+function newAddress({ members }: Observed, member: string, now: string): string | undefined {
+  const pod = members.get(member)?.pod ?? null;
+  if (pod === null || pod.deleting || pod.ip === '') return undefined;
+  return Date.parse(now) - Date.parse(pod.readySince) < NAMES_KNOWN_MS ? pod.ip : undefined;
 }
 
 /**

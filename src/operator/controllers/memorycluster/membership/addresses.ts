@@ -19,7 +19,7 @@ import type { ShardView } from '#operator/topology/shard.ts';
  * because writes would fail until clients resolve it. The cluster DNS that kubeadm installs caches an answer for 30
  * seconds.
  */
-const NAMES_KNOWN_MS = 35_000;
+export const NAMES_KNOWN_MS = 35_000;
 /** How long the nodes take to route a Service's stable address to a new pod. */
 const ROUTES_KNOWN_MS = 3000;
 
