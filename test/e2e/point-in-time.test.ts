@@ -113,31 +113,36 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
     },
   );
 
-  test('history finds a flush, a Snapshot has the keys before it, and an earlier time is refused', async () => {
-    expect(await redis('flushall')).toBe('OK');
-    await namespace.apply(
-      {
-        apiVersion: API,
-        kind: 'Snapshot',
-        metadata: { name: 'past' },
-        spec: { clusterName: 'shop', beforeFlush: true },
-      },
-      memoryCluster('early', {
-        restoreFrom: { clusterName: 'shop', time: '2020-01-01T00:00:00Z' },
-      }),
-    );
-    await namespace.waitFor('memorycluster', 'early', {
-      type: 'Stalled',
-      status: 'True',
-      reason: 'RestoreFailed',
-    });
-    const { earliestTime } = (await namespace.cluster('shop')).status.pointInTimeRecovery ?? {};
-    expect(JSON.stringify((await namespace.cluster('early')).status.conditions)).toContain(
-      earliestTime,
-    );
-    expect(await namespace.list('statefulset,pvc', 'holdfast.dev/cluster=early')).toEqual([]);
-    await namespace.kubectl('delete', 'memorycluster/early');
+  test.runIf(IS_FULL)(
+    'a time before the window is refused before any member is created',
+    async () => {
+      await namespace.apply(
+        memoryCluster('early', {
+          restoreFrom: { clusterName: 'shop', time: '2020-01-01T00:00:00Z' },
+        }),
+      );
+      await namespace.waitFor('memorycluster', 'early', {
+        type: 'Stalled',
+        status: 'True',
+        reason: 'RestoreFailed',
+      });
+      const { earliestTime } = (await namespace.cluster('shop')).status.pointInTimeRecovery ?? {};
+      expect(JSON.stringify((await namespace.cluster('early')).status.conditions)).toContain(
+        earliestTime,
+      );
+      expect(await namespace.list('statefulset,pvc', 'holdfast.dev/cluster=early')).toEqual([]);
+      await namespace.kubectl('delete', 'memorycluster/early');
+    },
+  );
 
+  test('history finds a flush, and a Snapshot has the keys before it', async () => {
+    expect(await redis('flushall')).toBe('OK');
+    await namespace.apply({
+      apiVersion: API,
+      kind: 'Snapshot',
+      metadata: { name: 'past' },
+      spec: { clusterName: 'shop', beforeFlush: true },
+    });
     await namespace.waitFor('snapshot', 'past', { type: 'Ready', status: 'True' });
     expect((await namespace.get<Snapshot>('snapshot', 'past')).status?.keys).toBe(KEYS);
     const history = await terminal.paste(
