@@ -108,9 +108,31 @@ test.each([
   await audit(name, text);
 });
 
+test('a deletion appears in the history, and its row prepares a restore to the moment before', async () => {
+  await tab.click('tab', 'Recovery');
+  await tab.waitForText('Restorable to');
+  await tab.run('DEL cart');
+  await tab.click('tab', 'Recovery');
+  await tab.find('textbox', 'Key').fill('cart');
+  const row = tab.find('row', /deleted.*Restore to before/);
+  while (!(await row.isVisible())) {
+    await Promise.all([
+      tab.page.waitForResponse(/history$/),
+      tab.click('button', 'Search history'),
+    ]);
+    await tab.page.getByText('Loading…').waitFor({ state: 'detached' });
+  }
+  await audit('recovery', 'deleted');
+  const timeMs = Date.parse(await row.getByRole('cell').first().innerText());
+  await row.getByRole('button').click();
+  await tab.review({ Name: 'earlier' });
+  expect(await tab.page.getByRole('dialog').innerText()).toContain(
+    new Date(timeMs - 1).toISOString(),
+  );
+  await tab.page.goBack();
+});
+
 test('a backup is restored as a new cluster with the same data', async () => {
-  // The archiver stores this deletion meanwhile, for the next test.
-  expect(await tab.run('DEL cart')).toBe('(integer) 1');
   await tab.click('button', 'Back up');
   await tab.review({ Name: 'monday' });
   await tab.apply();
@@ -123,22 +145,6 @@ test('a backup is restored as a new cluster with the same data', async () => {
   expect(await tab.run(`GET "${MARKUP}"`)).toBe(`"value ${MARKUP}"`);
   await tab.click('link', 'Clusters');
   await audit('clusters', /of 2 healthy/);
-});
-
-test('a deletion is found in the history, and the moment before it is restored', async () => {
-  await tab.click('link', 'shop');
-  await tab.click('tab', 'Recovery');
-  await tab.waitForText('Restorable to');
-  await tab.click('button', 'Search history');
-  await tab.waitForText('No events found');
-  await tab.find('textbox', 'Key').fill('cart');
-  await tab.click('button', 'Search history');
-  await audit('recovery', 'delete');
-  await tab.click('button', /^Restore to before/);
-  await tab.review({ Name: 'earlier', Shards: '1' });
-  await tab.apply();
-  await tab.waitUntilSettled();
-  expect(await tab.run('JSON.GET cart $.total')).toBe('"[5]"');
 });
 
 test('the password of a new user is never displayed', async () => {

@@ -34,6 +34,9 @@ const LABELS: Readonly<Record<string, string>> = {
 
 /** Replaces descriptions that are unclear outside their parent field. */
 const HELP: Readonly<Record<string, string>> = {
+  'restoreFrom.time': 'Such as 2026-03-01T14:30:00Z, or latest.',
+  'restoreFrom.beforeFlush':
+    'Restores the moment before the last FLUSHALL or FLUSHDB. Leave Time empty.',
   'resources.limits.memory':
     'The memory limit of each data member, such as 2Gi. The default, 512Mi, holds 192 MiB of data. More memory also needs a larger disk.',
 };
