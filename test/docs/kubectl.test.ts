@@ -17,7 +17,10 @@ test('the table lists every Kubernetes command with its operands', () => {
   const ofKube = [...SUBCOMMANDS.values()].filter(({ options }) => 'kubeconfig' in options);
   const synopses = ofKube.map(({ synopsis }) =>
     // The table omits options, and the member that can be named instead of a shard.
-    synopsis.replace(/ \[?-.*$/, '').replace('SHARD|MEMBER', 'SHARD'),
+    synopsis
+      .replace(/ \[?-.*$/, '')
+      .replace('SHARD|MEMBER', 'SHARD')
+      .replace('|', '\\|'),
   );
   expect(calls.toSorted()).toEqual(synopses.toSorted());
 });

@@ -1,5 +1,6 @@
 /** Tests `history` against a fake API server that holds the archiver's objects as the operator builds them. */
 import { beforeEach, expect, test, vi } from 'vitest';
+import { CONTAINERS } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
 import { invariant } from '#base/invariant.ts';
@@ -83,7 +84,10 @@ function archiverObjects(): KubeObject[] {
 /** Each poll returns a pod in this state, and advances the clock by an hour. */
 function jobHasPod(state: object, report: object): void {
   const name = 'shop-history-pod';
-  const pod = { metadata: { name }, status: { containerStatuses: [{ name: 'courier', state }] } };
+  const pod = {
+    metadata: { name },
+    status: { containerStatuses: [{ name: CONTAINERS.backupJob, state }] },
+  };
   kube.logs.set(name, `{"type":"progress"}\n${JSON.stringify(report)}\n`);
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
