@@ -29,7 +29,8 @@ const ALERT_RULES = 'test/metrics/alerts.test.ts';
 const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
-  'test/crash/{damage,full-disk,recovery}.test.ts',
+  'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
+  'test/wire/{archiver,change-feed}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
   'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',
 ];
@@ -115,6 +116,7 @@ const E2E_IN_OWN_NAMESPACE = [
   'deletion',
   'external',
   'how-to',
+  'point-in-time',
   'reshape',
   'users-and-acl',
   'volume-loss',
