@@ -76,7 +76,11 @@ function conditionOf(
   { error, gaps, windows, lagMs }: ArchiverStatus,
   { intervalSeconds }: PointInTimeRecovery,
 ): ArchiveCondition {
-  if (error !== null) return archiveCondition('ArchiveFailing', error.message);
+  const isLagging = lagMs > intervalSeconds * 1000 + TOLERATED_LAG_MS;
+  // A shard is briefly unavailable whenever it starts.
+  if (error !== null && (isLagging || error.code !== 'FeedUnavailable')) {
+    return archiveCondition('ArchiveFailing', error.message);
+  }
   const gap = gaps.find(({ toMs }) => toMs === null);
   if (gap !== undefined) {
     const message = `the archive of shard ${gap.shard} ends at ${timeOf(gap.fromMs)} (${gap.reason}); waiting for a new base backup`;
@@ -85,7 +89,7 @@ function conditionOf(
   if (windows.length === 0) {
     return archiveCondition('ArchiveStarting', 'waiting for the first base backup');
   }
-  if (lagMs > intervalSeconds * 1000 + TOLERATED_LAG_MS) {
+  if (isLagging) {
     return archiveCondition(
       'ArchiveLagging',
       `the archive is ${Math.round(lagMs / 1000)} s behind`,

@@ -24,6 +24,7 @@ import {
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
+const UNAVAILABLE = { code: 'FeedUnavailable', message: 'cannot reach shard 0001' };
 const OFF = { pointInTimeRecovery: { retentionDays: 0 } };
 const GAP = { fromMs: NOW_MS, toMs: null, shard: '0001', reason: 'Compacted' } as const;
 
@@ -125,6 +126,8 @@ test.each([
     {},
     { status: archiverStatus(0, { error: { code: 'Denied', message: 'denied' } }) },
   ],
+  ['Archiving', {}, { status: archiverStatus(0, { error: UNAVAILABLE }) }],
+  ['ArchiveFailing', {}, { status: archiverStatus(0, { error: UNAVAILABLE, lagMs: 66_000 }) }],
   ['ArchiveGap', {}, { status: archiverStatus(0, { gaps: [GAP] }) }],
   ['ArchiveLagging', {}, { status: archiverStatus(0, { lagMs: 66_000 }) }],
 ])('%s is reported immediately, and the cluster stays ready', (reason, spec, archiver) => {
