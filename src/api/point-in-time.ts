@@ -26,7 +26,7 @@ export const pointInTimeRecovery = object(
         minimum: 0,
         maximum: 35,
       }),
-      0,
+      7,
     ),
     intervalSeconds: defaulted(
       integer('The time between two uploads for each shard, in seconds.', {
