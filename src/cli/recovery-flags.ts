@@ -61,6 +61,7 @@ export const HISTORY_OPTIONS = {
     help: 'Omit events after this time.',
     fallback: 'the end of the archive',
   },
+  hex: { type: 'boolean', help: '`KEY` is hexadecimal. Use it for a key that is not UTF-8.' },
   db: { type: 'string', value: 'N', help: 'The database that contains `KEY`.', fallback: '0' },
   limit: {
     type: 'string',
@@ -99,11 +100,21 @@ export function readHistoryQuery(options: ParsedFlags, key: string | undefined):
   if (key === undefined && options['db'] !== undefined) throw new UsageError('--db requires KEY');
   return {
     clusterId: readClusterId(options),
-    key: key === undefined ? null : Buffer.from(key).toString('base64'),
+    key: key === undefined ? null : readKey(key, options).toString('base64'),
     database: readInteger(options, 'db', 0, MAX_DATABASE) ?? 0,
     period: { fromMs, toMs },
     limit: readInteger(options, 'limit', 1, MAX_HISTORY_LIMIT) ?? DEFAULT_HISTORY_LIMIT,
   };
+}
+
+function readKey(key: string, { hex }: ParsedFlags): Buffer {
+  if (hex === true) {
+    if (/^(?:[0-9a-f]{2})*$/i.test(key)) return Buffer.from(key, 'hex');
+    throw new UsageError('with --hex, KEY must consist of pairs of hexadecimal digits');
+  }
+  // Node replaces the invalid bytes of an argument with this character.
+  if (key.includes('\ufffd')) throw new UsageError('KEY is not UTF-8: pass its bytes with --hex');
+  return Buffer.from(key);
 }
 
 function readIndexes({ index = [] }: ParsedFlags): Record<string, number> {

@@ -87,4 +87,6 @@ export type ArchiveReport =
       readonly events: readonly HistoryEvent[];
       /** True if the limit omitted older events. */
       readonly isTruncated: boolean;
+      /** Names a part of the archive that could not be read. */
+      readonly warning?: string;
     };

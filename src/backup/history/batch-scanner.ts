@@ -42,7 +42,9 @@ export class BatchScanner {
       if (reader.op === EFFECT.flushAll) {
         this.#add('flush', 'all keys deleted');
       } else if (reader.op === EFFECT.dropSlot) {
-        if (reader.slot >= SLOT_COUNT) this.#add('flush', 'all keys of one database deleted');
+        const physicalDb = reader.slot - SLOT_COUNT;
+        const isRelevant = this.#key === null ? physicalDb >= 0 : physicalDb === this.#physicalDb;
+        if (isRelevant) this.#add('flush', 'all keys of one database deleted');
       } else if (this.#key !== null) {
         this.#scanKeyEffect(this.#key);
       }

@@ -92,11 +92,14 @@ test('the history follows MOVE and SWAPDB, including a swap before the base', as
     '20 delete: renamed or moved away',
     '40 change: database swapped',
     '50 delete: deleted',
-    '60 flush: all keys of one database deleted',
   ]);
-  expect((await events(cluster, { database: 3 }))[0]).toBe(
+  const flush = '60 flush: all keys of one database deleted';
+  expect(await events(cluster, { database: 3 })).toEqual([
     '20 change: renamed or moved from another key',
-  );
+    '40 change: database swapped',
+    flush,
+  ]);
+  expect(await events(cluster, { key: null })).toEqual([flush]);
 });
 
 test('units that span segments count once, and a limited search reads only the newest ranges', async () => {
@@ -114,6 +117,18 @@ test('units that span segments count once, and a limited search reads only the n
     events: [{ timeMs: 5 }, { timeMs: 6 }],
   });
   expect(await failureOf(history(cluster))).toMatch(/^Damaged/);
+});
+
+test('the history warns if the end of the archive is unreadable', async () => {
+  const cluster = await RecordedCluster.create();
+  const shard = await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1);
+  const index = shard.write(10, (keys) => keys.set('a', 'x'));
+  await cluster.store(100, 1);
+  expect(await history(cluster, {})).not.toHaveProperty('warning');
+  const last = rangeName(cluster.archive, shard.chain, index + 1);
+  writeFileSync(join(cluster.folder, last), '');
+  expect(await history(cluster, {})).toMatchObject({ warning: expect.stringContaining(last) });
 });
 
 test('a mass deletion spans entries and segments, and has the time of its first deletion', async () => {

@@ -29,12 +29,14 @@ export async function readHistory(task: HistoryTask, store: Store): Promise<Arch
     oldestNeededMs: () => (events.length > limit ? events[1].timeMs : 0),
   });
   const isTruncated = events.length > limit;
+  const fault = timeline.unreadable.at(0)?.message;
   return {
     type: 'history',
     clusterId,
     windows: windowsOf(timeline),
     events: events.slice(-limit),
     isTruncated,
+    ...(fault === undefined ? {} : { warning: `events may be missing: ${fault}` }),
   };
 }
 

@@ -65,9 +65,17 @@ export function choose<One extends Candidate>(
 /** Returns the first candidate. Throws `Ambiguous` if there are more. */
 export function onlyCluster<One extends Candidate>(covering: readonly One[], subject: string): One {
   if (covering.length === 1) return covering[0];
-  const ids = listNames(covering.map(({ clusterId }) => clusterId));
+  const ids = listNames(covering.map(describeCandidate));
   const fault = `several clusters with this name have an archive for ${subject}`;
-  throw new BackupJobError('Ambiguous', `${fault}: choose one of the cluster IDs ${ids}`);
+  throw new BackupJobError(
+    'Ambiguous',
+    `${fault}: set --cluster-id or restoreFrom.clusterId to one of ${ids}`,
+  );
+}
+
+function describeCandidate({ clusterId, timeline }: Candidate): string {
+  const last = windowsOf(timeline).at(-1);
+  return last === undefined ? clusterId : `${clusterId} (until ${formatTime(last.toMs)})`;
 }
 
 /** Returns a refusal that names the nearest times outside `excluded`. */

@@ -71,7 +71,9 @@ test('the time selects the cluster ID, unless several cover it', async () => {
   }
   expect(await any.plan(1500)).toMatchObject({ clusterId: 'x' });
   expect(await any.plan('latest')).toMatchObject({ clusterId: 'z' });
-  expect(await failureOf(any.plan(2500))).toMatch(/^Ambiguous: .* x, y$/);
+  expect(await failureOf(any.plan(2500))).toMatch(
+    /^Ambiguous: .* x \(until .*:02.999Z\), y \(until .*:03.999Z\)$/,
+  );
   expect(await lastReport({ ...any.replayTask(2500), task: 'plan', clusterId: 'y' })).toMatchObject(
     { clusterId: 'y' },
   );
@@ -96,7 +98,7 @@ test('beforeFlush precedes the flush in every shard, and its plan is reproducibl
   expect(await cluster.stringsAt('beforeFlush')).toEqual(expected);
   const { timeMs, base, cuts } = expectReport('plan', await cluster.plan('beforeFlush'));
   const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
-  expect(timeMs).toBe(90_000);
+  expect(timeMs).toBe(89_999);
   expect(await cluster.stringsAt(timeMs, { base, indexes })).toEqual(expected);
 });
 

@@ -88,7 +88,9 @@ async function planAt(
     const { archive } = choice.candidate;
     for (const coverage of choice.coverages) {
       const result = await cutShards(archive, coverage, request);
-      if ('cuts' in result) return { ...result, archive, base: coverage.base, timeMs };
+      // A restore to the time of a flush would include it, so the plan reports the millisecond before.
+      const reportedMs = request.flushes.size > 0 ? Math.max(timeMs - 1, coverage.fromMs) : timeMs;
+      if ('cuts' in result) return { ...result, archive, base: coverage.base, timeMs: reportedMs };
       blocker = result;
     }
   }

@@ -184,7 +184,9 @@ export class FolderStore implements Store {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === undefined || !(error as object).hasOwnProperty('errno')) return error;
     const reason =
-      code === 'EISDIR' ? 'it is a folder; end the name of a folder with "/"' : message;
+      code === 'EISDIR'
+        ? 'it is a folder; end the name of a folder with "/", or name a time to restore an archived cluster'
+        : message;
     const text = `cannot ${what} in ${this.location}: ${reason}`;
     return new StoreError(CODES[code] ?? 'Failed', text, { cause: error });
   }

@@ -183,3 +183,9 @@ test.each([
     expect(remainingJobs()).toEqual([]);
   },
 );
+
+test('a key that is not UTF-8 must be passed in hexadecimal', () => {
+  expect(() => readHistoryQuery({}, '\ufffd')).toThrow('--hex');
+  expect(() => readHistoryQuery({ hex: true }, 'ff0')).toThrow('pairs');
+  expect(readHistoryQuery({ hex: true }, 'ff00').key).toBe('/wA=');
+});

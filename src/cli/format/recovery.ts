@@ -29,11 +29,12 @@ export function planLines({ timeMs, base, cuts }: ReplayPlan): string[] {
 
 /** @param restoreCommand the command line that restores this cluster, without `--at`. */
 export function historyLines(history: HistoryView, restoreCommand: string): string[] {
-  const { windows, events, isTruncated } = history;
+  const { windows, events, isTruncated, warning } = history;
   const head =
     windows.length === 0
       ? ['no time is restorable yet']
       : windows.map(({ from, to }) => `restorable from ${from} to ${to}`);
+  if (warning !== undefined) head.push(`warning: ${warning}`);
   if (events.length === 0) return [...head, 'no events found'];
   const rows = events.map(({ time, shard, index, type, detail, before }) => [
     time,

@@ -60,7 +60,10 @@ export const localRestore: CommandForm = {
     ...TARGET_OPTIONS,
     ...CLUSTER_ID_OPTIONS,
     expiry: EXPIRY_FLAG,
-    'dry-run': { type: 'boolean', help: 'Check the backup or the time, and create nothing.' },
+    'dry-run': {
+      type: 'boolean',
+      help: 'Check the backup or the time, and create nothing. Only a real restore verifies all of the data.',
+    },
     ...LOCATION_OPTIONS,
   },
   async run(options, operands) {

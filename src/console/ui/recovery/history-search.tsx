@@ -104,6 +104,11 @@ function Events({ id, history }: { id: ObjectName; history: HistoryView }): Reac
             ),
         }}
       />
+      {history.warning !== undefined && (
+        <Text size="sm" role="alert">
+          Warning: {history.warning}
+        </Text>
+      )}
       {history.isTruncated && (
         <Text size="sm" c="dimmed">
           Older events are omitted. Set Until to see them.

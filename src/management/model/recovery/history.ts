@@ -28,6 +28,7 @@ export interface HistoryView {
   readonly windows: readonly { readonly from: string; readonly to: string }[];
   readonly events: readonly HistoryRow[];
   readonly isTruncated: boolean;
+  readonly warning?: string;
 }
 
 export const EVENT_NAMES: Readonly<Record<HistoryEvent['type'], string>> = {
@@ -38,7 +39,7 @@ export const EVENT_NAMES: Readonly<Record<HistoryEvent['type'], string>> = {
 };
 
 export function historyView(report: HistoryReport): HistoryView {
-  const { clusterId, windows, events, isTruncated } = report;
+  const { clusterId, windows, events, isTruncated, warning } = report;
   const starts = startTimes(events);
   const restorable = (timeMs: number): string | null =>
     windows.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs)
@@ -56,6 +57,7 @@ export function historyView(report: HistoryReport): HistoryView {
       before: restorable(starts[at] - 1),
     })),
     isTruncated,
+    ...(warning === undefined ? {} : { warning }),
   };
 }
 
