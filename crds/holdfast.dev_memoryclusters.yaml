@@ -891,7 +891,7 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 35
-                      default: 0
+                      default: 7
                     intervalSeconds:
                       description: The time between two uploads for each shard, in seconds.
                       type: integer
