@@ -140,8 +140,16 @@ test('a damaged last range is reported, and the earlier ranges stay usable', asy
   writeFileSync(pathOf(5), '');
   expect(await loadTimeline(archive)).toMatchObject({
     chains: [{ tail: { timeMs: 40 } }],
-    unreadable: [DAMAGED],
+    unreadable: [{ error: DAMAGED }],
   });
+});
+
+test('the ranges before an unreadable end of any length stay usable', async () => {
+  for (let index = 7; index <= 20; index++) chain = await extend(chain, at(10 * index));
+  for (let index = 20; index >= 7; index--) {
+    writeFileSync(pathOf(index), '');
+    expect((await loadTimeline(archive)).chains[0].tail?.last.index).toBe(index - 1);
+  }
 });
 
 test('a snapshot belongs to a chain only if its index, term and digest match', async () => {

@@ -9,6 +9,7 @@ import {
   chainEndingAt,
   type ChainId,
   isSameChain,
+  type RangeHeader,
   type Timeline,
 } from '#backup/timeline/chain.ts';
 import {
@@ -21,14 +22,19 @@ import type { Archive } from './archive.ts';
 import { prefetched } from './prefetch.ts';
 
 const CONCURRENT_CHAINS = 4;
-/** The number of ranges at the end of a chain that are tried for an intact header. */
-const TAIL_ATTEMPTS = 3;
+
+/** An object that is damaged or needs another key. */
+export interface Unreadable {
+  readonly error: Error;
+  /** The manifest name of its base, or its chain. */
+  readonly owner: string | ChainId;
+}
 
 export interface LoadedTimeline extends Timeline {
   /** Includes the chains that cannot be read. */
   readonly chainIds: readonly ChainId[];
-  /** The errors of the objects that are damaged or need another key. The timeline omits these objects. */
-  readonly unreadable: readonly Error[];
+  /** The timeline omits these objects. */
+  readonly unreadable: readonly Unreadable[];
 }
 
 /** Returns the IDs of the clusters with this name that have an archive. */
@@ -38,7 +44,7 @@ export async function listClusterIds(store: Store, cluster: string): Promise<str
 }
 
 export async function loadTimeline(archive: Archive): Promise<LoadedTimeline> {
-  const unreadable: Error[] = [];
+  const unreadable: Unreadable[] = [];
   const bases = await loadBases(archive, unreadable);
   const chainIds: ChainId[] = [];
   const chains: Chain[] = [];
@@ -56,12 +62,12 @@ export async function loadTimeline(archive: Archive): Promise<LoadedTimeline> {
   }
 }
 
-/** Adds the errors of unreadable manifests to `unreadable`. */
-export async function loadBases(archive: Archive, unreadable: Error[]): Promise<Base[]> {
+/** Adds the unreadable manifests to `unreadable`. */
+export async function loadBases(archive: Archive, unreadable: Unreadable[]): Promise<Base[]> {
   const bases: Base[] = [];
   for await (const { name } of archive.store.list(basesPrefix(archive))) {
     if (!isBaseManifestName(name)) continue;
-    const manifest = await findManifest(archive.store, name).catch(collectInto(unreadable));
+    const manifest = await findManifest(archive.store, name).catch(collectInto(unreadable, name));
     if (manifest?.archive === undefined || manifest.cluster.clusterId !== archive.clusterId)
       continue;
     bases.push({ object: name, manifest, binding: manifest.archive });
@@ -87,20 +93,39 @@ async function listChains({ store, cluster, clusterId }: Archive): Promise<Chain
 async function loadChain(
   archive: Archive,
   id: ChainId,
-  unreadable: Error[],
+  unreadable: Unreadable[],
 ): Promise<Chain | null> {
-  for (const first of (await archive.listRanges(id)).slice(-TAIL_ATTEMPTS).reverse()) {
-    const tail = await archive.readHeader(id, first).catch(collectInto(unreadable));
-    if (tail !== null) return chainEndingAt(tail);
-  }
-  const start = await archive.readChainStart(id).catch(collectInto(unreadable));
+  const collect = collectInto(unreadable, id);
+  const tail = await findTail(await archive.listRanges(id), (first) =>
+    archive.readHeader(id, first).catch(collect),
+  );
+  if (tail !== null) return chainEndingAt(tail);
+  const start = await archive.readChainStart(id).catch(collect);
   return start === null ? null : { ...start, tail: null };
 }
 
-function collectInto(unreadable: Error[]): (error: unknown) => null {
+/** Returns the header before the unreadable end of a chain. It steps back in doubling strides, and then bisects. */
+async function findTail(
+  indexes: readonly number[],
+  read: (firstIndex: number) => Promise<RangeHeader | null>,
+): Promise<RangeHeader | null> {
+  let tail: RangeHeader | null = null;
+  for (let low = 0, high = indexes.length, stride = 1; low < high; stride *= 2) {
+    const at: number = tail === null ? Math.max(low, high - stride) : (low + high) >>> 1;
+    const header: RangeHeader | null = await read(indexes[at]);
+    if (header === null) high = at;
+    else [tail, low] = [header, at + 1];
+  }
+  return tail;
+}
+
+function collectInto(
+  unreadable: Unreadable[],
+  owner: Unreadable['owner'],
+): (error: unknown) => null {
   return (error) => {
     if (!isUnreadable(error)) throw error;
-    unreadable.push(error);
+    unreadable.push({ error, owner });
     return null;
   };
 }

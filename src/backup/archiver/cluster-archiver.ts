@@ -43,8 +43,8 @@ export class ClusterArchiver implements SchedulerHost {
       const { name: cluster, clusterId } = config.cluster;
       const archive = new Archive(store, { cluster, clusterId });
       const loaded = await loadTimeline(archive);
-      for (const { message } of loaded.unreadable)
-        observers.log.warn({ error: message }, 'ignoring an unreadable object');
+      for (const { error } of loaded.unreadable)
+        observers.log.warn({ error: error.message }, 'ignoring an unreadable object');
       return new ClusterArchiver(archive, new TimelineCache(loaded), config, observers);
     } catch (error) {
       store.close();

@@ -29,7 +29,7 @@ export async function readHistory(task: HistoryTask, store: Store): Promise<Arch
     oldestNeededMs: () => (events.length > limit ? events[1].timeMs : 0),
   });
   const isTruncated = events.length > limit;
-  const fault = timeline.unreadable.at(0)?.message;
+  const fault = timeline.unreadable.at(0)?.error.message;
   return {
     type: 'history',
     clusterId,

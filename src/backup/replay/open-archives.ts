@@ -4,6 +4,7 @@ import { listClusterIds, type LoadedTimeline, loadTimeline } from '#backup/archi
 import type { ArchiveSource } from '#backup/catalog/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
+import { isAfterBase, isBoundTo } from '#backup/timeline/windows.ts';
 import type { Candidate } from './choice.ts';
 
 export interface OpenArchive extends Candidate {
@@ -35,5 +36,19 @@ export async function openArchives(store: Store, source: ArchiveSource): Promise
 
 /** Returns the error of an object that is damaged or needs another key. */
 export function firstUnreadable(archives: readonly OpenArchive[]): Error | undefined {
-  return archives.flatMap(({ timeline }) => timeline.unreadable).at(0);
+  return archives.flatMap(({ timeline }) => timeline.unreadable).at(0)?.error;
+}
+
+/** Like {@link firstUnreadable}, without the objects that precede the newest base and so cannot hold a later time. */
+export function firstUnreadableAtEnd(archives: readonly OpenArchive[]): Error | undefined {
+  const atEnd = archives.flatMap(({ timeline: { bases, unreadable } }) => {
+    const newest = bases.at(-1);
+    if (newest === undefined) return unreadable;
+    return unreadable.filter(({ owner }) =>
+      typeof owner === 'string'
+        ? owner > newest.object
+        : isBoundTo(newest, owner) || isAfterBase(newest, owner),
+    );
+  });
+  return atEnd.at(0)?.error;
 }

@@ -1,3 +1,4 @@
+import { globSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { lastReport } from '#backup/job/testing/made-backup.ts';
 import {
@@ -100,6 +101,36 @@ test('beforeFlush precedes the flush in every shard, and its plan is reproducibl
   const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
   expect(timeMs).toBe(89_999);
   expect(await cluster.stringsAt(timeMs, { base, indexes })).toEqual(expected);
+});
+
+/** Returns a cluster that was flushed at 1.5 s, and whose archive has a gap from 3 s to 4 s. */
+async function withGap(): Promise<RecordedCluster> {
+  const cluster = await RecordedCluster.create();
+  const before = await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  before.write(1500, ({ keyspace }) => keyspace.flushAll());
+  await cluster.store(3000);
+  const after = await cluster.addShard('0001', ALL, 'Recovered');
+  await cluster.takeBase(4000, [after]);
+  await cluster.store(5000, 1, [after]);
+  await cluster.store(6000, 1, [after]);
+  return cluster;
+}
+
+test('beforeFlush is refused if a later flush may be in a gap', async () => {
+  const refusal = await failureOf((await withGap()).plan('beforeFlush'));
+  expect(refusal).toMatch(/^Ambiguous: a gap .*:01.499Z .*:02.999Z/);
+});
+
+test('unreadable objects prevent latest only if they can hold a later time', async () => {
+  const cluster = await withGap();
+  const objects = (pattern: string): string[] =>
+    globSync(`${cluster.folder}/shop/${pattern}`).sort();
+  for (const path of [objects('id/*.json')[0], ...objects('*/id/0001-1{.chain,/*}')])
+    writeFileSync(path, '');
+  expect(await cluster.plan('latest')).toMatchObject({ timeMs: 5999 });
+  writeFileSync(objects('*/id/0001-2/*').at(-1) ?? '', '');
+  expect(await failureOf(cluster.plan('latest'))).toMatch(/^Damaged: .*:04.999Z$/);
 });
 
 test('a RELEASE whose import is not archived is refused, and latest precedes it', async () => {

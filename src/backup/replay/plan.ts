@@ -5,7 +5,7 @@ import { findLastFlush } from '#backup/history/last-flush.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Base } from '#backup/timeline/chain.ts';
-import { coveragesOf } from '#backup/timeline/windows.ts';
+import { coveragesOf, windowsOf } from '#backup/timeline/windows.ts';
 import {
   allWindows,
   choose,
@@ -16,7 +16,12 @@ import {
   withBase,
 } from './choice.ts';
 import { type Blocker, type CutRequest, type Cuts, cutShards } from './cuts.ts';
-import { firstUnreadable, type OpenArchive, openArchives } from './open-archives.ts';
+import {
+  firstUnreadable,
+  firstUnreadableAtEnd,
+  type OpenArchive,
+  openArchives,
+} from './open-archives.ts';
 
 export interface Plan extends Cuts {
   readonly archive: Archive;
@@ -33,10 +38,14 @@ export async function planReplay(
   const archives = withBase(await openArchives(store, source), target.base);
   const unreadable = firstUnreadable(archives);
   let request = await resolveTarget(archives, target);
-  if (unreadable !== undefined && typeof target.time !== 'number') {
+  const unreadableEnd = firstUnreadableAtEnd(archives);
+  if (unreadableEnd !== undefined && typeof target.time !== 'number') {
     // The unreadable object may hold a later time or flush.
     const timeMs = target.time === 'latest' ? request.timeMs : request.timeMs - 1;
-    throw extended(unreadable, `to restore without it, name a time such as ${formatTime(timeMs)}`);
+    throw extended(
+      unreadableEnd,
+      `to restore without it and any later writes, name a time such as ${formatTime(timeMs)}`,
+    );
   }
   for (;;) {
     const result = await planAt(archives, request);
@@ -63,7 +72,9 @@ async function resolveTarget(
       const searched = base === '' ? timeline : coveragesOf(timeline)[0];
       return searched.chains.map((chain) => ({ archive, chain, bases: timeline.bases }));
     });
-    return { ...(await findLastFlush(chains)), indexes };
+    const flush = await findLastFlush(chains);
+    refuseLaterGap(archives, flush.timeMs);
+    return { ...flush, indexes };
   }
   const ends = allWindows(archives).map(({ toMs }) => toMs);
   if (ends.length === 0) {
@@ -71,6 +82,17 @@ async function resolveTarget(
     throw firstUnreadable(archives) ?? new BackupJobError('NotRestorable', message);
   }
   return { timeMs: time === 'latest' ? Math.max(...ends) : time, indexes, flushes: new Map() };
+}
+
+/** A gap may hide the flush that the user means. Restoring to before an older flush would omit archived writes. */
+function refuseLaterGap(archives: readonly OpenArchive[], flushMs: number): void {
+  const interrupted = archives
+    .flatMap(({ timeline }) => windowsOf(timeline).slice(0, -1))
+    .find(({ fromMs, toMs }) => fromMs <= flushMs && flushMs <= toMs);
+  if (interrupted === undefined) return;
+  const fault = 'a gap follows the last archived flush, and may contain a later flush';
+  const fix = `restore to ${formatTime(flushMs - 1)} (before the archived flush) or ${formatTime(interrupted.toMs)} (before the gap)`;
+  throw new BackupJobError('Ambiguous', `${fault}: ${fix}`);
 }
 
 /** Uses the newest base that precedes every cut. */

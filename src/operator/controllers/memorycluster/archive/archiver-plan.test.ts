@@ -126,7 +126,6 @@ test.each([
     {},
     { status: archiverStatus(0, { error: { code: 'Denied', message: 'denied' } }) },
   ],
-  ['Archiving', {}, { status: archiverStatus(0, { error: UNAVAILABLE }) }],
   ['ArchiveFailing', {}, { status: archiverStatus(0, { error: UNAVAILABLE, lagMs: 66_000 }) }],
   ['ArchiveGap', {}, { status: archiverStatus(0, { gaps: [GAP] }) }],
   ['ArchiveLagging', {}, { status: archiverStatus(0, { lagMs: 66_000 }) }],
@@ -245,4 +244,10 @@ test('a deletion waits until the archive has passed it, the archiver is gone or 
   const expired = plan(observed, after(65));
   expect(expired.finalizers).toEqual([]);
   expect(eventsOf(expired)).toContain('ArchiveIncomplete');
+});
+
+test('a shard that is briefly unavailable leaves the archive healthy', () => {
+  const status = archiverStatus(0, { error: UNAVAILABLE });
+  const planned = plan(withArchiver(archived({}, reported(archived())), { status }), after(1));
+  expect(reasonOf(planned.status, 'ArchiveHealthy')).toBe('Archiving');
 });
