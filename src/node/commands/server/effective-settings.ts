@@ -14,11 +14,10 @@ export interface EffectiveSetting {
 /** The settings that have the same name in `spec.parameters`. */
 const PARAMETERS =
   `acllog-max-len active-expire-effort client-query-buffer-limit hash-max-listpack-entries
-  hash-max-listpack-value latency-monitor-threshold lfu-decay-time lfu-log-factor maxmemory-policy maxmemory-samples
-  module-reply-dialect notify-keyspace-events proto-max-bulk-len set-max-intset-entries slowlog-log-slower-than
-  slowlog-max-len tcp-keepalive timeout tracking-table-max-keys zset-max-listpack-entries zset-max-listpack-value`.split(
-    /\s+/,
-  );
+  hash-max-listpack-value latency-monitor-threshold lfu-decay-time lfu-log-factor log-retention-bytes
+  maxmemory-policy maxmemory-samples module-reply-dialect notify-keyspace-events proto-max-bulk-len
+  set-max-intset-entries slowlog-log-slower-than slowlog-max-len tcp-keepalive timeout tracking-table-max-keys
+  zset-max-listpack-entries zset-max-listpack-value`.split(/\s+/);
 
 /** The settings that the member applies with their Redis defaults. */
 const FIXED =

@@ -76,6 +76,7 @@ const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
   'lfu-log-factor': ['number', '10', INT],
   'list-compress-depth': ['number', '0', INT],
   'list-max-listpack-size': ['number', '-2', [-2_147_483_648, 2_147_483_647]],
+  'log-retention-bytes': ['bytes', '0'],
   loglevel: [['debug', 'verbose', 'notice', 'warning', 'nothing'], 'notice'],
   maxclients: ['number', '10000', [1, 4_294_967_295]],
   maxmemory: ['bytes', '0'],
