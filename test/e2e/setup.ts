@@ -15,6 +15,8 @@ export const RELEASE = 'holdfast';
 export const SYSTEM_NAMESPACE = 'holdfast-system';
 
 export async function setup(): Promise<() => Promise<void>> {
+  // Every test file and every call of the CLI would otherwise compile the sources again.
+  process.env['NODE_COMPILE_CACHE'] ??= join(PROJECT_FOLDER, 'node_modules/.cache/compiled');
   const cluster = driver();
   await useOwnKubeconfig(cluster);
   const image = holdfastImage();
