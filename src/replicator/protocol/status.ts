@@ -1,0 +1,68 @@
+/**
+ * Defines the responses of the replicator's HTTP server, which also serves `/metrics` and `/healthz`. They contain no
+ * values or credentials. Times are in milliseconds since the epoch.
+ */
+import type { InitialSnapshotResult } from '#backup/catalog/task.ts';
+
+export interface Problem {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** A result of the preflight check. An error prevents the start; the replicator repeats the check until none is left. */
+export interface Finding extends Problem {
+  readonly severity: 'error' | 'warning';
+}
+
+/** How far every target shard has committed one source shard's stream. */
+export interface StreamStatus {
+  readonly name: string;
+  /** A replication offset or a log index. */
+  readonly offset: number;
+  /** The target has all writes that the source made before this time. */
+  readonly timeMs: number;
+}
+
+export interface StopReason extends Problem {
+  /** True if the target may match no state that the source ever had. */
+  readonly isInconsistent: boolean;
+}
+
+/** The body of `GET /status`. */
+export interface ReplicatorStatus {
+  readonly clusterId: string;
+  readonly epoch: number;
+  /** `demoted`: the token is published, and the standby has not been promoted yet. */
+  readonly phase:
+    | 'checking'
+    | 'checked'
+    | 'seeding'
+    | 'seeded'
+    | 'demoting'
+    | 'demoted'
+    | 'following'
+    | 'stopped';
+  readonly findings: readonly Finding[];
+  /** The progress of the initial copy. The total is 0 while it is unknown. */
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+  /** One for each shard in the phase `seeded`. */
+  readonly seeds: readonly InitialSnapshotResult[];
+  readonly streams: readonly StreamStatus[];
+  /** The age of the oldest `timeMs`; null before there are streams. */
+  readonly lagMs: number | null;
+  /** A fault that the replicator retries, such as an unreachable source or a full target. */
+  readonly error: Problem | null;
+  readonly stopReason: StopReason | null;
+}
+
+/**
+ * The body of `GET /cutover`, which checks whether a promotion would lose nothing. It changes no state, and responds
+ * within two seconds. A longer check continues in the background, and the caller asks again.
+ */
+export type CutoverCheck = { readonly clusterId: string; readonly epoch: number } & CutoverResult;
+
+export type CutoverResult =
+  /** `token` is the ID of the switchover token, which the promotion entries record; '' for a Redis source. */
+  | { readonly result: 'ready'; readonly token: string }
+  | ({ readonly result: 'waiting' | 'refused' } & Problem);
