@@ -4,6 +4,7 @@
  */
 import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
 import { externalRules } from './external.ts';
+import { followRules } from './follow/rules.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import {
   hasTarget,
@@ -372,5 +373,6 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
 export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...stateRules,
   ...externalRules,
+  ...followRules,
   ...transitions,
 ];

@@ -1,12 +1,13 @@
 /**
  * Declares the status of a MemoryCluster. The status holds only values that change on events; continuously changing
- * numbers are metrics. The exception is `pointInTimeRecovery`, which is updated at a bounded rate.
+ * numbers are metrics. The exceptions are `pointInTimeRecovery` and `follow`, which are updated at a bounded rate.
  *
  * A tool that backs up Kubernetes objects may restore a MemoryCluster without its status, so the operator must not
  * depend on it. `effective` holds the last accepted values and the operator's one-time choices. If it is lost, the
  * operator derives the image, the resources and the zone policy from the members' StatefulSets.
  */
 import { optionalBackupLocation } from './backups.ts';
+import { followStatus } from './follow/status.ts';
 import { archiveStatus, recoveryPoint } from './point-in-time.ts';
 import {
   conditions,
@@ -240,6 +241,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     ),
   }),
   pointInTimeRecovery: archiveStatus,
+  follow: followStatus,
   suspendRequestedAt: timestamp(
     'The time since which a suspension waits for the log to be archived.',
   ),

@@ -5,9 +5,11 @@
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
 import { external } from './external.ts';
+import { follow } from './follow/spec.ts';
 import { pointInTimeRecovery, targetFields } from './point-in-time.ts';
 import {
   annotations,
+  CLUSTER_ID,
   labels,
   NETWORK_ID,
   networkPeer,
@@ -36,7 +38,6 @@ export const ENGINE_VERSIONS = ['6.2', '7.0', '7.1', '7.2', '7.3'] as const;
 
 const TIME = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const DAY_TIME = `(mon|tue|wed|thu|fri|sat|sun):${TIME}`;
-const CLUSTER_ID = { maxLength: 36, pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$' };
 
 const memoryDbFields = {
   description: defaulted(text('A free-form description of the cluster.', { maxLength: 255 }), ''),
@@ -252,7 +253,7 @@ const backupFields = {
     'A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.',
   ),
   backupPods: backupPods(
-    'Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver. A change restarts no member.',
+    'Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver and the replicator. A change restarts no member.',
   ),
   snapshotSchedule: defaulted(
     text(
@@ -473,6 +474,7 @@ export const memoryClusterSpec = object('The desired state of the cluster.', {
   ...memoryDbFields,
   ...durabilityFields,
   ...backupFields,
+  follow,
   ...podFields,
   ...accessFields,
   ...switchFields,

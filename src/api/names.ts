@@ -33,6 +33,7 @@ export const CONTAINERS = {
   member: 'holdfast',
   backupJob: 'courier',
   archiver: 'archiver',
+  replicator: 'replicator',
 } as const;
 
 export const LABELS = {
@@ -53,6 +54,8 @@ export const LABELS = {
   backupJobOf: 'holdfast.dev/courier-of',
   /** On the pod of an archiver: its cluster. */
   archiver: 'holdfast.dev/archiver',
+  /** On the pod of a replicator: its cluster. */
+  replicator: 'holdfast.dev/replicator',
   /** On Snapshots that the operator creates: `automated` or `final`. */
   source: 'holdfast.dev/source',
   /** On a shard's bootstrap record that was recreated from adopted volumes. */
@@ -107,6 +110,8 @@ export const COMMANDS = [
   'apply-now',
   'rotate-ca',
   'unsafe-recover',
+  'promote',
+  'demote',
 ] as const;
 
 export const FINALIZERS = {
@@ -346,6 +351,7 @@ export const PATHS = {
   entry: '/holdfast/src/node/main.ts',
   backupJobEntry: '/holdfast/src/backup/main.ts',
   archiverEntry: '/holdfast/src/backup/archiver/main.ts',
+  replicatorEntry: '/holdfast/src/replicator/main.ts',
   data: '/data',
   clientTls: '/tls/client',
   peerTls: '/tls/peer',
@@ -357,4 +363,7 @@ export const PATHS = {
   storeCa: '/tls/store',
   /** The parent of the same mounts for the source location of a copy. */
   source: '/source',
+  /** Mounts of a replicator: its spool, and the Secret of a Redis source. */
+  spool: '/spool',
+  redisSecret: '/redis',
 } as const;

@@ -4,6 +4,7 @@
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { ARCHIVE_HEALTHY } from './archive.ts';
+import { FOLLOWING } from './following.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
 import { GROUP_REFUSALS, PARAMETER_GROUP_SYNCED } from './groups.ts';
@@ -312,6 +313,7 @@ export const CLUSTER_CONDITIONS = {
     },
   },
   ArchiveHealthy: ARCHIVE_HEALTHY,
+  Following: FOLLOWING,
   Paused: {
     meaning: 'The operator updates the status but makes no changes.',
     reasons: {
