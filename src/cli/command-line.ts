@@ -5,6 +5,8 @@ import { backup } from '#cli/commands/backup.ts';
 import { connect } from '#cli/commands/connect.ts';
 import { webConsole } from '#cli/commands/console.ts';
 import { failover } from '#cli/commands/failover.ts';
+import { demote } from '#cli/commands/following/demote.ts';
+import { promote } from '#cli/commands/following/promote.ts';
 import { history } from '#cli/commands/history.ts';
 import { local } from '#cli/commands/local.ts';
 import { backups, exportRdb } from '#cli/commands/local-backups/backups.ts';
@@ -48,6 +50,8 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['restore', restore],
   ['history', history],
   ['export', exportRdb],
+  ['promote', promote],
+  ['demote', demote],
   ['rebuild', rebuild],
   ['apply-now', applyNow],
   ['rotate-ca', rotateCa],

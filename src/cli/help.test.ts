@@ -26,7 +26,7 @@ test('the top-level help lists every subcommand in at most 24 lines', () => {
   const lines = linesOf('');
   expect(lines.length).toBeLessThanOrEqual(24);
   const isListed = (name: string): boolean =>
-    lines.some((line) => new RegExp(`^  ${name} |^Other commands:.* ${name},`).test(line));
+    lines.some((line) => new RegExp(`^  ${name} |^[\\w ]+:.* ${name}(?:,|$)`).test(line));
   expect(NAMES.filter((name) => !isListed(name))).toEqual([]);
 });
 

@@ -15,6 +15,7 @@ export const GROUP_TITLES: Readonly<Record<Subcommand['group'], string>> = {
   inspect: 'Inspect clusters on Kubernetes',
   operate: 'Operate clusters on Kubernetes',
   backup: 'Back up and restore',
+  migrate: 'Migrate and switch over',
   other: 'Other commands',
 };
 
@@ -67,11 +68,11 @@ function overview(subcommands: ReadonlyMap<string, Subcommand>): string[] {
   const groups = Map.groupBy(subcommands, ([, { group }]) => group);
   const width = Math.max(...[...subcommands.keys()].map((name) => name.length));
   return [
-    generalUsage(),
+    `${generalUsage()} | --version`,
     ...[...groups].flatMap(([group, members]) =>
-      // These share one line, so that the help fits on a 24-line screen.
-      group === 'other'
-        ? [`${GROUP_TITLES.other}: ${members.map(([name]) => name).join(', ')}, --version`]
+      // These groups take one line each, so that the help fits on a 24-line screen.
+      group === 'migrate' || group === 'other'
+        ? [`${GROUP_TITLES[group]}: ${members.map(([name]) => name).join(', ')}`]
         : [
             `${GROUP_TITLES[group]}:`,
             ...members.map(([name, { summary }]) => `  ${name.padEnd(width)}  ${summary}`),

@@ -30,7 +30,7 @@ export interface CommandForm {
 }
 
 export interface Subcommand extends CommandForm {
-  readonly group: 'local' | 'inspect' | 'operate' | 'backup' | 'other';
+  readonly group: 'local' | 'inspect' | 'operate' | 'backup' | 'migrate' | 'other';
   /** One line for the top-level help. */
   readonly summary: string;
   /** The form for local mode. It is selected by at least `leastOperands` operands, or by a flag that only it has. */

@@ -130,18 +130,17 @@ export async function requestCaRotation(
  */
 export async function waitForCaRotation(
   kube: Objects,
-  { cluster, name, token }: OperationRequest,
+  request: OperationRequest,
   onProgress: (text: string) => void,
 ): Promise<unknown> {
+  const { cluster } = request;
   let untilMs = performance.now() + RESULT_TIMEOUT_MS;
   let states: readonly string[] = [];
   while (performance.now() < untilMs) {
     const object = await findCluster(kube, cluster);
-    const run = listAt(object, 'status', 'commands').find(
-      (one) => stringAt(one, 'name') === name && stringAt(one, 'token') === token,
-    );
+    const run = findRun(object, request);
     if (run !== undefined) return run;
-    if (object.metadata.annotations?.[`holdfast.dev/${name}`]?.endsWith(`@${token}`) !== true) {
+    if (!isRequested(object, request)) {
       const message = 'another request has replaced this one; the status shows its progress';
       throw new ManagementError('failed', message, cluster);
     }
@@ -199,11 +198,29 @@ export function commandAnnotation(
   return { [`holdfast.dev/${name}`]: `${argument}@${token}` };
 }
 
-async function annotate(
+/** Returns true if the cluster's annotation still holds the request. */
+export function isRequested({ metadata }: KubeObject, { name, token }: OperationRequest): boolean {
+  return metadata.annotations?.[`holdfast.dev/${name}`]?.endsWith(`@${token}`) ?? false;
+}
+
+/** Returns the request's entry in a list of the status, or undefined. */
+export function findRun(
+  cluster: KubeObject,
+  { name, token }: OperationRequest,
+  list: 'commands' | 'runningCommands' = 'commands',
+): unknown {
+  return listAt(cluster, 'status', list).find(
+    (one) => stringAt(one, 'name') === name && stringAt(one, 'token') === token,
+  );
+}
+
+/** Stores a request. `spec` is a merge patch that is applied in the same change. */
+export async function annotate(
   kube: Objects,
   cluster: KubeObject,
   name: OperationRequest['name'],
   argument: string,
+  spec?: object,
 ): Promise<OperationRequest> {
   const { name: clusterName, namespace = kube.namespace } = cluster.metadata;
   if (fieldAt(cluster, 'spec', 'paused') === true) {
@@ -215,6 +232,7 @@ async function annotate(
   const token = Date.now().toString(36);
   await kube.client.merge('MemoryCluster', namespace, clusterName, {
     metadata: { annotations: commandAnnotation(name, argument, token) },
+    ...(spec && { spec }),
   });
   return { cluster: clusterName, name, token };
 }
@@ -237,20 +255,19 @@ export async function waitForMembers(
 /** Polls the cluster until the operator reports a result. Returns that entry of `status.commands`. */
 export async function waitForOperation(
   kube: Objects,
-  { cluster, name, token }: OperationRequest,
+  request: OperationRequest,
   onProgress?: (left: readonly string[]) => void,
   signal?: AbortSignal,
 ): Promise<unknown> {
-  const isRequested = (one: unknown): boolean =>
-    stringAt(one, 'name') === name && stringAt(one, 'token') === token;
+  const { cluster, name } = request;
   let untilMs = performance.now() + RESULT_TIMEOUT_MS;
   let leftCount = 0;
   while (performance.now() < untilMs) {
     signal?.throwIfAborted();
     const object = await findCluster(kube, cluster);
-    const run = listAt(object, 'status', 'commands').find(isRequested);
+    const run = findRun(object, request);
     if (run !== undefined) return run;
-    const left = memberNames(listAt(object, 'status', 'runningCommands').find(isRequested));
+    const left = memberNames(findRun(object, request, 'runningCommands'));
     if (left.length > 0 && left.length !== leftCount) {
       leftCount = left.length;
       untilMs = performance.now() + MEMBER_TIMEOUT_MS;

@@ -1,6 +1,7 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
 import type { ClusterView, Finding, MemberView } from '#management/model/cluster.ts';
 import { ago, size } from '#management/model/units.ts';
+import { followLines } from './following.ts';
 import { archiveLines } from './recovery.ts';
 import { columns, type Styles } from './styles.ts';
 
@@ -22,6 +23,7 @@ export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
     ...section('problems', cluster.problems.flatMap(findingLines)),
     ...section('in progress', cluster.underWay),
     ...section('warnings', cluster.advice.flatMap(findingLines)),
+    ...section('following', cluster.follow === null ? [] : followLines(cluster.follow, nowMs)),
     ...section('point-in-time recovery', archive === null ? [] : archiveLines(archive, nowMs)),
     ...section('to connect', connectionLines(cluster)),
     ...section(

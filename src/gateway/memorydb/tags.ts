@@ -2,14 +2,15 @@
 import type * as aws from '@aws-sdk/client-memorydb';
 import { ANNOTATIONS } from '#api/names.ts';
 import type { Call, Checked } from '#gateway/service.ts';
+import { stringAt } from '#kube/object.ts';
 import { resolveArn } from './arn.ts';
 import { get, update } from './objects.ts';
 import { encodeTags, tagsOf } from './tag-annotation.ts';
 
 export const TAG_OPERATIONS = {
   async ListTags(input: Checked<aws.ListTagsRequest>, call: Call): Promise<aws.ListTagsResponse> {
-    const { metadata } = await get(call, ...resolveArn(call, input.ResourceArn));
-    return { TagList: tagsOf(metadata) };
+    const object = await get(call, ...resolveArn(call, input.ResourceArn));
+    return { TagList: [...tagsOf(object.metadata), ...followTags(object)] };
   },
 
   TagResource(
@@ -28,6 +29,14 @@ export const TAG_OPERATIONS = {
     );
   },
 };
+
+/** MemoryDB has no field for the state of a following cluster. Terraform ignores tags with the prefix `aws:`. */
+function followTags(object: object): aws.Tag[] {
+  return ['phase', 'source'].flatMap((field) => {
+    const Value = stringAt(object, 'status', 'follow', field);
+    return Value === '' ? [] : [{ Key: `aws:holdfast:follow-${field}`, Value }];
+  });
+}
 
 async function changeTags(
   call: Call,

@@ -3,7 +3,7 @@ import { Fault, invalidValue } from '#gateway/protocol/fault.ts';
 import { fieldAt } from '#kube/object.ts';
 
 const NO_REGIONS =
-  'Holdfast has no multi-Region clusters: a cluster runs in one Kubernetes cluster';
+  'Holdfast has no multi-Region clusters: for a read-only standby, use spec.follow.archive';
 const NO_RESERVATIONS = 'Holdfast has no reserved nodes: members run on your Kubernetes nodes';
 const NO_TOPICS = 'use Kubernetes Events and the Prometheus alerts instead';
 const NO_IP_CHOICE = 'Kubernetes chooses the IP family; see spec.service.ipFamilyPolicy';

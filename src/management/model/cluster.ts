@@ -7,6 +7,7 @@ import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memory
 import { connectionSecretName } from '#api/names.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { withOutageFirst } from './causes.ts';
+import { followView, type FollowView, isFollowing } from './following.ts';
 import { fullMemory, nearlyFullDisks, nearlyFullMemory, slowDisks } from './metric-findings.ts';
 import type { MemberMetrics } from './metrics.ts';
 import type { PodView } from './pods.ts';
@@ -95,6 +96,8 @@ export interface ClusterView {
   readonly advice: readonly Finding[];
   /** Null if point-in-time recovery is off. */
   readonly pointInTimeRecovery: ArchiveView | null;
+  /** Null if the cluster has never followed another database. */
+  readonly follow: FollowView | null;
   readonly shards: readonly ShardView[];
   readonly events: readonly EventView[];
   readonly hidden: readonly string[];
@@ -187,6 +190,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     underWay: underWay(object, conditions),
     advice: [...nearlyFullMemory(observed), ...nearlyFullDisks(observed), ...adviceOf(conditions)],
     pointInTimeRecovery: archiveView(status),
+    follow: followView(object),
     shards,
     events,
     hidden,
@@ -219,6 +223,11 @@ function isDiskFull({ reason }: ConditionValue): boolean {
   return reason === 'DiskFull';
 }
 
+/** `Following` is also false in normal states, such as after a promotion. Only its faults have a remedy. */
+function isFollowingFault(condition: ConditionValue): boolean {
+  return condition.type === 'Following' && findingOf(condition).remedy !== '';
+}
+
 function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   const found = PROBLEMS.flatMap((type) =>
     conditions.filter(
@@ -227,7 +236,7 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
         (one.type === type && (type === 'Ready' || type === 'QuorumHealthy') && isAtRisk(one)),
     ),
   );
-  found.push(...conditions.filter(isDiskFull));
+  found.push(...conditions.filter(isDiskFull), ...conditions.filter(isFollowingFault));
   const stalled = conditions.filter(({ type, status }) => type === 'Stalled' && status === 'True');
   // Several conditions can report the same cause.
   const reasons = new Set<string>();
@@ -271,6 +280,7 @@ function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   return [
     ...ADVICE.flatMap((type) => conditions.filter((one) => isBroken(one, type) && holds(one))),
     ...conditions.filter(({ type, status }) => WARNINGS.includes(type) && status === 'True'),
+    ...conditions.filter(({ reason }) => reason === 'NotFollowing'),
   ].map(findingOf);
 }
 
@@ -302,6 +312,7 @@ function summaryOf(
     if (unhealthy.length > 0) return `is available, but a member is unhealthy: ${unhealthy[0]}`;
     const waiting = WAITS_FOR_BACKUP.exec(conditions.map(({ message }) => message).join(';'));
     if (waiting !== null) return `is available, but ${waiting[0]}`;
+    if (isFollowing(status?.follow)) return 'is healthy and read-only';
     return status?.phase === 'updating' ? 'is healthy and being updated' : 'is healthy';
   }
   const cause = second !== undefined && isStalled(second) ? second.message : '';

@@ -6,6 +6,7 @@ const NOT_INHERITED = [
   'snapshotName',
   'restoreFrom',
   'storage.adoptClusterId',
+  'follow',
   // The new cluster would never start.
   'paused',
   'suspend',

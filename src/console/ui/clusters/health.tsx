@@ -4,6 +4,7 @@ import { ExclamationTriangleIcon, InfoCircledIcon } from '@radix-ui/react-icons'
 import type { ReactNode } from 'react';
 import type { ClusterSummary } from '#console/protocol/clusters.ts';
 import type { Finding } from '#management/model/cluster.ts';
+import { isFollowing } from '#management/model/following.ts';
 
 type Health = Omit<ClusterSummary, 'shardCount' | 'memberCount'>;
 
@@ -20,6 +21,15 @@ function isUpdating({ underWay, problems }: Health): boolean {
 }
 
 export function HealthBadge({ cluster }: { cluster: Health }): ReactNode {
+  return (
+    <>
+      <StateBadge cluster={cluster} />
+      {isFollowing(cluster.follow) && <Badge color="gray">Read-only</Badge>}
+    </>
+  );
+}
+
+function StateBadge({ cluster }: { cluster: Health }): ReactNode {
   if (cluster.suspended) return <Badge color="gray">Suspended</Badge>;
   if (cluster.phase in INACTIVE_PHASES) return <Badge>{INACTIVE_PHASES[cluster.phase]}</Badge>;
   if (isUpdating(cluster))

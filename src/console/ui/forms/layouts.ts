@@ -55,6 +55,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
       'backupPods',
     ],
     'Point-in-time recovery': ['pointInTimeRecovery'],
+    'Migration and standby': ['follow'],
     'Network and certificates': [
       'port',
       'securityGroupIds',

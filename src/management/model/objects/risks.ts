@@ -39,6 +39,7 @@ const RISKS: Readonly<Partial<Record<Kind, readonly Risk[]>>> = {
     ['engineVersion', changes, 'You cannot return to an older engine version.'],
     ['snapshotRetentionLimit', mayShrink, 'Fewer automatic backups are kept.'],
     ['pointInTimeRecovery.retentionDays', mayShrink, 'Fewer points in time will be restorable.'],
+    ['follow', becomes(undefined), 'A following cluster stops replicating, but stays read-only.'],
     ['storage.reclaimPolicy', becomes('Delete'), 'Deleting the cluster will delete its data.'],
     ['deletionProtection', becomes(false), 'The cluster is no longer protected from deletion.'],
   ],
