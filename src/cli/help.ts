@@ -19,6 +19,9 @@ export const GROUP_TITLES: Readonly<Record<Subcommand['group'], string>> = {
   other: 'Other commands',
 };
 
+/** These groups take one line each, so that the help fits on a 24-line screen. */
+const COMPACT_GROUPS: ReadonlySet<Subcommand['group']> = new Set(['operate', 'migrate', 'other']);
+
 /** Returns the help of the subcommand `topic`, or the top-level help if there is no such subcommand. */
 export function helpText(subcommands: ReadonlyMap<string, Subcommand>, topic: string): string {
   const subcommand = subcommands.get(topic);
@@ -70,8 +73,7 @@ function overview(subcommands: ReadonlyMap<string, Subcommand>): string[] {
   return [
     `${generalUsage()} | --version`,
     ...[...groups].flatMap(([group, members]) =>
-      // These groups take one line each, so that the help fits on a 24-line screen.
-      group === 'migrate' || group === 'other'
+      COMPACT_GROUPS.has(group)
         ? [`${GROUP_TITLES[group]}: ${members.map(([name]) => name).join(', ')}`]
         : [
             `${GROUP_TITLES[group]}:`,

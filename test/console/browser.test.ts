@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { afterAll, afterEach, assert, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Kubernetes } from '#cli/testing/kubernetes.ts';
 import { ConsoleTab, launchChromium } from '#console/testing/browser.ts';
 import { type ConsoleProcess, serveConsole } from '#console/testing/console-process.ts';
 
@@ -165,4 +166,29 @@ test('a lost connection replaces the data', async () => {
   await server.stop();
   await audit('connection-lost', 'Connection lost');
   expect(await tab.find('link', 'shop').isVisible()).toBe(false);
+});
+
+test('a cluster that stopped following shows its source, and the writes that it may lack', async () => {
+  const kube = new Kubernetes();
+  await kube.start();
+  onTestFinished(() => kube.stop());
+  kube.putCluster({}, (status) => ({
+    ...status,
+    follow: {
+      phase: 'stopped',
+      epoch: 1,
+      source: 'redis:6379',
+      findings: [{ severity: 'warning', code: 'Module', message: MARKUP }],
+      streams: [{ name: '0001', offset: 81_234, time: '2026-03-01T14:30:12.345Z' }],
+      stopReason: { code: 'SlotsMoved', message: 'the source moved slots', inconsistent: true },
+    },
+  }));
+  const other = await serveConsole('console', `--kubeconfig=${kube.kubeconfig}`, '--namespace=app');
+  onTestFinished(() => other.stop());
+  await tab.page.close();
+  tab = await ConsoleTab.open(browser, other.url);
+  await tab.waitForText('Read-only');
+  await tab.click('link', 'shop');
+  await tab.waitForText(MARKUP);
+  await audit('following', /^Writes to redis:6379 since 2026-03-01T14:30:12.345Z/);
 });

@@ -6,7 +6,7 @@ import { findCluster } from '#management/kube.ts';
 import { requestApplyNow } from '#management/operations.ts';
 
 export const applyNow: Subcommand = {
-  group: 'other',
+  group: 'operate',
   summary: 'Apply pending updates without waiting for the maintenance window',
   synopsis: 'apply-now CLUSTER [--yes] [--no-wait]',
   description: [

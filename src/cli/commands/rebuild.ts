@@ -6,7 +6,7 @@ import { findCluster } from '#management/kube.ts';
 import { checkRebuild, requestRebuild, waitForMembers } from '#management/operations.ts';
 
 export const rebuild: Subcommand = {
-  group: 'other',
+  group: 'operate',
   summary: 'Replace the volume of a member and resynchronize its data',
   synopsis: 'rebuild CLUSTER MEMBER [--yes] [--no-wait]',
   description: [

@@ -7,7 +7,7 @@ import { findCluster } from '#management/kube.ts';
 import { requestCaRotation, waitForCaRotation } from '#management/operations.ts';
 
 export const rotateCa: Subcommand = {
-  group: 'other',
+  group: 'operate',
   summary: 'Replace the certificate authorities of a cluster',
   synopsis: 'rotate-ca CLUSTER [CA] [--yes] [--no-wait]',
   description: [

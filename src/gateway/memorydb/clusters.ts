@@ -6,6 +6,7 @@ import { parseQuantity } from '#api/schema/quantity.ts';
 import { Fault } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
 import type { Call, Checked } from '#gateway/service.ts';
+import { isFollowing } from '#management/model/following.ts';
 import { commandAnnotation, requestFailover } from '#management/operations.ts';
 import { dataResources } from '#operator/resources/memory.ts';
 import { backupLocation, specOfNewCluster, specPatch } from './cluster-spec.ts';
@@ -50,6 +51,10 @@ export const CLUSTER_OPERATIONS = {
     call: Call,
   ): Promise<aws.UpdateClusterResponse> {
     const current = await getWritable(call, KIND, input.ClusterName);
+    const { ShardCount = current.spec.numShards } = input.ShardConfiguration ?? {};
+    // The change would stay pending, and clients of this API would wait for it.
+    if (ShardCount !== current.spec.numShards && isFollowing(current.status?.follow))
+      throw stateFault(current, 'follows another database: promote it before you reshard it');
     const spec = await specPatch(call, input, current);
     // MemoryDB applies these changes at once, but the operator would wait for the maintenance window.
     const { nodeType, engine, engineVersion } = current.spec;

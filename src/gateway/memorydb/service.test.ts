@@ -52,6 +52,20 @@ test.each([
   expect((await db.describeClusters({})).Clusters).toEqual([]);
 });
 
+test('a following cluster is available, shows its state in tags, and refuses resharding', async () => {
+  const { db, reconcile, describe } = await withShop();
+  const source = 'redis:6379';
+  await reconcile({ follow: { phase: 'following', epoch: 1, source, findings: [], streams: [] } });
+  const { Status, ARN } = (await describe()) ?? {};
+  expect(Status).toBe('available');
+  expect((await db.listTags({ ResourceArn: ARN })).TagList).toEqual([
+    { Key: 'aws:holdfast:follow-phase', Value: 'following' },
+    { Key: 'aws:holdfast:follow-source', Value: source },
+  ]);
+  const resharding = db.updateCluster({ ClusterName, ShardConfiguration: { ShardCount: 3 } });
+  expect(await outcome(resharding)).toMatch(/InvalidClusterStateFault.*promote it/);
+});
+
 test('a new node type starts at once and grows the volume, which never shrinks', async () => {
   const { db, stored, describe } = await withShop();
   expect(await describe()).toMatchObject({ Status: 'available', Shards: [{ NumberOfNodes: 2 }] });
