@@ -1,0 +1,104 @@
+/** Adds the findings, progress and positions to `status.follow`, within the limits of its schema. */
+import { describeSource } from '#api/follow/spec.ts';
+import { FOLLOW_LIMITS } from '#api/follow/status.ts';
+import type { FollowStatus } from '#api/follow/status.ts';
+import type { Problem, ReplicatorStatus, StreamStatus } from '#replicator/protocol/status.ts';
+import { hasAllStates, replicatorOf, statesOf } from './inputs.ts';
+import type { FollowInputs } from './inputs.ts';
+import { isSeeding } from './seeding.ts';
+
+/** The positions change all the time, and each status update is a write to etcd. */
+const REFRESH_MS = 10_000;
+
+export function clipped(text: string, length: number = FOLLOW_LIMITS.message): string {
+  return text.slice(0, length).toWellFormed();
+}
+
+export function withReport(inputs: FollowInputs, status: FollowStatus): FollowStatus {
+  const { spec, previous, observed } = inputs;
+  if (status.phase === 'promoted' && previous?.follow?.phase === 'promoted') return status;
+  const replicator = replicatorOf(observed, status);
+  const { progressPercentage: _progress, lagSeconds: _lag, stopReason: _stop, ...kept } = status;
+  return {
+    ...kept,
+    ...(spec.follow === undefined ? {} : { source: describeSource(spec.follow) }),
+    ...findingsOf(replicator, status),
+    ...progressOf(replicator, status),
+    ...positionsOf(inputs, status),
+    ...stopReasonOf(inputs, status),
+  };
+}
+
+function problemOf({ code, message }: Problem): Problem {
+  return { code: clipped(code, FOLLOW_LIMITS.word), message: clipped(message) };
+}
+
+/** Warnings stay in the status, although a replicator that restarts later does not repeat the check. */
+function findingsOf(
+  replicator: ReplicatorStatus | null,
+  status: FollowStatus,
+): Pick<FollowStatus, 'findings'> {
+  if (replicator === null) return {};
+  const warnings = (status.findings ?? []).filter(({ severity }) => severity === 'warning');
+  const isCurrent = status.phase === 'checking' || replicator.findings.length > 0;
+  const findings = (isCurrent ? replicator.findings : warnings)
+    .toSorted((one, other) => one.severity.localeCompare(other.severity))
+    .slice(0, FOLLOW_LIMITS.findings)
+    .map((finding) => ({ severity: finding.severity, ...problemOf(finding) }));
+  return { findings };
+}
+
+function progressOf(
+  replicator: ReplicatorStatus | null,
+  { phase }: FollowStatus,
+): Pick<FollowStatus, 'progressPercentage'> {
+  if (phase !== 'copying' || replicator === null || replicator.totalBytes === 0) return {};
+  const percentage = Math.floor((100 * replicator.doneBytes) / replicator.totalBytes);
+  return { progressPercentage: Math.min(100, percentage) };
+}
+
+function stopReasonOf(
+  { observed }: FollowInputs,
+  status: FollowStatus,
+): Pick<FollowStatus, 'stopReason'> {
+  const reasons = [...statesOf(observed, status), replicatorOf(observed, status)].flatMap(
+    (reporter) => reporter?.stopReason ?? [],
+  );
+  const reason = reasons.find(({ isInconsistent }) => isInconsistent) ?? reasons.at(0);
+  if (reason !== undefined)
+    return { stopReason: { ...problemOf(reason), inconsistent: reason.isInconsistent } };
+  const { phase, stopReason } = status;
+  const isKept = ['stopped', 'promoting', 'promoted'].includes(phase);
+  return isKept && stopReason !== undefined ? { stopReason } : {};
+}
+
+function positionsOf(
+  inputs: FollowInputs,
+  status: FollowStatus,
+): Pick<FollowStatus, 'streams' | 'lagSeconds' | 'observedAt'> {
+  if (isSeeding(status)) return {};
+  const { phase, lagSeconds, observedAt = '' } = status;
+  const nowMs = Date.parse(inputs.now);
+  const isCurrent =
+    phase === inputs.previous?.follow?.phase && Math.abs(nowMs - Date.parse(observedAt)) < REFRESH_MS;
+  if (isCurrent && lagSeconds !== undefined) return { lagSeconds };
+  const streams = currentStreams(inputs, status) ?? status.streams ?? [];
+  if (streams.length === 0) return {};
+  const lagMs = Math.max(0, ...streams.map(({ time }) => nowMs - Date.parse(time)));
+  const lag = phase === 'promoted' ? {} : { lagSeconds: Math.floor(lagMs / 1000) };
+  return { streams, observedAt: inputs.now, ...lag };
+}
+
+/** Reads the positions from the shards, so that they are known without a replicator. Returns null if one is silent. */
+function currentStreams(
+  inputs: FollowInputs,
+  status: FollowStatus,
+): NonNullable<FollowStatus['streams']> | null {
+  if (!hasAllStates(inputs)) return null;
+  const streams: readonly StreamStatus[] = lowestPositions(statesOf(inputs.observed, status));
+  return streams.slice(0, FOLLOW_LIMITS.streams).map(({ name, offset, timeMs }) => ({
+    name: clipped(name, FOLLOW_LIMITS.word),
+    offset,
+    time: new Date(timeMs).toISOString(),
+  }));
+}

@@ -1,0 +1,149 @@
+/**
+ * Handles the commands `promote` and `demote`. A request that cannot begin in time is refused, because it would
+ * otherwise run unexpectedly once it becomes possible.
+ */
+import { FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
+import type { FollowStatus } from '#api/follow/status.ts';
+import { blockerOf, whyNotDemotable } from './blockers.ts';
+import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
+import type { FollowCommand, FollowInputs } from './inputs.ts';
+import { clipped } from './report.ts';
+import { isSeeding } from './seeding.ts';
+
+type Request = NonNullable<FollowStatus['request']>;
+
+export interface RequestStep {
+  readonly status: FollowStatus | undefined;
+  /** Set if the command has ended: the reason for its refusal, or '' if it is done. */
+  readonly refusal?: string;
+}
+
+/** Returns true if the next plan needs the result of `GET /cutover`. */
+export function needsCutover(
+  status: FollowStatus | undefined,
+  commands: readonly FollowCommand[],
+): boolean {
+  return (
+    ['following', 'stopped', 'demoted'].includes(status?.phase ?? '') &&
+    commands.some(({ name, argument }) => name === 'promote' && argument === '')
+  );
+}
+
+export function promote(
+  inputs: FollowInputs,
+  status: FollowStatus | undefined,
+  { argument, token }: FollowCommand,
+): RequestStep {
+  const refused = (refusal: string): RequestStep => ({ status, refusal });
+  if (argument !== '' && argument !== FORCE) return refused(`the argument must be empty or ${FORCE}`);
+  if (status === undefined) return refused('the cluster does not follow another database');
+  if (status.phase === 'promoted') return { status, refusal: '' };
+  if (status.phase === 'promoting') return { status };
+  if (isSeeding(status)) return refused('the initial copy is not complete');
+  // The annotation of an earlier epoch looks new if the status was lost.
+  if (inputs.previous?.follow?.epoch !== status.epoch)
+    return refused('the request may be older than the status of the cluster; repeat it');
+  const inactive = whyInactive(inputs);
+  if (inactive !== '') return refused(inactive);
+  if (argument === FORCE) {
+    const promotion = { time: inputs.now, forced: true };
+    return { status: { ...status, phase: 'promoting', promotion } };
+  }
+  if (status.phase === 'demoting')
+    return refused('the cluster is being demoted; force the promotion to cancel that');
+  const blocker = blockerOf(inputs);
+  return blocker === null ? awaitCutover(inputs, status, token) : refused(blocker.message);
+}
+
+function awaitCutover(
+  { observed, now }: FollowInputs,
+  status: FollowStatus,
+  token: string,
+): RequestStep {
+  const request: Request = requestOf(status, 'promote', token) ?? { name: 'promote', token, time: now };
+  if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
+  const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
+  if (check?.result === 'ready') {
+    const promotion = { time: now, forced: false, switchoverToken: check.token };
+    return { status: { ...status, phase: 'promoting', promotion } };
+  }
+  if (check?.result === 'refused') return { status, refusal: check.message || check.code };
+  const waitingFor = clipped(check?.message ?? 'the replicator does not respond');
+  return { status: { ...status, request: { ...request, waitingFor } } };
+}
+
+export function demote(
+  inputs: FollowInputs,
+  status: FollowStatus | undefined,
+  { argument, token }: FollowCommand,
+): RequestStep {
+  if (argument !== '') return { status, refusal: 'the command takes no argument' };
+  const running = requestOf(status, 'demote', token);
+  if (status !== undefined && running !== undefined) return awaitDemotion(inputs, status, running);
+  if (status?.phase === 'demoted') return { status, refusal: '' };
+  const request: Request = { name: 'demote', token, time: inputs.now };
+  if (status?.phase === 'demoting') return { status: { ...status, request } };
+  if (isUnpromoted(status)) return { status, refusal: 'the cluster is already read-only' };
+  const refusal = whyInactive(inputs) || whyNotDemotable(inputs);
+  if (refusal !== '') return { status, refusal };
+  return { status: { phase: 'demoting', epoch: (status?.epoch ?? 0) + 1, request } };
+}
+
+function awaitDemotion(inputs: FollowInputs, status: FollowStatus, request: Request): RequestStep {
+  switch (status.phase) {
+    case 'demoting': {
+      if (isAbandoned(inputs, status)) return { status };
+      const waitingFor = clipped(whyNotDemoted(inputs, status));
+      return { status: { ...status, request: { ...request, waitingFor } } };
+    }
+    case 'promoting':
+      return { status };
+    case 'promoted':
+      return {
+        status,
+        refusal: status.promotion === undefined ? timedOut(request) : 'the cluster was promoted',
+      };
+    case 'stopped':
+      return { status, refusal: 'following has stopped; see status.follow.stopReason' };
+    default:
+      return { status, refusal: '' };
+  }
+}
+
+function whyNotDemoted({ observed, isResharding }: FollowInputs, status: FollowStatus): string {
+  if (isResharding) return 'slots are being migrated';
+  const replicator = replicatorOf(observed, status);
+  if (replicator === null) return observed.problem || 'the replicator is starting';
+  const finding = replicator.findings.find(({ severity }) => severity === 'error');
+  const problem = replicator.stopReason ?? finding ?? replicator.error;
+  return problem?.message ?? 'the switchover token is not published yet';
+}
+
+/** Returns true if no shard is known to have become read-only within the time limit of a demotion. */
+export function isAbandoned({ observed, now }: FollowInputs, status: FollowStatus): boolean {
+  if (status.phase !== 'demoting' || status.request === undefined) return false;
+  return hasExpired(status.request, now) && statesOf(observed, status).length === 0;
+}
+
+function requestOf(
+  status: FollowStatus | undefined,
+  name: Request['name'],
+  token: string,
+): Request | undefined {
+  return status?.request?.name === name && status.request.token === token
+    ? status.request
+    : undefined;
+}
+
+function hasExpired({ time }: Request, now: string): boolean {
+  return Date.parse(now) - Date.parse(time) >= REQUEST_TIMEOUT_MS;
+}
+
+function timedOut({ waitingFor = 'the operator was not running' }: Request): string {
+  return `not ready within ${REQUEST_TIMEOUT_MS / 1000} s: ${waitingFor}`;
+}
+
+function whyInactive({ spec }: FollowInputs): string {
+  if (spec.paused) return 'the cluster is paused';
+  return spec.suspend ? 'the cluster is suspended' : '';
+}
