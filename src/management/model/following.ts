@@ -2,9 +2,7 @@
 import type { FollowPhase, FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 
-export interface FollowView extends FollowStatus {
-  readonly source: string;
-}
+export type FollowView = FollowStatus & Required<Pick<FollowStatus, 'source' | 'findings' | 'streams'>>;
 
 export const PHASE_DESCRIPTIONS: Readonly<Record<FollowPhase, string>> = {
   checking: 'running the preflight check',
@@ -25,8 +23,7 @@ export function followView({
   readonly status?: Partial<MemoryClusterStatus>;
 }): FollowView | null {
   if (status?.follow === undefined) return null;
-  // The stored status omits empty lists.
-  const { source = 'its source', findings = [], streams = [] }: Partial<FollowStatus> = status.follow;
+  const { source = 'its source', findings = [], streams = [] } = status.follow;
   return { ...status.follow, source, findings, streams };
 }
 
