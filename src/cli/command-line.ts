@@ -4,6 +4,8 @@ import { applyNow } from '#cli/commands/apply-now.ts';
 import { backup } from '#cli/commands/backup.ts';
 import { connect } from '#cli/commands/connect.ts';
 import { webConsole } from '#cli/commands/console.ts';
+import { compare } from '#cli/commands/copy/compare.ts';
+import { copy } from '#cli/commands/copy/copy.ts';
 import { failover } from '#cli/commands/failover.ts';
 import { demote } from '#cli/commands/following/demote.ts';
 import { promote } from '#cli/commands/following/promote.ts';
@@ -52,6 +54,8 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['export', exportRdb],
   ['promote', promote],
   ['demote', demote],
+  ['copy', copy],
+  ['compare', compare],
   ['rebuild', rebuild],
   ['apply-now', applyNow],
   ['rotate-ca', rotateCa],

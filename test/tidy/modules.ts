@@ -310,6 +310,7 @@ export const MODULES: Record<string, Module> = {
       '#api',
       '#kube',
       '#console/server',
+      '#copy',
       '#gateway',
       '#local',
       '#management',
@@ -318,6 +319,7 @@ export const MODULES: Record<string, Module> = {
       'yaml',
     ],
   },
+  'src/copy': { pure: false, may: ['#base', '#kube/object.ts', '#management', 'node:'] },
   'src/gateway': {
     pure: false,
     may: [

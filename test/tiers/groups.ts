@@ -29,6 +29,7 @@ const ALERT_RULES = 'test/metrics/alerts.test.ts';
 const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
+  'test/conformance/copy.test.ts',
   'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
   'test/wire/{archiver,change-feed}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',

@@ -100,7 +100,7 @@ async function servingPod(kube: Kube, cluster: string): Promise<string> {
 }
 
 /** Chooses a user from the cluster's ACL and reads its password. */
-async function loginOf(
+export async function loginOf(
   { client, namespace }: Kube,
   cluster: KubeObject,
   asked: ParsedFlags[string],

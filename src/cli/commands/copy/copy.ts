@@ -1,0 +1,76 @@
+/** `holdfast copy`: copies the keys of a live database that forbids replication. */
+import { createInterface } from 'node:readline';
+import { wantsJson, writeJson } from '#cli/kube.ts';
+import { CommandError, EXIT, type Subcommand } from '#cli/subcommand.ts';
+import { copyEndpoints, type CopyOptions } from '#copy/copy.ts';
+import { printComparison, printNotice, progressPrinter } from './output.ts';
+import { parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
+
+const STATE_FILE = 'holdfast-copy.state';
+
+export const copy: Subcommand = {
+  group: 'migrate',
+  summary: 'Copy keys from or to Redis, without replication',
+  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--replace]',
+  description: [
+    'Copy all keys and function libraries, then copy changes until you confirm that writes to the source have stopped. The copy ends with a full comparison. To resume an interrupted copy, run the same command again.',
+    SIDES_HELP,
+  ],
+  examples: ['copy rediss://old.example shop', 'copy shop redis://new.example --writes-stopped'],
+  options: {
+    'writes-stopped': {
+      type: 'boolean',
+      help: 'Finish without asking, because no client writes to the source.',
+    },
+    replace: {
+      type: 'boolean',
+      help: 'Accept a target that has data, and overwrite the keys that the source also has.',
+    },
+    state: {
+      type: 'string',
+      value: 'FILE',
+      help: 'The file that records the progress.',
+      fallback: `\`${STATE_FILE}\``,
+    },
+    ...SIDE_OPTIONS,
+  },
+  async run(options, operands) {
+    const print = wantsJson(options) ? writeJson : printComparison;
+    const settings: CopyOptions = {
+      stateFile: String(options['state'] ?? STATE_FILE),
+      parallel: parallelOf(options),
+      replace: options['replace'] === true,
+      untilWritesStop:
+        options['writes-stopped'] === true ? () => Promise.resolve() : untilConfirmed,
+      onProgress: progressPrinter(),
+      onWarning: (message) => printNotice(`warning: ${message}`),
+    };
+    await withEndpoints(options, operands, async (source, target) => {
+      const result = await copyEndpoints(source, target, settings).finally(() =>
+        process.stdin.destroy(),
+      );
+      print(result);
+      if (result.lateWrites > 0) {
+        throw new CommandError(
+          'the source changed during the comparison: stop all writes and run the command again',
+        );
+      }
+      if (!result.isComplete)
+        throw new CommandError('the sides differ: fix the cause and run the command again');
+    });
+  },
+};
+
+/** Requires a word, because an Enter that was pressed during the scan must not end the copy. */
+async function untilConfirmed(): Promise<void> {
+  printNotice(
+    'The scan is complete, and changes are being copied. Stop all writes to the source, then type "stopped".',
+  );
+  for await (const line of createInterface({ input: process.stdin })) {
+    if (line.trim() === 'stopped') return;
+  }
+  throw new CommandError(
+    'the copy is not finished: stop all writes and run the command again with --writes-stopped',
+    EXIT.unknown,
+  );
+}

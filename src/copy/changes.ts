@@ -1,0 +1,120 @@
+/** Collects the keys that change in the source, from the keyspace notifications of all its primaries. */
+import { within } from '#management/within.ts';
+import type { Client, Key } from './client/client.ts';
+import type { Connection } from './client/connection.ts';
+import { logIn } from './client/endpoint.ts';
+import { orNull } from './errors.ts';
+import { PAGE_KEYS } from './scan.ts';
+
+const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
+const ENTRY_OVERHEAD_BYTES = 150;
+const PING_TIMEOUT_MS = 10_000;
+const CHANNEL = /^__key(space|event)@(\d+)__:(.*)$/s;
+const CONSEQUENCE = 'the final comparison will copy the changes that were missed';
+
+export class Changes {
+  /** The number of notifications, other than for expiry. */
+  writeCount = 0;
+  readonly #source: Client;
+  readonly #warn: (message: string) => void;
+  readonly #subscribers = new Map<string, Connection>();
+  readonly #onPong = new WeakMap<Connection, () => void>();
+  readonly #backlog = new Map<string, Key>();
+  #backlogBytes = 0;
+
+  constructor(source: Client, warn: (message: string) => void) {
+    this.#source = source;
+    this.#warn = warn;
+  }
+
+  get size(): number {
+    return this.#backlog.size;
+  }
+
+  /** Subscribes to each primary that has no subscription. */
+  async subscribe(): Promise<void> {
+    for (const { address } of this.#source.topology.primaries) {
+      if (this.#subscribers.has(address)) continue;
+      await this.#checkSetting(address);
+      const connection = await logIn(this.#source.endpoint, address);
+      const reply = await orNull(connection.call(['PSUBSCRIBE', '__key*@*__:*'])).catch(
+        (error: unknown) => {
+          connection.close();
+          throw error;
+        },
+      );
+      this.#subscribers.set(address, connection);
+      if (reply === null) this.#warn(`the source forbids PSUBSCRIBE; ${CONSEQUENCE}`);
+      void this.#listen(address, connection);
+    }
+  }
+
+  /** Waits for the notifications that the source has already sent. */
+  async flush(): Promise<void> {
+    for (const connection of this.#subscribers.values()) {
+      const pong = new Promise<void>((resolve) => {
+        this.#onPong.set(connection, resolve);
+      });
+      connection.send(['PING']);
+      await within(PING_TIMEOUT_MS, pong);
+    }
+  }
+
+  /** Removes and returns the oldest changed keys. */
+  take(): Key[] {
+    const oldest = this.#backlog.entries().take(PAGE_KEYS).toArray();
+    for (const [id] of oldest) {
+      this.#backlog.delete(id);
+      this.#backlogBytes -= id.length + ENTRY_OVERHEAD_BYTES;
+    }
+    return oldest.map(([, key]) => key);
+  }
+
+  close(): void {
+    for (const connection of this.#subscribers.values()) connection.close();
+    this.#subscribers.clear();
+  }
+
+  async #checkSetting(address: string): Promise<void> {
+    const command = ['CONFIG', 'GET', 'notify-keyspace-events'];
+    const flags = (await orNull(this.#source.call<string[]>(address, 0, command)))?.[1];
+    if (flags === undefined) {
+      this.#warn('cannot read notify-keyspace-events of the source; check that it includes EA');
+    } else if (!flags.includes('A') || !/[KE]/.test(flags)) {
+      this.#warn(`notify-keyspace-events of the source does not include EA; ${CONSEQUENCE}`);
+    }
+  }
+
+  async #listen(address: string, connection: Connection): Promise<void> {
+    try {
+      for (;;) {
+        const [kind, , channel, message] = (await connection.receive()) as string[];
+        if (kind === 'pmessage') this.#add(channel, message);
+        else this.#onPong.get(connection)?.();
+      }
+    } catch {
+      connection.close();
+      this.#onPong.get(connection)?.();
+      if (this.#subscribers.delete(address))
+        this.#warn(`lost the notifications of ${address}; ${CONSEQUENCE}`);
+    }
+  }
+
+  #add(channel: string, message: string): void {
+    const match = CHANNEL.exec(channel);
+    if (match === null) return;
+    const [, form, database, suffix] = match;
+    const [name, event] = form === 'space' ? [suffix, message] : [message, suffix];
+    // A read of an absent key must not delete the target's key of that name.
+    if (event === 'keymiss') return;
+    if (!event.endsWith('expired')) this.writeCount++;
+    const id = `${database}/${name}`;
+    if (this.#backlog.has(id)) return;
+    if (this.#backlogBytes > MAX_BACKLOG_BYTES) {
+      this.#warn(`the source changes faster than it is copied; ${CONSEQUENCE}`);
+      return;
+    }
+    this.#backlog.set(id, { database: Number(database), name });
+    this.#backlogBytes += id.length + ENTRY_OVERHEAD_BYTES;
+  }
+}

@@ -1,0 +1,88 @@
+/** Discovers the primaries of a standalone server, a Sentinel setup or a cluster. */
+import { SLOT_COUNT } from '#base/slot.ts';
+import { RefusedError, TransientError } from '#copy/errors.ts';
+import type { Command, Value } from './connection.ts';
+import { type Endpoint, hostOf, logIn } from './endpoint.ts';
+
+export interface Primary {
+  readonly address: string;
+  /** Changes when the server restarts, which also invalidates its SCAN cursors. */
+  readonly runId: string;
+  /** The indexes of the databases that have keys. */
+  readonly databases: readonly number[];
+  readonly keyCount: number;
+}
+
+export interface SlotRange {
+  readonly first: number;
+  readonly last: number;
+  readonly address: string;
+}
+
+export interface Topology {
+  readonly primaries: readonly Primary[];
+  readonly ranges: readonly SlotRange[];
+}
+
+/** Uses the first of `seeds` that responds. */
+export async function discover(
+  endpoint: Endpoint,
+  [seed, ...others]: readonly string[],
+): Promise<Topology> {
+  try {
+    const ranges = await slotRanges(endpoint, await resolveSentinel(endpoint, seed));
+    const addresses = [...new Set(ranges.map(({ address }) => address))];
+    return { ranges, primaries: await Promise.all(addresses.map((one) => inspect(endpoint, one))) };
+  } catch (error) {
+    if (!(error instanceof TransientError) || others.length === 0) throw error;
+    return await discover(endpoint, others);
+  }
+}
+
+async function ask<T extends Value = string>(
+  endpoint: Endpoint,
+  address: string,
+  command: Command,
+): Promise<T> {
+  const connection = await logIn(endpoint, address);
+  return await connection.call<T>(command).finally(() => connection.close());
+}
+
+async function resolveSentinel(endpoint: Endpoint, seed: string): Promise<string> {
+  if (endpoint.sentinel === null) return seed;
+  const { masterName, password } = endpoint.sentinel;
+  const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', masterName];
+  const address = await ask<string[] | null>({ ...endpoint, user: '', password }, seed, command);
+  if (address === null) throw new RefusedError(`${endpoint.label} does not monitor that master`);
+  return address.join(':');
+}
+
+async function slotRanges(endpoint: Endpoint, address: string): Promise<SlotRange[]> {
+  const info = await ask(endpoint, address, ['INFO']);
+  if (/^\w+_mode:sentinel/m.test(info)) {
+    throw new RefusedError(`${endpoint.label} is a Sentinel: add ?master=NAME to the URL`);
+  }
+  if (!/^cluster_enabled:1/m.test(info)) return [{ first: 0, last: SLOT_COUNT - 1, address }];
+  const slots = await ask<[string, string, string[]][]>(endpoint, address, ['CLUSTER', 'SLOTS']);
+  const ranges = slots.map(([first, last, [host, port]]) => ({
+    first: Number(first),
+    last: Number(last),
+    address: `${host || hostOf(address)}:${port}`,
+  }));
+  if (ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0) < SLOT_COUNT) {
+    throw new TransientError(`${endpoint.label} does not serve all slots`);
+  }
+  return ranges.sort((a, b) => a.first - b.first);
+}
+
+async function inspect(endpoint: Endpoint, address: string): Promise<Primary> {
+  const info = await ask(endpoint, address, ['INFO']);
+  if (/^loading:1/m.test(info)) throw new TransientError(`${endpoint.label} is loading its data`);
+  const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
+  return {
+    address,
+    runId: /^run_id:(\w+)/m.exec(info)?.[1] ?? address,
+    databases: databases.map(([, index]) => Number(index)),
+    keyCount: databases.reduce((sum, match) => sum + Number(match[2]), 0),
+  };
+}

@@ -1,0 +1,41 @@
+/** Iterates over the keys of all primaries and databases of one side. */
+import { type Client, type Key, retrying, type Sides } from './client/client.ts';
+
+export const PAGE_KEYS = 1000;
+export const DEFAULT_PARALLEL = 256;
+
+/** SCAN cursors by run ID and database. '0' marks a complete scan. A new primary starts from the beginning. */
+export type Cursors = Record<string, string>;
+
+/** Yields one page from all primaries at a time, and advances `cursors` past it. A key can appear in several pages. */
+export async function* scanKeys(
+  sides: Sides,
+  client: Client,
+  cursors: Cursors = {},
+): AsyncGenerator<Key[]> {
+  for (;;) {
+    const pages = await retrying(sides, () => nextPages(client, cursors));
+    if (pages.length === 0) return;
+    for (const { id, cursor } of pages) cursors[id] = cursor;
+    yield pages.flatMap(({ keys }) => keys);
+  }
+}
+
+function nextPages(
+  client: Client,
+  cursors: Cursors,
+): Promise<{ id: string; cursor: string; keys: Key[] }[]> {
+  const scans = client.topology.primaries.flatMap(({ address, runId, databases }) =>
+    [...new Set([0, ...databases])]
+      .map((database) => ({ address, database, id: `${runId}/${database}` }))
+      .filter(({ id }) => cursors[id] !== '0')
+      .slice(0, 1),
+  );
+  return Promise.all(
+    scans.map(async ({ address, database, id }) => {
+      const command = ['SCAN', cursors[id] ?? '0', 'COUNT', Math.ceil(PAGE_KEYS / scans.length)];
+      const [cursor, names] = await client.call<[string, string[]]>(address, database, command);
+      return { id, cursor, keys: [...new Set(names)].map((name) => ({ database, name })) };
+    }),
+  );
+}
