@@ -1,10 +1,13 @@
 /** Copies and compares between Holdfast and real servers whose ACL forbids replication and CONFIG. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocketServer } from 'ws';
+import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 import { type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import { copyEndpoints, type CopyOptions, type CopyResult } from '#copy/copy.ts';
@@ -39,6 +42,7 @@ const SAMPLES = `SET string v PXAT ${LATER_MS}; RPUSH list a b; SADD set a b; ZA
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-copy-'));
 const stateFile = join(folder, 'holdfast-copy.state');
+const kubernetes = new Kubernetes();
 const servers: Server[] = [];
 let source: Server;
 let target: Server;
@@ -84,16 +88,16 @@ function copy(
 
 /** Returns the exit code and the output. */
 function shell(line: string): Promise<[number | null, string]> {
+  const command = `${line.trim().replace('rediss://app@old.example', source.url)} -n app --target-user app`;
   const env = {
     ...process.env,
     PATH: `${join(ROOT, 'bin')}:${process.env['PATH']}`,
-    SOURCE: source.url,
-    TARGET: target.url,
+    KUBECONFIG: kubernetes.kubeconfig,
     HOLDFAST_SOURCE_PASSWORD: password,
     HOLDFAST_TARGET_PASSWORD: password,
   };
   return new Promise((resolve) => {
-    const child = execFile('sh', ['-c', line], { cwd: folder, env }, (_, stdout, stderr) =>
+    const child = execFile('sh', ['-c', command], { cwd: folder, env }, (_, stdout, stderr) =>
       resolve([child.exitCode, stdout + stderr]),
     );
     child.stdin?.write('stopped\n');
@@ -111,7 +115,28 @@ async function startHoldfast(name: string, spec: string): Promise<[LocalCluster,
   return [cluster, urlEndpoint(`rediss://${host}:${port}`, { ca: cluster.ca ?? '' })];
 }
 
+/** Publishes a cluster `shop` whose port-forwards lead to `port`. */
+function publishCluster(port: number): void {
+  const spec = { tlsEnabled: false, aclName: 'open-access' };
+  kubernetes.server.put(CLUSTERS, { ...kubernetes.putCluster(), spec });
+  const server = new WebSocketServer({
+    noServer: true,
+    handleProtocols: () => 'v4.channel.k8s.io',
+  });
+  kubernetes.server.onUpgrade((request, stream, head) => {
+    server.handleUpgrade(request, stream, head, (socket) => {
+      // The data channel and the error channel start with the port number.
+      for (const channel of [0, 1]) socket.send(Buffer.of(channel, 0xeb, 0x18));
+      const member = connect(port, '127.0.0.1').on('error', () => socket.close());
+      member.on('data', (bytes: Buffer) => socket.send(Buffer.concat([Buffer.of(0), bytes])));
+      socket.on('message', (bytes: Buffer) => member.write(bytes.subarray(1)));
+      socket.on('close', () => member.destroy());
+    });
+  });
+}
+
 beforeAll(async () => {
+  await kubernetes.start();
   [source, target] = await Promise.all([start('redis-server'), start('redis-server')]);
 });
 
@@ -121,6 +146,7 @@ beforeEach(async () => {
 });
 
 afterAll(async () => {
+  await kubernetes.stop();
   for (const server of servers) {
     server.admin.disconnect();
     await server.stop();
@@ -129,6 +155,7 @@ afterAll(async () => {
 });
 
 test('the commands of the manual report their result in the exit code', async () => {
+  publishCluster(target.port);
   await run(source, 'SET a 1');
   expect(await shell(lineOf('docs/how-to/copy-keys.md', 'holdfast copy'))).toEqual([
     0,
