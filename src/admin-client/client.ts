@@ -7,6 +7,12 @@
 import { Agent, type RequestOptions, request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
 import { decodePage, type Page } from '#node/feed/page.ts';
+import type {
+  DemoteRequest,
+  FollowingReport,
+  PromoteRequest,
+  StopRequest,
+} from '#node/following/state.ts';
 import { NodeClientError } from './errors.ts';
 import type {
   BootstrapRecord,
@@ -47,8 +53,8 @@ export interface NodeClientOptions {
   readonly host: string;
   readonly port: number;
   /**
-   * PEM. `cert` has the SAN URI `holdfast://<clusterId>/operator`, or `…/courier` for a backup job. `ca` may be a
-   * bundle.
+   * PEM. `cert` has the SAN URI `holdfast://<clusterId>/operator`, `…/courier` for a backup job, or
+   * `…/replicator`. `ca` may be a bundle.
    */
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string };
   readonly clusterId: string;
@@ -266,6 +272,45 @@ export class NodeClient {
     return { digest, records: numberIn(reply, 'records') };
   }
 
+  /** Returns the primary's committed following state. `#node/following/refusals.ts` lists the error codes. */
+  async following(): Promise<FollowingReport> {
+    return followingReportOf(await this.#call('GET', '/v1/following'));
+  }
+
+  /** Sends the result of `UnitWriter.finish`. Resolves when the unit is committed. */
+  async applyUnit(bytes: Uint8Array): Promise<void> {
+    const body: Body = { type: 'application/octet-stream', bytes };
+    const path = '/v1/following/units';
+    parseAnswer(await this.#exchange('POST', path, body, this.#slowDeadlineMs), `POST ${path}`);
+  }
+
+  /** Makes the shard refuse all further units. The first reason is kept, unless only a later one is inconsistent. */
+  stopFollowing(stop: StopRequest): Promise<FollowingReport> {
+    return this.#changeFollowing('stop', stop);
+  }
+
+  /** Makes the shard read-only and begins an epoch. A repeated request changes nothing. */
+  demote(demotion: DemoteRequest): Promise<FollowingReport> {
+    return this.#changeFollowing('demote', demotion);
+  }
+
+  /** Makes the shard writable and ends the epoch, even if it has not begun. A repeated request changes nothing. */
+  promote(promotion: PromoteRequest): Promise<FollowingReport> {
+    return this.#changeFollowing('promote', promotion);
+  }
+
+  /** Returns the digest of a following shard's keys, for `combineKeyDigests`. Null while it is computed; poll again. */
+  async keyDigest(): Promise<string | null> {
+    const { digest } = await this.#call('GET', '/v1/following/digest');
+    if (digest === null || typeof digest === 'string') return digest;
+    throw new NodeClientError('MalformedReply', 'the digest response has no digest field');
+  }
+
+  async #changeFollowing(action: string, json: object): Promise<FollowingReport> {
+    const path = `/v1/following/${action}`;
+    return followingReportOf(await this.#call('POST', path, json, this.#slowDeadlineMs));
+  }
+
   /** Closes the keep-alive connections. */
   close(): void {
     this.#agent.destroy();
@@ -333,6 +378,13 @@ export class NodeClient {
       cause: error,
     });
   }
+}
+
+function followingReportOf(reply: Record<string, unknown>): FollowingReport {
+  if (typeof reply['epoch'] !== 'number' || typeof reply['positions'] !== 'object') {
+    throw new NodeClientError('MalformedReply', 'the following state lacks epoch or positions');
+  }
+  return reply as unknown as FollowingReport;
 }
 
 function payloadOf(body: Body): Uint8Array {

@@ -4,6 +4,8 @@
  * fields are ignored.
  */
 
+export type { FollowingState } from '#node/following/state.ts';
+
 /** First and last slot, inclusive. */
 export type SlotRange = readonly [number, number];
 
@@ -58,6 +60,8 @@ export interface MemberStatus {
   readonly hasTokenTrust?: boolean;
   /** The member serves the change feed. Earlier versions omit this field. */
   readonly hasFeed?: boolean;
+  /** Epoch 0 on a log member. Versions that cannot follow another database omit this field. */
+  readonly following?: { readonly epoch: number; readonly isFollowing: boolean };
   /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */
   readonly refusedUsers?: readonly { readonly name: string; readonly message: string }[];
   readonly quorum: boolean;

@@ -60,7 +60,11 @@ export const MODULES: Record<string, Module> = {
       '#node/search',
     ],
   },
-  'src/node/snapshot': { pure: true, may: ['#base', '#node/data', '#node/keyspace'] },
+  'src/node/following': { pure: true, may: ['#base', '#node/keyspace'] },
+  'src/node/snapshot': {
+    pure: true,
+    may: ['#base', '#node/data', '#node/following', '#node/keyspace'],
+  },
   'src/node/raft': { pure: true, may: ['#base'] },
   'src/node/cluster': { pure: true, may: ['#base'] },
   'src/node/migration': { pure: true, may: ['#base', '#node/cluster'] },
@@ -72,6 +76,7 @@ export const MODULES: Record<string, Module> = {
     pure: true,
     may: [
       '#base',
+      '#node/following',
       '#node/feed',
       '#node/migration',
       '#node/search',
@@ -134,6 +139,7 @@ export const MODULES: Record<string, Module> = {
       '#node/acl',
       '#node/config',
       '#node/feed',
+      '#node/following',
       '#node/shard',
       'node:',
       'prom-client',
@@ -190,7 +196,7 @@ export const MODULES: Record<string, Module> = {
       'prom-client',
     ],
   },
-  'src/admin-client': { pure: false, may: ['#base', '#node/feed', 'node:'] },
+  'src/admin-client': { pure: false, may: ['#base', '#node/feed', '#node/following', 'node:'] },
   'src/operator/pki': { pure: false, may: ['#base', 'node:', '@peculiar/x509'] },
   'src/local': {
     pure: false,

@@ -42,6 +42,8 @@ export const DESCRIPTIONS: Readonly<Record<EffectOp, string | null>> = {
   [EFFECT.libraryDelete]: null,
   [EFFECT.scriptPut]: null,
   [EFFECT.scriptDelete]: null,
+  [EFFECT.followingPut]: null,
+  [EFFECT.followingDelete]: null,
   [EFFECT.catalogPut]: null,
   [EFFECT.catalogDelete]: null,
 };

@@ -154,6 +154,11 @@ export class KeyspaceCore {
     return this.store.indexCatalog;
   }
 
+  /** The records of the following state (`#node/following/records.ts`). */
+  get following(): Libraries {
+    return this.store.following;
+  }
+
   /** Keyspace events (`notify-keyspace-events`). */
   get events(): KeyEvents {
     return this.store.events;

@@ -1,7 +1,7 @@
 /**
  * Stores function libraries, each with a name and a source text. Like keys, they are logged, undone, digested and
  * included in snapshots. They belong to no slot and survive FLUSHALL. Further instances hold the scripts of
- * SCRIPT LOAD (stored-scripts.ts) and the catalog of search indexes (index-catalog.ts).
+ * SCRIPT LOAD (stored-scripts.ts), the catalog of search indexes (index-catalog.ts) and the following state.
  *
  * Invariant: a library map is immutable, and each change replaces it. A caller that holds a map therefore has a stable
  * view, and can detect any change by comparing references.
@@ -14,6 +14,7 @@ import {
   CATALOG,
   ContentDigest,
   type DigestWords,
+  FOLLOWING_RECORD,
   LIBRARY,
   SCRIPT,
 } from './digest/content-digest.ts';
@@ -54,7 +55,12 @@ export const INDEX_CATALOG = {
   delete: EFFECT.catalogDelete,
   type: CATALOG,
 } as const;
-type Kind = typeof FUNCTIONS | typeof SCRIPTS | typeof INDEX_CATALOG;
+export const FOLLOWING = {
+  put: EFFECT.followingPut,
+  delete: EFFECT.followingDelete,
+  type: FOLLOWING_RECORD,
+} as const;
+type Kind = typeof FUNCTIONS | typeof SCRIPTS | typeof INDEX_CATALOG | typeof FOLLOWING;
 
 /** Returns the memory that is accounted for a library. */
 export function bytesOf({ name, source }: Library): number {
@@ -231,7 +237,7 @@ export class Libraries {
   }
 }
 
-/** Whether `op` changes a function library, a stored script or the index catalog, and therefore no key. */
+/** Whether `op` changes a function library, a stored script, the index catalog or the following state. */
 export function isLibraryOp(op: number): boolean {
-  return op >= EFFECT.libraryPut && op <= EFFECT.catalogDelete;
+  return op >= EFFECT.libraryPut && op <= EFFECT.followingDelete;
 }

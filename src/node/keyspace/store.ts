@@ -24,7 +24,14 @@ import { Hazards } from './effects/hazards.ts';
 import { UndoLog } from './effects/undo-log.ts';
 import { defaultLimits } from './encodings.ts';
 import { type KeyEvent, KeyEvents } from './key-events.ts';
-import { FUNCTIONS, INDEX_CATALOG, Libraries, NO_LIBRARIES, SCRIPTS } from './libraries.ts';
+import {
+  FOLLOWING,
+  FUNCTIONS,
+  INDEX_CATALOG,
+  Libraries,
+  NO_LIBRARIES,
+  SCRIPTS,
+} from './libraries.ts';
 import { AccessTimes } from './memory/access-times.ts';
 import { removeDroppedFromHeap } from './memory/dropped-expiry.ts';
 import { LazyFree } from './memory/lazy-free.ts';
@@ -84,8 +91,9 @@ export class Store implements TypeStore {
   readonly libraries = new Libraries(this, FUNCTIONS);
   readonly scripts = new Libraries(this, SCRIPTS);
   readonly indexCatalog = new Libraries(this, INDEX_CATALOG);
+  readonly following = new Libraries(this, FOLLOWING);
   /** All replicated content that belongs to no slot. */
-  readonly slotless = [this.libraries, this.scripts, this.indexCatalog];
+  readonly slotless = [this.libraries, this.scripts, this.indexCatalog, this.following];
   readonly snapshotScan: SnapshotScan;
   /** Encoded effects since the shard last took them. */
   readonly effects = new ByteWriter(4096);

@@ -5,6 +5,7 @@
  */
 import {
   digestOfLibraries,
+  FOLLOWING,
   FUNCTIONS,
   INDEX_CATALOG,
   NO_LIBRARIES,
@@ -42,6 +43,7 @@ export class FileWriter {
     this.records.content.addSum(
       digestOfLibraries(head.indexCatalog ?? NO_LIBRARIES, INDEX_CATALOG),
     );
+    this.records.content.addSum(digestOfLibraries(head.following ?? NO_LIBRARIES, FOLLOWING));
   }
 
   /** The digest of the content written so far. */

@@ -11,6 +11,7 @@ import {
   NO_LIBRARIES,
 } from '#node/keyspace/libraries.ts';
 import { CHUNK_BYTES } from '#node/keyspace/record.ts';
+import { FOLLOWING_LEVEL } from '#node/following/state.ts';
 import { CATALOG_LEVEL } from '#node/keyspace/index-catalog.ts';
 import { SCRIPTS_LEVEL } from '#node/keyspace/stored-scripts.ts';
 
@@ -49,6 +50,8 @@ const SECTION_MIGRATIONS = 4;
 const SECTION_SCRIPTS = 5;
 /** The section with {@link SnapshotHead.indexCatalog}. */
 const SECTION_INDEX_CATALOG = 6;
+/** The section with {@link SnapshotHead.following}. */
+const SECTION_FOLLOWING = 7;
 
 // The first byte of an op holds the op code, an expiry flag, the encoding and the value type.
 /** A record with its entire value. */
@@ -98,6 +101,8 @@ export interface SnapshotHead {
   readonly scripts?: LibraryMap;
   /** The catalog of search indexes, under the same conditions. */
   readonly indexCatalog?: LibraryMap;
+  /** The records of the following state, under the same conditions. */
+  readonly following?: LibraryMap;
 }
 
 /** Returns the format version of a file with this head. */
@@ -175,6 +180,11 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     writer.uint16(SECTION_INDEX_CATALOG);
     writer.block(encodeLibraries(head.indexCatalog));
   }
+  if (head.following !== undefined && head.following.size > 0) {
+    invariant(head.formatLevel >= FOLLOWING_LEVEL, 'the following state requires format level 6');
+    writer.uint16(SECTION_FOLLOWING);
+    writer.block(encodeLibraries(head.following));
+  }
   invariant(
     writer.length <= MAX_HEAD_BYTES,
     'settings and function libraries must fit into the snapshot head',
@@ -211,6 +221,7 @@ export function decodeHead(payload: Uint8Array, version: number): SnapshotHead |
       else if (type === SECTION_MIGRATIONS) head.migrations = section.slice();
       else if (type === SECTION_SCRIPTS) head.scripts = decodeLibraries(section);
       else if (type === SECTION_INDEX_CATALOG) head.indexCatalog = decodeLibraries(section);
+      else if (type === SECTION_FOLLOWING) head.following = decodeLibraries(section);
       else if ((type & MAY_BE_SKIPPED) === 0)
         return `header section ${type} requires a newer version of Holdfast`;
     }

@@ -12,6 +12,7 @@ import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
 import {
   digestOfLibraries,
+  FOLLOWING,
   FUNCTIONS,
   INDEX_CATALOG,
   NO_LIBRARIES,
@@ -97,13 +98,20 @@ export class SnapshotReader {
     const blocks = this.#blocks;
     if (blocks.kind === BLOCK_HEAD) {
       this.head = headOf(blocks);
-      const { libraries, scripts = NO_LIBRARIES, indexCatalog = NO_LIBRARIES } = this.head;
+      const {
+        libraries,
+        scripts = NO_LIBRARIES,
+        indexCatalog = NO_LIBRARIES,
+        following = NO_LIBRARIES,
+      } = this.head;
       this.#ops.content.addSum(digestOfLibraries(libraries, FUNCTIONS));
       this.#ops.content.addSum(digestOfLibraries(scripts, SCRIPTS));
       this.#ops.content.addSum(digestOfLibraries(indexCatalog, INDEX_CATALOG));
+      this.#ops.content.addSum(digestOfLibraries(following, FOLLOWING));
       this.#keyspace?.libraries.load(libraries);
       this.#keyspace?.scripts.load(scripts);
       this.#keyspace?.indexCatalog.load(indexCatalog);
+      this.#keyspace?.following.load(following);
     } else if (blocks.kind === BLOCK_TRAILER) {
       this.#trailer();
     } else if (blocks.kind === BLOCK_GRAPH) {

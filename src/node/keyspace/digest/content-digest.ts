@@ -34,6 +34,8 @@ export const LIBRARY = 128;
 export const SCRIPT = 129;
 /** The pseudo-type of the catalog of search indexes. */
 export const CATALOG = 130;
+/** The pseudo-type of a record of the following state. */
+export const FOLLOWING_RECORD = 131;
 
 const C1 = 0x239b961b;
 const C2 = 0xab0e9789 | 0;

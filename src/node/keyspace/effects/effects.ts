@@ -101,6 +101,10 @@ export const EFFECT = {
   catalogPut: 54,
   /** version. Format level 6. */
   catalogDelete: 55,
+  /** name, content: stores a record of the following state (node/following/records.ts). Format level 6. */
+  followingPut: 56,
+  /** name. Format level 6. */
+  followingDelete: 57,
   /**
    * key, page name, offset, count, bytes: replaces `count` bytes of a JSON document's page. Creates the page and the
    * key if necessary, and deletes them when they become empty. Format level 6.
@@ -174,6 +178,8 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   scriptDelete: [],
   catalogPut: ['bytes'],
   catalogDelete: [],
+  followingPut: ['bytes'],
+  followingDelete: [],
 };
 
 /** The operands after the key, by op number. */

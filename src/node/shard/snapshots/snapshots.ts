@@ -219,6 +219,7 @@ export class Snapshots {
       libraries: keyspace.libraries.all,
       scripts: keyspace.scripts.all,
       indexCatalog: keyspace.indexCatalog.all,
+      following: keyspace.following.all,
     };
     const writer = new SnapshotWriter(whole, (bytes) => {
       sink.write(bytes);
