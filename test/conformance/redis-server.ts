@@ -132,7 +132,7 @@ function untilListening(child: ChildProcessWithoutNullStreams): Promise<void> {
 }
 
 /** Starts the process. A free port can be taken before the server binds it, so this retries with other ports. */
-async function launch(
+export async function launch(
   name: ServerName,
   extra: (secondPort: number) => Options,
   first: readonly string[],
