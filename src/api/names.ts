@@ -206,17 +206,24 @@ export function disruptionBudgetName(cluster: string, shard: string): string {
   return `${cluster}-${shard}`;
 }
 
-/** The archiver's Deployment, and the Secret with its configuration and certificate. */
-export function archiverName(cluster: string): string {
-  return `${cluster}-archiver`;
+/** The programs that run beside a cluster's members, each as a Deployment. */
+export type Companion = 'archiver' | 'replicator';
+
+/** A companion's Deployment, its claim, and the Secret with its configuration and certificate. */
+export function companionName(cluster: string, companion: Companion): string {
+  return `${cluster}-${companion}`;
 }
 
-/** The key of the configuration in the archiver's Secret. */
-export const ARCHIVER_CONFIG_FILE = 'config.json';
+export function archiverName(cluster: string): string {
+  return companionName(cluster, 'archiver');
+}
 
-/** The archiver's NetworkPolicy. The dot keeps it apart from the policy of a cluster named `<cluster>-archiver`. */
-export function archiverPolicyName(cluster: string): string {
-  return `${cluster}.archiver`;
+/** The key of the configuration in a companion's Secret. */
+export const COMPANION_CONFIG_FILE = 'config.json';
+
+/** A companion's NetworkPolicy. The dot keeps it apart from the policy of a cluster named `<cluster>-archiver`. */
+export function companionPolicyName(cluster: string, companion: Companion): string {
+  return `${cluster}.${companion}`;
 }
 
 /** The tasks that a backup job can run. */

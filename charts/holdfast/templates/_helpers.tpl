@@ -110,7 +110,7 @@ seccompProfile:
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, create, patch, delete]
-# For the archivers of spec.pointInTimeRecovery.
+# For the archivers of spec.pointInTimeRecovery and the replicators of spec.follow.
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [get, create, patch, delete]

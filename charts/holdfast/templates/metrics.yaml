@@ -74,15 +74,17 @@ spec:
     interval: {{ .interval }}
     # Members set their own namespace label.
     honorLabels: true
+{{- $monitor := . }}
+{{- range $companion := list "archiver" "replicator" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $name }}-archivers
+  name: {{ $name }}-{{ $companion }}s
   namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
-    {{- with .labels }}
+    {{- with $monitor.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
@@ -95,17 +97,18 @@ spec:
     {{- end }}
   selector:
     matchLabels:
-      app.kubernetes.io/name: holdfast-archiver
+      app.kubernetes.io/name: holdfast-{{ $companion }}
       app.kubernetes.io/managed-by: holdfast-operator
   podMetricsEndpoints:
   - port: http-metrics
-    interval: {{ .interval }}
-    # Archivers set their own namespace label.
+    interval: {{ $monitor.interval }}
+    # These pods set their own namespace label.
     honorLabels: true
-    # The series `up` needs the cluster's name for the alert on an archiver that is down.
+    # The series `up` needs the cluster's name for the alert on a pod that is down.
     relabelings:
-    - sourceLabels: [__meta_kubernetes_pod_label_holdfast_dev_archiver]
+    - sourceLabels: [__meta_kubernetes_pod_label_holdfast_dev_{{ $companion }}]
       targetLabel: memorycluster
+{{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.metrics.prometheusRule }}

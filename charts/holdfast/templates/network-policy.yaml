@@ -32,5 +32,9 @@ spec:
       podSelector:
         matchExpressions:
         - {key: holdfast.dev/archiver, operator: Exists}
+    - namespaceSelector: {}
+      podSelector:
+        matchExpressions:
+        - {key: holdfast.dev/replicator, operator: Exists}
   {{- end }}
 {{- end }}

@@ -386,6 +386,10 @@ export const CLUSTER_CONDITIONS = {
         'Fix the error in the message. Delete a failed Snapshot to retry, change `finalSnapshotName` if the name is ' +
           'taken, or clear it to delete the cluster without a final Snapshot.',
       ],
+      FollowFailed: [
+        'The new cluster cannot copy the source in `spec.follow`.',
+        'Fix the error in the message. The condition `Following` has its reason.',
+      ],
       RestoreFailed: [
         'The backup cannot be restored, and none of its data is served. The operator retries every few minutes, ' +
           'and immediately when the spec changes.',

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  ARCHIVER_CONFIG_FILE,
+  COMPANION_CONFIG_FILE,
   archiverName,
   archiverPolicyName,
   CONTAINERS,
@@ -75,7 +75,7 @@ async function readArchiver({ client, namespace }: Kube, cluster: KubeObject): P
     const config = stringAt(
       await client.get('Secret', namespace, name),
       'data',
-      ARCHIVER_CONFIG_FILE,
+      COMPANION_CONFIG_FILE,
     );
     if (config !== '') {
       return {

@@ -51,6 +51,8 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
           within(object, [object.metadata.labels?.[LABELS.backupJob] ?? '']),
         [INDEX.archiver]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.archiver] ?? '']),
+        [INDEX.replicator]: (object) =>
+          within(object, [object.metadata.labels?.[LABELS.replicator] ?? '']),
         [INDEX.cluster]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.cluster] ?? '']),
       };

@@ -72,8 +72,9 @@ export const INDEX = {
   refers: 'refers',
   /** Pods of backup jobs, by the Job's `namespace/name`. */
   backupJob: 'backupJob',
-  /** Pods of archivers, by `namespace/cluster`. */
+  /** Pods of archivers and of replicators, by `namespace/cluster`. */
   archiver: 'archiver',
+  replicator: 'replicator',
   /** MemoryClusters, Users and foreign policies, by namespace. */
   namespace: 'namespace',
 } as const;

@@ -251,7 +251,7 @@ function podSpec(request: BackupJobRequest): object {
 
 function resourcesFor({ task, source, settings, heldBytes = 0 }: BackupJobRequest): object {
   const shards = task.task === 'restore' ? task.cluster.shards.length : 0;
-  const heldMib = Math.min(MAX_HELD_MIB, Math.ceil((HELD_COPIES * heldBytes) / 2 ** 20));
+  const heldMib = mibToHold(heldBytes);
   const secondMib = source === undefined ? 0 : SECOND_STORE_MIB;
   const keysMib =
     task.task === 'replay' ? Math.ceil((KEYS_TOLERANCE * task.memoryBytes) / 2 ** 20) : 0;
@@ -266,4 +266,9 @@ export function replayMemoryBytes(
   const limitBytes = parseQuantity(settings?.resources.limits.memory ?? '');
   if (limitBytes === undefined) return maxmemoryBytes;
   return Math.floor(Math.max(limitBytes - BASE_MIB * 2 ** 20, limitBytes / 4) / KEYS_TOLERANCE);
+}
+
+/** Returns the memory that a pod needs to buffer one value of `bytes`. */
+export function mibToHold(bytes: number): number {
+  return Math.min(MAX_HELD_MIB, Math.ceil((HELD_COPIES * bytes) / 2 ** 20));
 }

@@ -1,12 +1,12 @@
 /**
- * Builds the pod settings and egress rules that backup jobs and the archiver share: access to backup locations, and
+ * Builds the pod settings and egress rules that backup jobs and companions share: access to backup locations, and
  * `spec.backupPods`. The pods pass Pod Security `restricted`.
  */
 import type { BackupPods } from '#api/backup-pods.ts';
 import { type BackupLocation, bucketOf } from '#api/backups.ts';
 import { ADMIN_PORT, PATHS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import { locationParts } from './backup-location.ts';
+import { type LocationParts, locationParts } from './backup-location.ts';
 import { clusterSelector, withoutEmpty } from './manifest.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
 import { DNS_EGRESS } from './policies.ts';
@@ -25,6 +25,8 @@ interface BackupPod extends Locations {
   readonly image: string;
   readonly settings?: BackupPods | undefined;
   readonly userId: number | null;
+  /** Volumes in addition to those of the locations. */
+  readonly storage?: LocationParts;
 }
 
 /** @param container the container's name, arguments, resources and other fields that depend on its program */
@@ -34,6 +36,7 @@ export function backupPodSpec(request: BackupPod, container: object): object {
     source === undefined
       ? [locationParts(backups, 'only')]
       : [locationParts(backups, 'target'), locationParts(source, 'source', backups)];
+  if (request.storage !== undefined) locations.push(request.storage);
   return {
     ...withoutEmpty({ serviceAccountName: identitiesOf(request)[0] }),
     automountServiceAccountToken: false,
@@ -133,6 +136,12 @@ export function backupEgress(
   cluster: string | null,
   storeEgress: readonly object[] | undefined,
 ): readonly object[] {
+  const hasBucket = (bucketOf(backups) ?? (source && bucketOf(source))) !== undefined;
+  return egressRules(cluster, hasBucket ? storeEgress : []);
+}
+
+/** @param remote the rules for destinations other than DNS and the members; undefined allows all */
+export function egressRules(cluster: string | null, remote: readonly object[] | undefined): readonly object[] {
   const members =
     cluster === null
       ? []
@@ -142,7 +151,5 @@ export function backupEgress(
             to: [{ podSelector: { matchLabels: clusterSelector(cluster) } }],
           },
         ];
-  const local = [DNS_EGRESS, ...members];
-  const remote = storeEgress === undefined ? [{}] : [...local, ...storeEgress];
-  return (bucketOf(backups) ?? (source && bucketOf(source))) === undefined ? local : remote;
+  return remote === undefined ? [{}] : [DNS_EGRESS, ...members, ...remote];
 }

@@ -6,7 +6,7 @@ import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { act } from './act.ts';
 import type { Outcome } from './act.ts';
-import { ArchiverObjects } from './archive/archiver-objects.ts';
+import { CompanionObjects } from './companions/objects.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { plan } from './plan.ts';
@@ -70,8 +70,8 @@ async function reconcile(observed: Observed): Promise<Outcome> {
     () => undefined,
   );
   const backupJobs = new BackupJobs(env);
-  const archiverObjects = new ArchiverObjects(env, certificates);
-  const tools = { env, certificates, members, backupJobs, archiverObjects, applyErrors };
+  const companions = new CompanionObjects(env, certificates);
+  const tools = { env, certificates, members, backupJobs, companions, applyErrors };
   return act(tools, context, observed, actions);
 }
 

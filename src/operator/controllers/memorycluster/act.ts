@@ -29,7 +29,7 @@ import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { divide } from '#operator/topology/slot-assignment.ts';
 import type { Action, CertificateAction, CommandRun } from './actions.ts';
 import { phaseOf } from './actions.ts';
-import type { ArchiverObjects } from './archive/archiver-objects.ts';
+import type { CompanionObjects } from './companions/objects.ts';
 import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
 import { memberListOf } from './membership/member-list.ts';
@@ -46,7 +46,7 @@ export interface ActTools {
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
   readonly backupJobs: BackupJobs;
-  readonly archiverObjects: ArchiverObjects;
+  readonly companions: CompanionObjects;
   /** This cluster's apply errors, kept between reconciles. */
   readonly applyErrors: ApplyErrorTracker;
 }
@@ -73,6 +73,7 @@ type MemberActionType =
   | 'put-settings'
   | 'put-moves'
   | 'retire-shard'
+  | 'promote-shard'
   | 'switchover'
   | 'recover';
 
@@ -227,10 +228,17 @@ class Run implements Outcome {
         await this.#tools.backupJobs.delete(namespace, restoreJobName(this.#context));
         return;
       case 'apply-archiver':
-        await this.#tools.archiverObjects.apply(this.#context, action);
+      case 'apply-replicator':
+        await this.#tools.companions.apply(this.#context, action);
         return;
       case 'delete-archiver':
-        await this.#tools.archiverObjects.delete(this.#context);
+        await this.#tools.companions.delete(this.#context, 'archiver');
+        return;
+      case 'stop-replicator':
+        await this.#tools.companions.stop(this.#context, 'replicator');
+        return;
+      case 'delete-replicator':
+        await this.#tools.companions.delete(this.#context, 'replicator');
         return;
       case 'delete-snapshot':
         await env.client.delete('Snapshot', namespace, action.name, action.uid);
@@ -300,6 +308,10 @@ class Run implements Outcome {
       case 'retire-shard':
         await client.retire();
         await this.#markRetired(action);
+        return;
+      case 'promote-shard':
+        await client.promote({ epoch: action.epoch, token: action.token });
+        this.progressed = true;
         return;
       case 'recover': {
         const { command, request, member } = action;

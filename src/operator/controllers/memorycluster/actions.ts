@@ -15,7 +15,9 @@ import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
 import type { ArchiverRequest } from '#operator/resources/archiver.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
+import type { ReplicatorRequest } from '#operator/resources/replicator.ts';
 import type { Owner } from '#operator/topology/balance.ts';
+import type { Promotion } from '#operator/topology/following/plan.ts';
 import type { CaName, SignerStep } from './observed.ts';
 
 /** One write to a CA's Secret; see security/ca-rotation.ts. */
@@ -47,10 +49,19 @@ export interface ApplyArchiver extends ArchiverRequest {
   readonly caPhase: string;
 }
 
+export interface ApplyReplicator extends ReplicatorRequest, Pick<ApplyArchiver, 'caPhase'> {
+  readonly type: 'apply-replicator';
+}
+
 export type Action =
   | CertificateAction
   | ApplyArchiver
   | { readonly type: 'delete-archiver' }
+  | ApplyReplicator
+  /** A stopped replicator keeps its spool. */
+  | { readonly type: 'stop-replicator' | 'delete-replicator' }
+  /** End following in the shard of this primary. */
+  | ({ readonly type: 'promote-shard' } & Promotion)
   /** Annotate the pod, so that the kubelet updates its mounted Secrets. */
   | {
       readonly type: 'refresh-pod';
@@ -186,6 +197,8 @@ export interface CommandRun {
  * The phase of each action. Actions in one phase run concurrently, and a phase starts when the previous one has ended.
  */
 const PHASES: Readonly<Record<Action['type'], number>> = {
+  // Clients cannot write until the promotion is complete.
+  'promote-shard': 0,
   'make-ca': 0,
   'rotate-ca': 0,
   'keep-ca': 1,
@@ -220,9 +233,12 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'remove-object': 6,
   'remove-member': 6,
   'restart-pod': 7,
-  // The archiver comes last, so that its failures block no other action.
+  // Companions come last, so that their failures block no other action.
   'apply-archiver': 8,
   'delete-archiver': 8,
+  'apply-replicator': 8,
+  'stop-replicator': 8,
+  'delete-replicator': 8,
 };
 
 export function phaseOf(action: Action): number {

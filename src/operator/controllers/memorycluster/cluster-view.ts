@@ -10,6 +10,7 @@ import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { logStorageSize, planMemory, smallestStorageBytes } from '#operator/resources/memory.ts';
 import type { MemoryPlan } from '#operator/resources/memory.ts';
 import { archivePause } from '#operator/topology/archiving.ts';
+import { followingPause } from '#operator/topology/following/inputs.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { planResharding, unownedSlots } from '#operator/topology/resharding.ts';
 import type { Resharding } from '#operator/topology/resharding.ts';
@@ -23,6 +24,7 @@ import { type ArchiveWait, isWaiting, suspensionWait } from './archive/waits.ts'
 import { planRestoration } from './backups/restore.ts';
 import type { Restoration } from './backups/restoration.ts';
 import { type ExternalAccess, externalAccess } from './external/addresses.ts';
+import { planSeeding, type Seeding } from './following/seeding.ts';
 import { whyUnreachableByClients } from './membership/addresses.ts';
 import { memberListOf } from './membership/member-list.ts';
 import { placeMembers } from './membership/placement.ts';
@@ -54,6 +56,8 @@ export interface ClusterView {
   readonly memory: MemoryPlan;
   /** null if the cluster starts empty or is already restored. */
   readonly restoration: Restoration | null;
+  /** null unless shards are still to be formed from `spec.follow`. */
+  readonly seeding: Seeding | null;
   /** While a suspension waits for the archiver, `context.spec.suspend` is false. */
   readonly suspension: ArchiveWait | null;
   readonly logStorageSize: string;
@@ -97,7 +101,8 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const restoration = isNew
     ? planRestoration(observed, context, { clusterId, maxmemoryBytes, now })
     : null;
-  const snapshotDigests = restoration?.snapshotDigests ?? new Map();
+  const seeding = isNew ? planSeeding(observed, context) : null;
+  const snapshotDigests = (restoration ?? seeding)?.snapshotDigests ?? new Map();
   const shards = viewShards(observed, {
     context,
     clusterId,
@@ -111,8 +116,11 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     : departedMembers(memberList, shards, (shard) => observed.records.has(shard));
   const members = memberList.filter((member) => !departed.includes(member));
   const external = externalAccess(observed, members);
+  const follow = observed.previous?.follow;
   const pause =
     pauseOf(observed) ||
+    // A demotion waits for the end of a migration.
+    (follow?.phase === 'demoting' ? '' : followingPause(follow)) ||
     whyUnreachableByClients({ observed, context, external }, shards, now) ||
     (isArchived({ observed, context, shards })
       ? archivePause(observed.archiver?.status ?? null, shards)
@@ -133,6 +141,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     claimGenerations,
     memory,
     restoration,
+    seeding,
     suspension,
     logStorageSize: logStorageSize(spec),
     external,

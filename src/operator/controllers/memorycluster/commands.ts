@@ -9,6 +9,7 @@ import { contentHash } from '#operator/resources/content-hash.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { Action, CommandRun } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { Observed } from './observed.ts';
 
 const PREFIX = 'holdfast.dev/';
 /** See membership/recovery.ts. */
@@ -21,6 +22,8 @@ export const IMPLEMENTED_COMMANDS = [
   'apply-now',
   'rotate-ca',
   RECOVER,
+  'promote',
+  'demote',
 ] as const satisfies readonly (typeof COMMANDS)[number][];
 /** Maximum number of entries in `status.commands`. */
 const KEPT_COMMANDS = 10;
@@ -39,12 +42,16 @@ export interface EndedCommand extends CommandRun {
   readonly result: string;
 }
 
+interface CommandSource {
+  readonly observed: Pick<Observed, 'object' | 'previous'>;
+}
+
 /** The commands that have not ended yet. */
-export function newCommands(view: ClusterView): readonly GivenCommand[] {
+export function newCommands(view: CommandSource): readonly GivenCommand[] {
   return annotated(view).filter(({ isWellFormed }) => isWellFormed);
 }
 
-function annotated({ observed }: ClusterView) {
+function annotated({ observed }: CommandSource) {
   const { annotations = {} } = observed.object.metadata;
   const done = observed.previous?.commands ?? [];
   return IMPLEMENTED_COMMANDS.flatMap((name) => {

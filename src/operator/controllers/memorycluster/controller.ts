@@ -11,9 +11,10 @@ import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { wantedShards } from '#operator/topology/capacity.ts';
 import { act } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
-import { ArchiverObjects } from './archive/archiver-objects.ts';
+import { CompanionObjects } from './companions/objects.ts';
 import { ArchiverObserver } from './archive/archiver-observer.ts';
 import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
+import { FollowingObserver } from './following/observer.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import { NodeReader } from './membership/nodes.ts';
 import { observe } from './observe.ts';
@@ -39,7 +40,8 @@ export class MemoryClusterController {
   readonly #podFailures: PodFailureFinder;
   readonly #backupJobs: BackupJobs;
   readonly #archiverObserver: ArchiverObserver;
-  readonly #archiverObjects: ArchiverObjects;
+  readonly #followingObserver: FollowingObserver;
+  readonly #companions: CompanionObjects;
   readonly #tokenKeys: TokenKeyReader;
   readonly #gauges: ClusterGauges;
   readonly #applyErrors = new Map<string, ApplyErrorTracker>();
@@ -57,7 +59,8 @@ export class MemoryClusterController {
     this.#nodes = new NodeReader(env.client);
     this.#backupJobs = new BackupJobs(env);
     this.#archiverObserver = new ArchiverObserver(env);
-    this.#archiverObjects = new ArchiverObjects(env, this.#certificates);
+    this.#followingObserver = new FollowingObserver(env, this.#members);
+    this.#companions = new CompanionObjects(env, this.#certificates);
     this.#tokenKeys = new TokenKeyReader(env.client);
     this.#gauges = new ClusterGauges(env.metrics);
     this.#podFailures = new PodFailureFinder(new Warnings(env.client));
@@ -145,6 +148,7 @@ export class MemoryClusterController {
       nodes: this.#nodes,
       podFailures: this.#podFailures,
       archiverObserver: this.#archiverObserver,
+      followingObserver: this.#followingObserver,
       tokenKeys: this.#tokenKeys,
       backupJobs: this.#backupJobs,
     };
@@ -162,7 +166,7 @@ export class MemoryClusterController {
       certificates: this.#certificates,
       members: this.#members,
       backupJobs: this.#backupJobs,
-      archiverObjects: this.#archiverObjects,
+      companions: this.#companions,
       applyErrors: this.#applyErrorsOf(key),
     };
     return act(tools, context, observed, actions);
@@ -206,7 +210,8 @@ export class MemoryClusterController {
     this.#fleet.forget(key);
     this.#members.forget(key);
     this.#archiverObserver.forget(key);
-    this.#archiverObjects.forget(key);
+    this.#followingObserver.forget(key);
+    this.#companions.forget(key);
     this.#podFailures.forget(key);
     this.#certificates.forget(key);
   }

@@ -19,6 +19,7 @@ import { settingsSecretName } from './security/settings-secret.ts';
 
 /** Represents all objects of a cluster's archiver. */
 export const ARCHIVER_OBJECT = 'Deployment/archiver';
+export const REPLICATOR_OBJECT = 'Deployment/replicator';
 
 /** An object, as `Kind/name`, that an action requires. */
 export interface Need {
@@ -59,6 +60,10 @@ export function objectOf(action: Action, cluster: string): string {
     case 'apply-archiver':
     case 'delete-archiver':
       return ARCHIVER_OBJECT;
+    case 'apply-replicator':
+    case 'stop-replicator':
+    case 'delete-replicator':
+      return REPLICATOR_OBJECT;
     case 'mark-retired':
     case 'remove-object':
       return `${action.kind}/${action.name}`;

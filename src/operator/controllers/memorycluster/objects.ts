@@ -63,11 +63,11 @@ export function objectActions(view: ClusterView): readonly Action[] {
 
 /**
  * Applies claims and StatefulSets, but not before the cluster has its ID and peer CA, and not while another cluster's
- * claims exist or the source of a restore is being checked or replayed.
+ * claims exist or the source of its data is being checked or replayed.
  */
 function memberActions(view: ClusterView): readonly Action[] {
   if (view.clusterId === '' || foreignClaims(view).length > 0) return [];
-  if (view.restoration?.preparation !== undefined) return [];
+  if (view.restoration?.preparation !== undefined || view.seeding?.isChecking === true) return [];
   const actions: Action[] = [];
   for (const member of view.members) {
     if (member.leaving !== true) {

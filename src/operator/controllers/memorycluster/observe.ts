@@ -19,10 +19,11 @@ import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
 import { isEligible } from '#operator/topology/eligible-nodes.ts';
 import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
 import type { ArchiverObserver } from './archive/archiver-observer.ts';
-import { isArchiverDeployed } from './archive/archiver-plan.ts';
 import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';
-import { ARCHIVER_OBJECT } from './dependencies.ts';
+import { isCompanionDeployed } from './companions/inputs.ts';
+import { ARCHIVER_OBJECT, REPLICATOR_OBJECT } from './dependencies.ts';
+import type { FollowedCluster, FollowingObserver } from './following/observer.ts';
 import { observeGroups } from './groups/observe-groups.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
@@ -66,6 +67,7 @@ export interface ObserveTools {
   readonly podFailures: PodFailureFinder;
   readonly backupJobs: BackupJobs;
   readonly archiverObserver: ArchiverObserver;
+  readonly followingObserver: FollowingObserver;
   readonly tokenKeys: TokenKeyReader;
 }
 
@@ -149,24 +151,27 @@ export async function observe(
         ? []
         : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
     outages,
-    ...(await observeArchiver(tools, { cluster, live, object, applyErrors })),
+    ...(await observeCompanions(tools, { cluster, live, object, previous, members, applyErrors })),
   };
 }
 
-/** Reports a rejected object of the archiver as its problem, so that the cluster does not count as stalled. */
-async function observeArchiver(
-  { archiverObserver }: ObserveTools,
-  known: Pick<Observed, 'cluster' | 'live' | 'object' | 'applyErrors'>,
-): Promise<Pick<Observed, 'archiver' | 'applyErrors'>> {
+/** Reports a rejected object of a companion as its problem, so that the cluster does not count as stalled. */
+async function observeCompanions(
+  { archiverObserver, followingObserver }: ObserveTools,
+  known: FollowedCluster & Pick<Observed, 'applyErrors'>,
+): Promise<Pick<Observed, 'archiver' | 'following' | 'applyErrors'>> {
   const { cluster, applyErrors } = known;
+  const isDeployed = isCompanionDeployed(known, 'archiver');
   const archiver = cluster.ok
-    ? await archiverObserver.observe(keyOf(known.object), cluster.value, isArchiverDeployed(known))
+    ? await archiverObserver.observe(keyOf(known.object), cluster.value, isDeployed)
     : null;
-  const refusal = applyErrors.find(({ object }) => object === ARCHIVER_OBJECT);
-  if (archiver === null || refusal === undefined) return { archiver, applyErrors };
+  const following = await followingObserver.observe(known);
+  const ofArchiver = archiver && applyErrors.find(({ object }) => object === ARCHIVER_OBJECT);
+  const ofReplicator = applyErrors.find(({ object }) => object === REPLICATOR_OBJECT);
   return {
-    archiver: { ...archiver, problem: refusal.message },
-    applyErrors: applyErrors.filter((other) => other !== refusal),
+    archiver: archiver && { ...archiver, problem: ofArchiver?.message ?? archiver.problem },
+    following: { ...following, problem: ofReplicator?.message ?? following.problem },
+    applyErrors: applyErrors.filter((other) => other !== ofArchiver && other !== ofReplicator),
   };
 }
 

@@ -12,6 +12,7 @@ import type { Parsed } from '#api/schema/parse.ts';
 import type { SubnetTable } from '#api/subnet-group.ts';
 import type { ArchiveSource, RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
 import type {
@@ -262,6 +263,7 @@ export interface Observed {
   readonly snapshots: readonly SnapshotSummary[];
   /** null if archiving is off. */
   readonly archiver: ObservedArchiver | null;
+  readonly following: ObservedFollowing;
   /** Bootstrap records by shard. */
   readonly records: ReadonlyMap<string, BootstrapRecord>;
   /** Shards in `records` that are committed to removal, even if the spec has changed since. */

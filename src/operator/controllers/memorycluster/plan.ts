@@ -18,6 +18,8 @@ import { viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
 import { externalActions } from './external/actions.ts';
+import { followActions, followRequeueMs, planFollow } from './following/actions.ts';
+import { followEvents } from './following/events.ts';
 import { formationActions, peerActions, planSettings } from './membership/member-requests.ts';
 import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { recoveryActions } from './membership/recovery.ts';
@@ -83,6 +85,7 @@ export function plan(observed: Observed, now: string): Plan {
   const upgradeState = upgradeStateOf(view, rollout, upgrade);
   const rotation = planRotation(view, now);
   const archive = reportArchive(view, now);
+  const following = planFollow(view, now);
   const status = report(
     {
       view,
@@ -94,6 +97,7 @@ export function plan(observed: Observed, now: string): Plan {
       deletion,
       rotation,
       archive,
+      following,
     },
     now,
   );
@@ -135,9 +139,10 @@ export function plan(observed: Observed, now: string): Plan {
     ...recoveryActions(view),
     ...rollout.actions,
     ...archiverActions(view, status, now),
+    ...followActions(view, following, status, now),
     ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
-  const requeueAfterMs = follows ? BUSY_MS : requeueAfter(view, status);
+  const requeueAfterMs = followRequeueMs(view, following) ?? (follows ? BUSY_MS : requeueAfter(view, status));
   return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
 }
 
@@ -213,6 +218,7 @@ function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly
   events.push(
     ...archiveEvents(observed.previous, status),
     ...archiveRestoreEvents(observed, status),
+    ...followEvents(observed.previous, status),
   );
   const notBefore = status.pendingUpdates?.notBefore;
   if (notBefore !== undefined && notBefore !== observed.previous?.pendingUpdates?.notBefore) {

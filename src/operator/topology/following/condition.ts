@@ -14,6 +14,18 @@ type Evaluation = readonly [reason: FollowCondition['reason'], message: string];
 
 const TOLERATED_LAG_SECONDS = 60;
 
+const FAULTS: ReadonlySet<string> = new Set<FollowCondition['reason']>([
+  'PreflightFailed',
+  'ReplicationStopped',
+  'ReplicatorUnavailable',
+  'NoSource',
+  'MembersOutdated',
+]);
+
+export function needsIntervention({ reason }: { readonly reason: string }): boolean {
+  return FAULTS.has(reason);
+}
+
 /** Returns null if the cluster neither has a source nor has ever followed one. */
 export function followCondition(
   inputs: FollowInputs,

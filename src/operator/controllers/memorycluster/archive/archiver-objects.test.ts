@@ -20,12 +20,12 @@ import { secretText } from '#operator/controllers/secrets.ts';
 import { backupJobUri } from '#operator/pki/certificate.ts';
 import { inspect, signerOf } from '#operator/pki/inspect.ts';
 import { splitBundle } from '#operator/pki/rotation.ts';
-import { ArchiverObjects } from './archiver-objects.ts';
+import { CompanionObjects } from '#operator/controllers/memorycluster/companions/objects.ts';
 import { ArchiverObserver } from './archiver-observer.ts';
 
 let server: FakeApiServer;
 let env: ControllerEnv;
-let objects: ArchiverObjects;
+let objects: CompanionObjects;
 let nowMs: number;
 
 function planned(spec: object = {}) {
@@ -44,7 +44,7 @@ beforeEach(async () => {
   await server.start();
   env = { ...envWithClient(new KubeClient({ config: server.config() })), caches: emptyCaches() };
   nowMs = 0;
-  objects = new ArchiverObjects(env, new CertificateStore(env, 'cluster.local'), () => nowMs);
+  objects = new CompanionObjects(env, new CertificateStore(env, 'cluster.local'), () => nowMs);
   await new Authorities(env).make(CONTEXT, 'peer', CLUSTER_ID);
 });
 
@@ -150,17 +150,17 @@ test('the Secret and the NetworkPolicy are deleted after the pod has ended', asy
     [at('Deployment'), at('Secret'), at('NetworkPolicy', 'shop.archiver')].map(Boolean);
   await apply();
   startPod();
-  await objects.delete(CONTEXT);
+  await objects.delete(CONTEXT, 'archiver');
   expect(existing()).toEqual([false, true, true]);
   env.caches.Pod.remove('app/archiver');
-  await objects.delete(CONTEXT);
+  await objects.delete(CONTEXT, 'archiver');
   expect(existing()).toEqual([false, false, false]);
 });
 
 test("another owner's Deployment with the same name is neither changed nor deleted", async () => {
   const foreign = put('Deployment', 'shop-archiver', {});
   await expect(apply()).rejects.toThrow('shop-archiver');
-  await objects.delete(CONTEXT);
+  await objects.delete(CONTEXT, 'archiver');
   expect(at('Deployment')).toEqual(foreign);
 });
 

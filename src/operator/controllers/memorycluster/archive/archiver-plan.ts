@@ -1,11 +1,10 @@
 /** Plans a cluster's archiver, and reports the state of its archive. Pure. */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { archiverPolicyName, METRICS_PORT } from '#api/names.ts';
+import { METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { NAMES_KNOWN_MS } from '#operator/controllers/memorycluster/membership/addresses.ts';
-import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { addressedMembers, companionSettings, isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
 import { clusterAccess } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
@@ -23,11 +22,6 @@ const LASTING_REASONS = [
   'ArchiverUnavailable',
 ] as const;
 
-/** Returns true if any object of the archiver exists. */
-export function isArchiverDeployed({ live, object }: Pick<Observed, 'live' | 'object'>): boolean {
-  return live.has(`NetworkPolicy/${archiverPolicyName(object.metadata.name)}`);
-}
-
 /** @param status the new status, which also has the IDs of unreachable members */
 export function archiverActions(
   view: ClusterView,
@@ -37,7 +31,7 @@ export function archiverActions(
   const { observed, context, clusterId } = view;
   const { spec } = context;
   const settings = archiveSettings(spec);
-  const isDeployed = isArchiverDeployed(observed);
+  const isDeployed = isCompanionDeployed(observed, 'archiver');
   if (settings === null || !isArchived(view))
     return isDeployed ? [{ type: 'delete-archiver' }] : [];
   if (clusterId === '' || !(isDeployed || view.settled.every(({ serves }) => serves))) return [];
@@ -47,11 +41,7 @@ export function archiverActions(
       name,
       // The archiver reads the slots from the log, so a migration does not change its configuration.
       slots: [],
-      members: members.flatMap(({ memberId, ...member }) =>
-        memberId === undefined
-          ? []
-          : [{ ...member, memberId, address: newAddress(observed, member.name, now) }],
-      ),
+      members: addressedMembers(observed, members, now),
     }));
   const { engineVersion = spec.engineVersion, durability = spec.durability } =
     status.effective ?? {};
@@ -68,20 +58,9 @@ export function archiverActions(
       type: 'apply-archiver',
       config,
       backups: withIdentity(spec.backups, spec.serviceAccountName),
-      image: spec.image || observed.operator.image || view.intent.image,
-      caPhase: observed.certificates.authorities.peer?.phase ?? 'stable',
+      ...companionSettings(view),
     },
   ];
-}
-
-/**
- * Returns the IP address of a pod that DNS caches may not know yet. Afterward the host name is better, because it stays
- * correct while the operator is down.
- */
-function newAddress({ members }: Observed, member: string, now: string): string | undefined {
-  const pod = members.get(member)?.pod ?? null;
-  if (pod === null || pod.deleting || pod.ip === '') return undefined;
-  return Date.parse(now) - Date.parse(pod.readySince) < NAMES_KNOWN_MS ? pod.ip : undefined;
 }
 
 /**

@@ -143,7 +143,7 @@ function statusOf({ members }: Observed, name: string) {
   return members.get(name)?.status ?? null;
 }
 
-function newShards(observed: Observed, { name, spec }: ClusterContext): readonly NewShard[] {
+export function newShards(observed: Observed, { name, spec }: ClusterContext): readonly NewShard[] {
   const ranges = equalSlotRanges(spec.numShards);
   return shardNames(spec.numShards).flatMap((shard, at) => {
     if (observed.records.has(shard)) return [];

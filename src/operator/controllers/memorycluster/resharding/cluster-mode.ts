@@ -8,6 +8,7 @@ import { itemNamed, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { optionName } from '#node/config/arguments.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { followingPause } from '#operator/topology/following/inputs.ts';
 
 /**
  * Returns why the cluster must stay in standalone mode although its spec requests cluster mode; null if it can switch.
@@ -15,12 +16,14 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
  * @param sets the members' StatefulSets
  */
 export function whyStillStandalone(
-  { members }: Pick<Observed, 'members'>,
+  { members, previous }: Pick<Observed, 'members' | 'previous'>,
   sets: readonly KubeObject[],
 ): string | null {
   const data = sets.filter(({ metadata }) => metadata.labels?.[LABELS.component] === 'data');
   const standalone = data.filter(isStandalone);
   if (standalone.length === 0) return null;
+  const pause = followingPause(previous?.follow);
+  if (pause !== '') return `clusterMode stays false: ${pause}`;
   const statuses = data.flatMap(({ metadata }) => members.get(metadata.name)?.status ?? []);
   const keys = Math.max(0, ...statuses.map(({ furtherKeys = 0 }) => furtherKeys));
   if (keys > 0) {

@@ -6,6 +6,7 @@ import {
   shardRecords,
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { followingPause } from '#operator/topology/following/inputs.ts';
 import { decideShards as decide } from '#operator/topology/shard-count.ts';
 import type { ShardsDecision } from '#operator/topology/shard-count.ts';
 import { isStandalone } from './cluster-mode.ts';
@@ -24,6 +25,6 @@ export function decideShards(
       return { ...member, status: observed.members.get(member.name)?.status ?? null };
     }),
     going: going.map(({ name }) => name),
-    blocker: sets.some(isStandalone) ? 'its members still run in standalone mode' : '',
+    blocker: followingPause(previous?.follow) || (sets.some(isStandalone) ? 'its members still run in standalone mode' : ''),
   });
 }

@@ -4,6 +4,7 @@
  * files only to be written to Secrets or to be used by the operator's own connections.
  */
 import { peerDnsNames, peerTlsSecretName } from '#api/names.ts';
+import type { Companion } from '#api/names.ts';
 import type { ClusterDnsScope } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { splitKey } from '#kube/object.ts';
@@ -16,7 +17,7 @@ import type {
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { backupJobUri, issue, memberUri, operatorUri } from '#operator/pki/certificate.ts';
+import { backupJobUri, issue, memberUri, operatorUri, replicatorUri } from '#operator/pki/certificate.ts';
 import type { SubjectNames } from '#operator/pki/certificate.ts';
 import { expiryMs, renewalReason } from '#operator/pki/inspect.ts';
 import { trustBundle } from '#operator/pki/rotation.ts';
@@ -177,20 +178,21 @@ export class CertificateStore {
   }
 
   /**
-   * Returns the archiver's certificate: the one in `secret`, or a new one if that is due. It has the permissions of a
-   * backup job and the lifetime of a member's certificate, so that it outlasts an operator outage.
+   * Returns a companion's certificate: the one in `secret`, or a new one if that is due. It has the lifetime of a
+   * member's certificate, so that it outlasts an operator outage. An archiver has the permissions of a backup job.
    */
-  async archiverIdentity(owner: Owner, secret: KubeObject | null): Promise<PemIdentity | null> {
+  async companionIdentity(owner: Owner, companion: Companion, secret: KubeObject | null): Promise<PemIdentity | null> {
     const ca = await this.#validPeerCa(owner);
     if (ca === null) return null;
-    const names = { uris: [backupJobUri(ca.clusterId)] };
+    const uriOf = companion === 'archiver' ? backupJobUri : replicatorUri;
+    const names = { uris: [uriOf(ca.clusterId)] };
     const kept = pairOf(secret);
     const isGood =
       kept !== null &&
       renewalReason(kept.certificate, names, ca.current.certificate, Date.now()) === null;
     const pair = isGood
       ? kept
-      : await issue({ ca: ca.current, commonName: 'holdfast-archiver', ...names });
+      : await issue({ ca: ca.current, commonName: `holdfast-${companion}`, ...names });
     return { ...pair, ca: trustBundle(ca) };
   }
 

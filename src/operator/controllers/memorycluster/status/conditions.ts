@@ -6,6 +6,8 @@ import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/condit
 import { describeErrors } from '#api/schema/parse.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { ArchiveHealth } from '#operator/topology/archive-status.ts';
+import { needsIntervention } from '#operator/topology/following/condition.ts';
+import type { FollowPlan } from '#operator/topology/following/plan.ts';
 import { describeForeign } from '#operator/topology/formation.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
@@ -63,6 +65,7 @@ export interface Findings {
   readonly deletion: DeletionPlan;
   readonly rotation: RotationPlan;
   readonly archive: ArchiveHealth | null;
+  readonly following: FollowPlan;
 }
 
 /** Returns the conditions for a spec that cannot be parsed. */
@@ -93,6 +96,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     reachable(findings),
     { type: 'BackupHealthy', ...backupHealth(view, now) },
     findings.archive?.condition ?? null,
+    findings.following.condition,
     paused(findings),
     awaitingArchive(findings) ?? withHeldSlots(reconciling(findings), findings),
     stalled(findings, quorumHealthy),
@@ -399,6 +403,10 @@ function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | 
   const unrestored = view.restoration?.problem ?? '';
   if (unrestored !== '') {
     return { type, status: 'True', reason: 'RestoreFailed', message: unrestored };
+  }
+  const { condition } = findings.following;
+  if (view.seeding !== null && condition !== null && needsIntervention(condition)) {
+    return { type, status: 'True', reason: 'FollowFailed', message: condition.message };
   }
   const [podFailure] = view.observed.podFailures;
   if (podFailure !== undefined) {

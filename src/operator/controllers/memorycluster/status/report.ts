@@ -1,6 +1,6 @@
 /**
  * Builds the status of a MemoryCluster from the observed state and the plan. The status has no values that change
- * continuously, so an idle cluster causes no updates unless it is archived. Pure.
+ * continuously, so an idle cluster causes no updates unless it is archived or follows a source. Pure.
  */
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
@@ -12,7 +12,7 @@ import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts'
 import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { endedCommands, lastCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
 import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
 import { reportParameterGroup } from '#operator/controllers/memorycluster/groups/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
@@ -50,7 +50,7 @@ export function reportUnreadable(observed: Observed, now: string): MemoryCluster
 
 /** @param now RFC 3339 */
 export function report(findings: Findings, now: string): MemoryClusterStatus {
-  const { view, settings, operations, rollout, spread, deletion, archive } = findings;
+  const { view, settings, operations, rollout, spread, deletion, archive, following } = findings;
   const { observed, context, intent } = view;
   const { spec } = context;
   const { previous } = observed;
@@ -87,6 +87,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...pendingUpdates(findings, now),
     ...reportRestore(observed, view.restoration),
     ...(archive?.status === undefined ? {} : { pointInTimeRecovery: archive.status }),
+    ...(following.status === undefined ? {} : { follow: following.status }),
     ...(isWaiting(view.suspension) ? { suspendRequestedAt: view.suspension.since } : {}),
     inactiveFields: inactive(view),
     commands: commandsRun(findings, now),
@@ -111,7 +112,7 @@ function inactive({ observed: { groups }, context: { spec } }: ClusterView): rea
 }
 
 function commandsRun(
-  { view, operations, upgrade, rotation }: Findings,
+  { view, operations, upgrade, rotation, following }: Findings,
   time: string,
 ): MemoryClusterStatus['commands'] {
   const before = view.observed.previous?.commands ?? [];
@@ -119,6 +120,8 @@ function commandsRun(
     ...operations.ended,
     ...rotation.ended,
     ...endedCommands(view),
+    ...following.ended.map(({ refusal, ...command }) => ({
+ ...command, result: refusal === '' ? 'Done' : refusalText(refusal) })),
     ...endedRecoveries(view),
     ...(upgrade.command === null ? [] : [upgrade.command]),
   ];

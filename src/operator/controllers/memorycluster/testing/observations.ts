@@ -14,6 +14,7 @@ import type {
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import { NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
 import { clusterMembers } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
 
@@ -92,6 +93,7 @@ export function created(input: ClusterInput = {}): Observed {
     restore: null,
     snapshots: [],
     archiver: null,
+    following: NOTHING_OBSERVED,
     records: new Map(),
     retiring: new Set(),
     retired: new Map(),
@@ -369,6 +371,9 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'divide-slots':
       case 'apply-archiver':
       case 'delete-archiver':
+    case 'apply-replicator':
+    case 'stop-replicator':
+    case 'delete-replicator':
       case 'request-certificate':
       case 'withdraw-certificate':
         return action.type;

@@ -1,0 +1,93 @@
+/** Runs the state machine of a following cluster on the observed state, and converts its plan to actions. Pure. */
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { METRICS_PORT } from '#api/names.ts';
+import { parseSlotRange } from '#base/slot.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { addressedMembers, companionSettings, isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
+import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
+import { clusterAccess, type KnownShard } from '#operator/resources/backup-job.ts';
+import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
+
+/** Requeue delays during a cutover, in which clients cannot write. */
+const READ_BACK_MS = 20;
+const REQUEST_MS = 200;
+
+/** @param now RFC 3339 */
+export function planFollow(view: ClusterView, now: string): FollowPlan {
+  return planFollowing({
+    spec: view.context.spec,
+    previous: view.observed.previous,
+    isNew: view.seeding !== null && view.clusterId !== '',
+    shards: view.shards,
+    observed: { ...view.observed.following, problem: problemOf(view) },
+    commands: newCommands(view),
+    isResharding: isResharding(view),
+    now,
+  });
+}
+
+/** An older image has no replicator, and its pod fails with an error that does not name the cause. */
+function problemOf({ observed: { following, operator }, context: { spec } }: ClusterView): string {
+  if (following.problem === '' || ['', operator.image].includes(spec.image)) return following.problem;
+  return `check that spec.image is recent enough for spec.follow: ${following.problem}`;
+}
+
+/** Returns null if no promotion or demotion is in progress. */
+export function followRequeueMs({ observed }: ClusterView, { status }: FollowPlan): number | null {
+  if (status?.phase !== 'promoting') return status?.request === undefined ? null : REQUEST_MS;
+  return observed.previous?.follow?.phase === 'promoting' ? REQUEST_MS : READ_BACK_MS;
+}
+
+/** @param status the new status, which also has the IDs of unreachable members */
+export function followActions(
+  view: ClusterView,
+  plan: FollowPlan,
+  status: MemoryClusterStatus,
+  now: string,
+): readonly Action[] {
+  const { context, clusterId, memory } = view;
+  if (plan.replicator === null) {
+    const promotions = plan.promotions.map((one): Action => ({ type: 'promote-shard', ...one }));
+    return [...promotions, ...removal(view, plan)];
+  }
+  if (clusterId === '') return [];
+  const { clusterMode, engineVersion } = context.spec;
+  const shards = targetShards(view, status, now).map((shard) =>
+    plan.replicator?.stage === 'check' ? { ...shard, members: [] } : shard,
+  );
+  const config = {
+    ...plan.replicator,
+    cluster: clusterAccess({ ...context, clusterId }, shards),
+    clusterMode,
+    engineVersion,
+    maxmemoryBytes: memory.maxmemoryBytes,
+    listen: { host: '::', port: METRICS_PORT },
+  };
+  return [{ type: 'apply-replicator', config, ...companionSettings(view) }];
+}
+
+/** The removal waits for the end of a promotion, so that it does not lengthen the cutover. */
+function removal({ observed }: ClusterView, { status, keepsSpool }: FollowPlan): readonly Action[] {
+  if (status === undefined || !isCompanionDeployed(observed, 'replicator')) return [];
+  if ([status.phase, observed.previous?.follow?.phase].includes('promoting')) return [];
+  return [{ type: keepsSpool ? 'stop-replicator' : 'delete-replicator' }];
+}
+
+/** A shard that has not had a primary yet gets its initial slots. */
+function targetShards(
+  { observed, intent }: ClusterView,
+  status: MemoryClusterStatus,
+  now: string,
+): readonly KnownShard[] {
+  return status.shards.map(({ name, slots, members }) => {
+    const planned = intent.shards.find((shard) => shard.name === name)?.slots ?? null;
+    const initial = observed.records.get(name)?.slots ?? (planned === null ? [] : [planned]);
+    return {
+      name,
+      slots: slots.length === 0 ? initial : slots.map(parseSlotRange),
+      members: addressedMembers(observed, members, now),
+    };
+  });
+}

@@ -1,0 +1,94 @@
+/** Observes the replicator and the shard states of each following cluster. Other clusters cause no requests. */
+import { NodeClientError } from '#admin-client/errors.ts';
+import { METRICS_PORT } from '#api/names.ts';
+import { errorMessage } from '#kube/errors.ts';
+import { keyOf, stringAt } from '#kube/object.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
+import { CompanionObserver, companionPod } from '#operator/controllers/memorycluster/companions/observer.ts';
+import type { MemberPool } from '#operator/controllers/memorycluster/membership/member-pool.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { isUnpromoted, NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
+import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
+import { needsCutover } from '#operator/topology/following/requests.ts';
+import { parseMemberName } from '#operator/topology/members.ts';
+import { primaryOf } from '#operator/topology/shard.ts';
+import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
+import { requestCutover, requestReplicatorStatus } from './requests.ts';
+
+export type FollowedCluster = Pick<Observed, 'cluster' | 'live' | 'object' | 'previous' | 'members'>;
+
+export class FollowingObserver {
+  readonly #env: ControllerEnv;
+  readonly #members: MemberPool;
+  readonly #replicators: CompanionObserver<ReplicatorStatus>;
+
+  constructor(env: ControllerEnv, members: MemberPool) {
+    this.#env = env;
+    this.#members = members;
+    this.#replicators = new CompanionObserver(
+      env,
+      'replicator',
+      (host) => requestReplicatorStatus(host, METRICS_PORT),
+      () => performance.now(),
+    );
+  }
+
+  async observe(observed: FollowedCluster): Promise<ObservedFollowing> {
+    const { cluster, previous } = observed;
+    const key = keyOf(observed.object);
+    if (!cluster.ok || !mayFollow(observed)) {
+      this.forget(key);
+      return NOTHING_OBSERVED;
+    }
+    const isExpected = isCompanionDeployed(observed, 'replicator') && !cluster.value.spec.suspend;
+    const isRequested = needsCutover(previous?.follow, newCommands({ observed }));
+    const [{ status, problem }, states, cutover] = await Promise.all([
+      this.#replicators.observe(key, previous?.clusterId, isExpected),
+      this.#readStates(key, observed),
+      isRequested ? this.#checkCutover(key, previous?.clusterId) : null,
+    ]);
+    return { replicator: status, problem, states, cutover };
+  }
+
+  forget(key: string): void {
+    this.#replicators.forget(key);
+  }
+
+  async #readStates(key: string, { members }: FollowedCluster): Promise<ObservedFollowing['states']> {
+    const shards = Map.groupBy(members.values(), ({ name }) => parseMemberName(name)?.shard ?? '');
+    const reads = [...shards].map(async ([shard, ofShard]) => {
+      const client = this.#members.client(key, primaryOf(ofShard)?.name ?? '');
+      try {
+        return client === null ? [] : [[shard, await client.following()] as const];
+      } catch (error) {
+        if (error instanceof NodeClientError) return [];
+        throw error;
+      }
+    });
+    return new Map((await Promise.all(reads)).flat());
+  }
+
+  async #checkCutover(key: string, clusterId: string | undefined): Promise<CutoverCheck | null> {
+    const host = stringAt(companionPod(this.#env, 'replicator', key), 'status', 'podIP');
+    if (host === '') return null;
+    try {
+      const check = await requestCutover(host, METRICS_PORT);
+      return check.clusterId === clusterId ? check : null;
+    } catch (error) {
+      this.#env.log.debug({ cluster: key, error: errorMessage(error) }, 'cutover check failed');
+      return null;
+    }
+  }
+}
+
+/** The members count too, because the status may be lost or outdated. */
+function mayFollow({ previous, members }: FollowedCluster): boolean {
+  const known = previous?.follow?.epoch ?? 0;
+  const states = [...members.values()].flatMap(({ status }) => status?.following ?? []);
+  return (
+    isUnpromoted(previous?.follow) ||
+    states.some(({ epoch, isFollowing }) => isFollowing || epoch > known)
+  );
+}
