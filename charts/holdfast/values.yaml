@@ -130,6 +130,7 @@ networkPolicy:
   # ports 443, 6443 and 8443 of any address. DNS and the members are always allowed.
   operatorEgress: []
   # The egress rules by which backup jobs reach object stores. If empty, a job that uses a bucket may connect anywhere.
+  # The rules also apply to archivers and replicators, so they must allow the source in spec.follow.redis.
   # DNS and the members are always allowed. This value does not depend on create.
   backupEgress: []
 

@@ -6,6 +6,13 @@ import { eventually, kubectl, run } from './shell.ts';
 
 export const API = 'holdfast.dev/v1alpha1';
 
+export const DEFAULT_DENY = {
+  apiVersion: 'networking.k8s.io/v1',
+  kind: 'NetworkPolicy',
+  metadata: { name: 'default-deny' },
+  spec: { podSelector: {}, policyTypes: ['Ingress', 'Egress'] },
+};
+
 /** An object as kubectl prints it. */
 export interface KubeObject {
   readonly apiVersion: string;

@@ -1,11 +1,12 @@
 /** Simulates a user's terminal, to run the commands in the documentation exactly as written. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Namespace } from './cluster.ts';
+import { PROJECT_FOLDER } from './images.ts';
 import { kubectl, run } from './shell.ts';
 
 /** A shell in an empty temporary folder, with kubectl set to one namespace. Global npm installs go into that folder. */
@@ -24,6 +25,12 @@ export class Terminal {
     await writeFile(terminal.#kubeconfig, settings, { mode: 0o600 });
     await terminal.paste(`kubectl config set-context --current --namespace ${name}`);
     return terminal;
+  }
+
+  /** Provides `kubectl holdfast` from this checkout. */
+  async installPlugin(): Promise<void> {
+    await mkdir(join(this.folder, 'bin'));
+    await symlink(join(PROJECT_FOLDER, 'bin/holdfast'), join(this.folder, 'bin/kubectl-holdfast'));
   }
 
   /** Runs the lines with `input` on stdin, and returns their output. */

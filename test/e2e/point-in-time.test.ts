@@ -2,14 +2,11 @@
  * Archives a cluster to a bucket, flushes it and deletes its namespace. The data is then recovered from the bucket
  * alone, with the code blocks of the manual. The first namespace denies all traffic by default.
  */
-import { mkdir, symlink } from 'node:fs/promises';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Snapshot } from '#api/kinds.ts';
 import { blockOf, withReal } from '../docs/excerpts.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
-import { API, memoryCluster, Namespace } from './cluster.ts';
-import { PROJECT_FOLDER } from './images.ts';
+import { API, DEFAULT_DENY, memoryCluster, Namespace } from './cluster.ts';
 import { Terminal } from './pasted.ts';
 import { eventually } from './shell.ts';
 import { IS_FULL } from './size.ts';
@@ -18,12 +15,6 @@ const NAMESPACE = 'e2e-point-in-time';
 const KEYS = 1000;
 const FILL = `for i = 2, ${KEYS} do redis.call("set", "{greeting}" .. i, i) end`;
 const ARCHIVER = 'holdfast.dev/archiver=shop';
-const DEFAULT_DENY = {
-  apiVersion: 'networking.k8s.io/v1',
-  kind: 'NetworkPolicy',
-  metadata: { name: 'default-deny' },
-  spec: { podSelector: {}, policyTypes: ['Ingress', 'Egress'] },
-};
 
 let namespace: Namespace;
 /** The namespace of the S3 server. */
@@ -63,11 +54,7 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
     await namespace.apply(DEFAULT_DENY, bucketKeys(), memoryCluster('shop', {}));
     s3 = await startBucket(storage);
     terminal = await Terminal.open(namespace);
-    await mkdir(join(terminal.folder, 'bin'));
-    await symlink(
-      join(PROJECT_FOLDER, 'bin/holdfast'),
-      join(terminal.folder, 'bin/kubectl-holdfast'),
-    );
+    await terminal.installPlugin();
   });
 
   afterAll(async () => {

@@ -3,6 +3,7 @@
  * the samples through the parser, and a Kubernetes test sends them to a real API server as a dry run. Each rejected
  * sample violates exactly one rule.
  */
+import { FOLLOW_SAMPLES } from './follow-samples.ts';
 import { RECOVERY_SAMPLES } from './recovery-samples.ts';
 import { BUCKET, CLAIM, type RuleSample, type Spec, VALID_SAMPLES } from './valid-samples.ts';
 
@@ -430,6 +431,7 @@ export const RULE_SAMPLES: readonly RuleSample[] = [
   ...schemaBroken,
   ...ruleBroken,
   ...RECOVERY_SAMPLES,
+  ...FOLLOW_SAMPLES,
 ];
 
 function cluster(title: string, spec: Spec, refusedBy: string, field: string): RuleSample {

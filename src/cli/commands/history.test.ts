@@ -10,12 +10,9 @@ import { type KindName, pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { readHistoryQuery } from '#cli/recovery-flags.ts';
 import { searchHistory } from '#management/kubernetes/history.ts';
-import {
-  archiverDeployment,
-  archiverPolicy,
-  archiverSecret,
-} from '#operator/resources/archiver.ts';
+import { archiverSpec } from '#operator/resources/archiver.ts';
 import { accessTo } from '#operator/resources/backup-location.ts';
+import { companionDeployment, companionPolicy, companionSecret } from '#operator/resources/companion.ts';
 
 const JOBS = pathOf('Job', 'app');
 const STORE_EGRESS = { ports: [{ port: 443 }] };
@@ -74,10 +71,11 @@ function archiverObjects(): KubeObject[] {
     baseIntervalMs: 1,
     listen: { host: '', port: 0 },
   };
+  const archiver = archiverSpec({ config, backups, image: 'holdfast:1' }, [STORE_EGRESS]);
   return [
-    archiverSecret(context, config, { certificate: '', key: '', ca: '' }),
-    archiverPolicy(context, backups, [STORE_EGRESS]),
-    archiverDeployment(context, { config, backups, image: 'holdfast:1' }, ''),
+    companionSecret(context, archiver, { certificate: '', key: '', ca: '' }, ''),
+    companionPolicy(context, archiver),
+    companionDeployment(context, archiver, ''),
   ];
 }
 

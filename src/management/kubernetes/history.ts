@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   COMPANION_CONFIG_FILE,
   archiverName,
-  archiverPolicyName,
+  companionPolicyName,
   CONTAINERS,
   LABELS,
 } from '#api/names.ts';
@@ -81,7 +81,7 @@ async function readArchiver({ client, namespace }: Kube, cluster: KubeObject): P
       return {
         config: JSON.parse(Buffer.from(config, 'base64').toString()) as ArchiverConfig,
         deployment: await client.get('Deployment', namespace, name),
-        policy: await client.get('NetworkPolicy', namespace, archiverPolicyName(clusterName)),
+        policy: await client.get('NetworkPolicy', namespace, companionPolicyName(clusterName, 'archiver')),
       };
     }
   } catch (error) {

@@ -122,7 +122,7 @@ export interface ClusterAddress {
   readonly clusterId: string;
 }
 
-type KnownShard = Omit<ShardAccess, 'members'> & {
+export type KnownShard = Omit<ShardAccess, 'members'> & {
   readonly members: readonly {
     readonly name: string;
     readonly memberId: string;

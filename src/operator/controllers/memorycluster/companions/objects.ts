@@ -162,5 +162,5 @@ export class CompanionObjects {
 
 /** Returns the existing key file, or a new one. */
 function spoolKeyOf(secret: KubeObject | null): string {
-  return (secret && secretText(secret, SPOOL_KEY_FILE)) || `spool ${randomBytes(32).toString('hex')}\n`;
+  return secretText(secret, SPOOL_KEY_FILE) || `spool ${randomBytes(32).toString('hex')}\n`;
 }
