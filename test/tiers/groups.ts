@@ -116,6 +116,8 @@ const E2E_IN_OWN_NAMESPACE = [
   'console',
   'deletion',
   'external',
+  'follow-redis',
+  'follow-standby',
   'how-to',
   'point-in-time',
   'reshape',

@@ -16,16 +16,19 @@ const REQUEST_MS = 200;
 
 /** @param now RFC 3339 */
 export function planFollow(view: ClusterView, now: string): FollowPlan {
-  return planFollowing({
+  // A cluster without an ID may still adopt volumes instead of copying the source.
+  const isUndecided = view.seeding !== null && view.clusterId === '';
+  const plan = planFollowing({
     spec: view.context.spec,
     previous: view.observed.previous,
-    isNew: view.seeding !== null && view.clusterId !== '',
+    isNew: view.seeding !== null && !isUndecided,
     shards: view.shards,
     observed: { ...view.observed.following, problem: problemOf(view) },
     commands: newCommands(view),
     isResharding: isResharding(view),
     now,
   });
+  return isUndecided ? { ...plan, condition: null } : plan;
 }
 
 /** An older image has no replicator, and its pod fails with an error that does not name the cause. */

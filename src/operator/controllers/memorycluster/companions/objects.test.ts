@@ -1,4 +1,4 @@
-/** Tests writing and observing an archiver, with an in-memory API server and a status server on loopback. */
+/** Tests writing and observing companions, with an in-memory API server and a status server on loopback. */
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,18 +10,20 @@ import { fieldAt, type KubeObject } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { ArchiverObserver } from '#operator/controllers/memorycluster/archive/archiver-observer.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { Authorities } from '#operator/controllers/memorycluster/security/authorities.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { archived, archiverStatus } from '#operator/controllers/memorycluster/testing/archived.ts';
 import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
+import { FollowingCluster, REDIS_SPEC } from '#operator/controllers/memorycluster/testing/following.ts';
 import { CLUSTER_ID, NOW } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { backupJobUri } from '#operator/pki/certificate.ts';
+import { backupJobUri, replicatorUri } from '#operator/pki/certificate.ts';
 import { inspect, signerOf } from '#operator/pki/inspect.ts';
 import { splitBundle } from '#operator/pki/rotation.ts';
-import { CompanionObjects } from '#operator/controllers/memorycluster/companions/objects.ts';
-import { ArchiverObserver } from './archiver-observer.ts';
+import { encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
+import { CompanionObjects } from './objects.ts';
 
 let server: FakeApiServer;
 let env: ControllerEnv;
@@ -207,4 +209,27 @@ test('only an existing ReadWriteMany claim can hold an archive', async () => {
     problems.push((await observe())?.claimProblem);
   }
   expect(problems).toEqual(['claim shared does not exist', 'claim shared is ReadWriteOnce', '']);
+});
+
+test('a replicator has its own identity, and keeps its spool and key until it is deleted', async () => {
+  const cluster = new FollowingCluster(1);
+  cluster.spec = REDIS_SPEC;
+  const { context, actions } = cluster.reconcile();
+  const action = actions.find((one) => one.type === 'apply-replicator');
+  if (context === null || action === undefined) throw new Error('no replicator is planned');
+  const name = 'shop-replicator';
+  const existing = (): readonly string[] =>
+    (['Deployment', 'Secret', 'PersistentVolumeClaim'] as const).filter((kind) => at(kind, name));
+  await objects.apply(context, action);
+  const key = secretText(at('Secret', name), 'spool.key');
+  expect(encryptionKeyProblem(key)).toBeNull();
+  expect(inspect(secretText(at('Secret', name), 'tls.crt')).uris).toEqual([replicatorUri(CLUSTER_ID)]);
+  expect(at('PersistentVolumeClaim', name)?.metadata.labels?.[LABELS.cluster]).toBeUndefined();
+  await objects.stop(context, 'replicator');
+  expect(existing()).toEqual(['Secret', 'PersistentVolumeClaim']);
+  await objects.apply(context, action);
+  expect(existing()).toContain('Deployment');
+  expect(secretText(at('Secret', name), 'spool.key')).toBe(key);
+  await objects.delete(context, 'replicator');
+  expect(existing()).toEqual([]);
 });

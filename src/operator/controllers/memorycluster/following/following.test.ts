@@ -1,0 +1,189 @@
+/** Tests the plans of a following cluster from its creation to its promotion and demotion. */
+import { describe, expect, test } from 'vitest';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
+import { after } from '#operator/controllers/memorycluster/testing/archived.ts';
+import { FollowingCluster, REDIS_SPEC, replicatorStatus, shardState } from '#operator/controllers/memorycluster/testing/following.ts';
+import { changed, created, NOW, reasonOf, running, summarizeActions } from '#operator/controllers/memorycluster/testing/observations.ts';
+import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
+
+const READY = { result: 'ready', token: 'switchover' } as const;
+const PROBLEM = { code: 'Code', message: 'the cause' };
+
+function stageOf({ actions }: Plan): string | undefined {
+  return actions.find((action) => action.type === 'apply-replicator')?.config.stage;
+}
+
+describe('a new cluster', () => {
+  function planned(base: Observed, reported: Partial<ReplicatorStatus>, laterSpec: object = REDIS_SPEC): Plan {
+    const following = { ...base.following, replicator: replicatorStatus(reported) };
+    const withSpec = (spec: object): Observed => ({ ...base, following, cluster: created({ spec }).cluster });
+    return plan({ ...withSpec(laterSpec), previous: plan(withSpec(REDIS_SPEC), NOW).status }, NOW);
+  }
+
+  function holding(digest: string): Observed {
+    const base = running();
+    const names = [...base.members.keys()];
+    const seed = { digest, voters: names.map((name) => `id-${name}`) };
+    const status = { seed, following: shardState(0) };
+    return { ...base, members: new Map(names.map((name) => [name, changed(base, name, status)])) };
+  }
+
+  const forms = ({ actions }: Plan): boolean => actions.some(({ type }) => type === 'create');
+
+  test('gets members only after the preflight check has passed', () => {
+    const bare = { ...created(), certificates: running().certificates };
+    const failed = planned(bare, { phase: 'checking', findings: [{ ...PROBLEM, severity: 'error' }] });
+    expect(summarizeActions(failed).join()).not.toMatch(/StatefulSet|Claim/);
+    expect(failed.actions.at(-1)).toMatchObject({
+      config: { stage: 'check', cluster: { shards: [{ slots: [[0, 16383]], members: [] }] } },
+    });
+    expect(reasonOf(failed.status, 'Following')).toBe('PreflightFailed');
+    expect(reasonOf(failed.status, 'Stalled')).toBe('FollowFailed');
+    expect(summarizeActions(planned(bare, { phase: 'checked' })).join()).toContain('StatefulSet');
+  });
+
+  test('is formed only from the initial snapshots that the replicator reports', () => {
+    const seeded = { phase: 'seeded', seeds: [{ shard: '0001', digest: 'new', records: 1 }] } as const;
+    const copying = planned(holding('new'), { phase: 'seeding', doneBytes: 1, totalBytes: 4 });
+    expect([stageOf(copying), forms(copying)]).toEqual(['seed', false]);
+    expect(copying.status.follow?.progressPercentage).toBe(25);
+    expect(forms(planned(holding('old'), seeded))).toBe(false);
+    expect(forms(planned(holding('new'), seeded))).toBe(true);
+  });
+
+  test('does not start empty if spec.follow is removed or its members are too old', () => {
+    const plans = [{}, REDIS_SPEC].map((spec) => planned(running(), { phase: 'checked' }, spec));
+    expect(plans.map(({ status }) => reasonOf(status, 'Following'))).toEqual(['NoSource', 'MembersOutdated']);
+    expect(plans.some(forms)).toBe(false);
+  });
+});
+
+describe('a following cluster', () => {
+  test.each([{ suspend: true, pointInTimeRecovery: undefined }, { follow: undefined }])(
+    'stays read-only and keeps its spool with %o',
+    (spec) => {
+      const cluster = new FollowingCluster(1);
+      cluster.spec = spec;
+      expect(summarizeActions(cluster.settle())).toContain('stop-replicator');
+      expect(cluster.readOnlyShards()).toBe(2);
+      cluster.spec = {};
+      expect(stageOf(cluster.reconcile())).toBe('follow');
+    },
+  );
+
+  test('defers resharding', () => {
+    const cluster = new FollowingCluster(1);
+    cluster.spec = { numShards: 3 };
+    const { status } = cluster.settle();
+    expect(status.shards).toHaveLength(2);
+    expect(JSON.stringify(status.conditions)).toContain('promote it first');
+  });
+
+  test('updates its lag at a bounded rate, also without a replicator', () => {
+    const cluster = new FollowingCluster(1);
+    cluster.seconds = 9;
+    expect(cluster.reconcile().status.follow?.lagSeconds).toBe(0);
+    cluster.seconds = 61;
+    expect(reasonOf(cluster.reconcile().status, 'Following')).toBe('ReplicationLagging');
+  });
+});
+
+describe('a promotion', () => {
+  test.each([0, 1, 2])('needs a request, and survives a crash in reconcile %i', (crashAt) => {
+    const cluster = new FollowingCluster(1);
+    cluster.cutover = READY;
+    cluster.settle();
+    cluster.request('promote', '@1').reconcile(true);
+    expect(cluster.readOnlyShards()).toBe(2);
+    expect(summarizeActions(cluster.settle(crashAt))).toContain('delete-replicator');
+    expect(cluster.result('promote')).toBe('Done');
+    for (const state of cluster.states.values())
+      expect(state).toMatchObject({ isFollowing: false, token: READY.token });
+  });
+
+  test.each(['expired', 'withdrawn', 'paused'])('never begins after the request is %s', (end) => {
+    const cluster = new FollowingCluster(1).request('promote', '@1');
+    cluster.cutover = { result: 'waiting', ...PROBLEM };
+    expect(cluster.settle().status.follow?.request?.waitingFor).toBe('the cause');
+    if (end === 'expired') cluster.seconds = 60;
+    if (end === 'withdrawn') cluster.request('promote', '');
+    cluster.spec = { paused: end === 'paused' };
+    cluster.cutover = READY;
+    cluster.reconcile();
+    cluster.spec = {};
+    expect(cluster.settle().status.follow).not.toHaveProperty('request');
+    expect(cluster.readOnlyShards()).toBe(2);
+  });
+
+  test('by force needs no replicator, and reports the lowest positions and the stop reason', () => {
+    const cluster = new FollowingCluster(1);
+    cluster.states.set('0001', shardState(1, 9));
+    cluster.states.set('0002', { ...shardState(1, 7), stopReason: { ...PROBLEM, isInconsistent: true } });
+    cluster.cutover = { result: 'refused', ...PROBLEM };
+    expect(cluster.request('promote', '@1').settle().status.follow?.phase).toBe('stopped');
+    expect(cluster.result('promote')).toBe('Refused: the cause');
+    expect(cluster.request('promote', 'force@2').settle().status.follow).toMatchObject({
+      phase: 'promoted',
+      promotion: { forced: true },
+      streams: [{ name: 'a', offset: 7, time: after(7) }],
+      stopReason: { inconsistent: true },
+    });
+  });
+
+  test('is finished but never begun after the status is lost', () => {
+    const cluster = new FollowingCluster(2).request('promote', 'force@old');
+    cluster.previous = undefined;
+    expect(cluster.settle().status.follow).toMatchObject({ phase: 'following', epoch: 2 });
+    cluster.states.set('0001', { ...shardState(2), isFollowing: false, token: 'first' });
+    cluster.previous = undefined;
+    cluster.settle();
+    expect(cluster.states.get('0002')).toMatchObject({ isFollowing: false, token: 'first' });
+  });
+});
+
+describe('a demotion', () => {
+  test('needs a request, is stored before it begins, and ends with the published token', () => {
+    const cluster = new FollowingCluster(0);
+    expect(reasonOf(cluster.settle().status, 'Following')).toBe('NotFollowing');
+    expect(stageOf(cluster.request('demote', '@1').reconcile())).toBeUndefined();
+    expect(stageOf(cluster.reconcile())).toBe('demote');
+    cluster.states.set('0001', shardState(1));
+    cluster.seconds = 600;
+    expect(stageOf(cluster.settle())).toBe('demote');
+    cluster.states.set('0002', shardState(1));
+    cluster.replicator = replicatorStatus({ phase: 'demoted' });
+    expect(stageOf(cluster.settle())).toBe('follow');
+    expect(cluster.result('demote')).toBe('Done');
+  });
+
+  test.each([-1, 0])('is fenced if it does not begin in time (crash in reconcile %i)', (crashAt) => {
+    const cluster = new FollowingCluster(0).request('demote', '@1');
+    cluster.replicator = replicatorStatus({ phase: 'demoting', error: PROBLEM });
+    cluster.settle();
+    cluster.seconds = 60;
+    cluster.settle(crashAt);
+    expect(cluster.result('demote')).toBe('Refused: not ready within 60 s: the cause');
+    expect([...cluster.states.values()].map(({ epoch }) => epoch)).toEqual([1, 1]);
+    expect(cluster.request('demote', '@2').settle().status.follow?.epoch).toBe(2);
+  });
+
+  test('is canceled by a forced promotion', () => {
+    const cluster = new FollowingCluster(0).request('demote', '@1');
+    cluster.settle();
+    cluster.states.set('0001', shardState(1));
+    expect(cluster.request('promote', 'force@2').settle().status.follow?.phase).toBe('promoted');
+    expect(cluster.result('demote')).toBe('Refused: the cluster was promoted');
+  });
+
+  test.each([
+    ['must name the standby', { spec: REDIS_SPEC }],
+    ['too old', { hasOldMembers: true }],
+    ['healthy archive', { previous: undefined }],
+  ])('is refused with "%s"', (words, change) => {
+    const cluster = new FollowingCluster(0);
+    Object.assign(cluster, change);
+    expect(cluster.request('demote', '@1').settle().status.follow).toBeUndefined();
+    expect(cluster.result('demote')).toContain(words);
+  });
+});
