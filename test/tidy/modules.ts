@@ -151,11 +151,11 @@ export const MODULES: Record<string, Module> = {
   'src/api': { pure: true, may: ['#base'] },
   'src/operator/topology': {
     pure: true,
-    may: ['#base', '#api', '#admin-client/wire.ts', '#node/cluster', '#backup/catalog'],
+    may: ['#base', '#api', '#admin-client/wire.ts', '#node/cluster', '#backup/catalog', '#replicator/protocol'],
   },
   'src/operator/resources': {
     pure: true,
-    may: ['#base', '#api', '#operator/topology', '#node/config', '#node/acl', '#backup/catalog'],
+    may: ['#base', '#api', '#operator/topology', '#node/config', '#node/acl', '#backup/catalog', '#replicator/protocol'],
   },
   'src/operator/controllers': {
     pure: false,
@@ -167,6 +167,7 @@ export const MODULES: Record<string, Module> = {
       '#operator',
       ...PURE_NODE_FOR_OPERATOR,
       '#backup/catalog',
+      '#replicator/protocol',
       'node:',
       'croner',
       'pino',

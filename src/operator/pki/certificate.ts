@@ -75,6 +75,10 @@ export function backupJobUri(clusterId: string): string {
   return `holdfast://${clusterId}/courier`;
 }
 
+export function replicatorUri(clusterId: string): string {
+  return `holdfast://${clusterId}/replicator`;
+}
+
 /**
  * Creates a self-signed CA that may sign only leaves and, with `mayCrossSign`, its successor. `nowMs` is milliseconds
  * since the Unix epoch.

@@ -1,4 +1,5 @@
 /** Adds the findings, progress and positions to `status.follow`, within the limits of its schema. */
+import type { FollowingState } from '#admin-client/wire.ts';
 import { describeSource } from '#api/follow/spec.ts';
 import { FOLLOW_LIMITS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
@@ -95,10 +96,24 @@ function currentStreams(
   status: FollowStatus,
 ): NonNullable<FollowStatus['streams']> | null {
   if (!hasAllStates(inputs)) return null;
-  const streams: readonly StreamStatus[] = lowestPositions(statesOf(inputs.observed, status));
+  const streams = lowestPositions(statesOf(inputs.observed, status));
   return streams.slice(0, FOLLOW_LIMITS.streams).map(({ name, offset, timeMs }) => ({
     name: clipped(name, FOLLOW_LIMITS.word),
     offset,
     time: new Date(timeMs).toISOString(),
   }));
+}
+
+/** Omits the stream of a removed source shard once every shard has reached its end. */
+function lowestPositions(states: readonly FollowingState[]): readonly StreamStatus[] {
+  const open = states
+    .flatMap(({ positions }) => Object.entries(positions))
+    .filter(([, { hasEnded }]) => hasEnded !== true);
+  return [...Map.groupBy(open, ([name]) => name)]
+    .map(([name, entries]) => ({
+      name,
+      offset: Math.min(...entries.map(([, { offset }]) => offset)),
+      timeMs: Math.min(...entries.map(([, { timeMs }]) => timeMs)),
+    }))
+    .toSorted((one, other) => one.name.localeCompare(other.name));
 }

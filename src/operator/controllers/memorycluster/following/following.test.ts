@@ -24,7 +24,7 @@ describe('a new cluster', () => {
   function holding(digest: string): Observed {
     const base = running();
     const names = [...base.members.keys()];
-    const seed = { digest, voters: names.map((name) => `id-${name}`) };
+    const seed = { digest, records: 1, voters: names.map((name) => `id-${name}`) };
     const status = { seed, following: shardState(0) };
     return { ...base, members: new Map(names.map((name) => [name, changed(base, name, status)])) };
   }
