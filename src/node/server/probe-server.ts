@@ -8,7 +8,7 @@ import { ProbeServer, type ProbeSource } from '#node/admin/probes.ts';
 import type { Options } from '#node/config/options.ts';
 
 export interface ProbeServerParts {
-  readonly node: Pick<AdminNode, 'member' | 'quorum'>;
+  readonly node: Pick<AdminNode, 'member'>;
   readonly clock: Clock;
   readonly ready: ProbeSource['ready'];
   readonly sample: (loopLagSeconds: number) => MetricsSample;
@@ -28,7 +28,6 @@ export function createProbeServer(options: Options, parts: ProbeServerParts): Pr
     const { user, system } = process.cpuUsage();
     return {
       ...sample(0),
-      hasQuorum: node.quorum,
       residentBytes: process.memoryUsage.rss(),
       processCpuSecondsTotal: (user + system) / 1e6,
     };

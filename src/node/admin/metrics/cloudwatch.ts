@@ -3,7 +3,7 @@
  * dashboards and alarms. `test/metrics` runs each expression against a real Prometheus.
  */
 import { MODULE_COMMAND_METRICS } from './module-commands.ts';
-import { HISTORY_METRICS } from './history-metrics.ts';
+import { HISTORY_METRICS, IN_SYNC_SECONDS } from './history-metrics.ts';
 
 /** The CloudWatch unit of each metric whose history data members keep. */
 export const CLOUDWATCH_UNITS: ReadonlyMap<string, string> = new Map(
@@ -50,8 +50,8 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   },
   {
     names: ['PrimaryLinkHealthStatus'],
-    expression: 'holdfast_peer_link_up and on (instance) holdfast_role{role="primary"} == 1',
-    note: "1 for each `peer` that the primary can reach. MemoryDB's metric is about replication from an external Redis, which Holdfast does not support.",
+    expression: `(holdfast_following_lag_seconds <= bool ${IN_SYNC_SECONDS}) * (1 - holdfast_following_stopped)`,
+    note: '0 if the cluster follows another database and is not in sync with it; otherwise 1. For the links between members, use `holdfast_peer_link_up`.',
   },
   { names: ['BytesUsedForMemoryDB'], expression: 'holdfast_memory_used_bytes' },
   {
@@ -94,7 +94,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
     expression: '100 * rate(holdfast_throttled_seconds_total[1m])',
     note: 'The percentage of time in which writes were throttled, not the number of delayed writes.',
   },
-  none(['MultiRegionClusterReplicationLag'], 'A cluster runs within one Kubernetes cluster.'),
+  none(['MultiRegionClusterReplicationLag'], 'For a standby, use `holdfast_following_lag_seconds`.'),
   latency(
     'SuccessfulReadRequestLatency',
     'holdfast_command_duration_by_access_seconds_bucket{access="read"}',
@@ -198,7 +198,6 @@ export function renderCloudWatch(): string[] {
     '',
     '- The member takes a sample every 15 seconds and for each request. A gauge keeps the last sample of the minute.',
     '- The counts of the current minute are incomplete. A minute without a sample has no point, nor has a latency without requests.',
-    '- `PrimaryLinkHealthStatus` is 1 on a primary that reaches all voters, and on a replica that has contact with its primary.',
     '- `ReplicationLag` exists only on the primary, which reports the longest lag among its peers.',
     '- `MaxReplicationThroughput` and the `NetworkMax…` metrics are per second, in the busiest 15 seconds of the minute.',
   ];

@@ -7,8 +7,6 @@ import type { MetricsSample } from './metrics.ts';
 import { MODULE_COMMAND_METRICS } from './module-commands.ts';
 
 export interface HistorySample extends MetricsSample {
-  /** The member holds the primary's lease or has recent contact with the primary. */
-  readonly hasQuorum: boolean;
   readonly residentBytes: number;
   readonly processCpuSecondsTotal: number;
 }
@@ -89,11 +87,16 @@ function longestLagSeconds({ replicationLagSeconds }: HistorySample): number {
   return lags.length === 0 ? Number.NaN : Math.max(...lags);
 }
 
+/** A following shard with at most this lag is in sync with its source. */
+export const IN_SYNC_SECONDS = 60;
+
+function isOutOfSync(s: HistorySample): boolean {
+  return s.following === 1 && (s.followingStopped === 1 || s.followingLagSeconds > IN_SYNC_SECONDS);
+}
+
 export const HISTORY_METRICS: Readonly<Record<string, HistoryMetric>> = {
   DatabaseMemoryUsagePercentage: gauge('Percent', (s) => s.databaseMemoryUsagePercentage),
-  PrimaryLinkHealthStatus: gauge('Count', (s) =>
-    Number(s.hasQuorum && s.votersInTouch === s.voters),
-  ),
+  PrimaryLinkHealthStatus: gauge('Count', (s) => Number(!isOutOfSync(s))),
   BytesUsedForMemoryDB: gauge('Bytes', (s) => s.memoryUsedBytes),
   DatabaseCapacityUsagePercentage: gauge('Percent', (s) => s.databaseMemoryUsagePercentage),
   MemoryFragmentationRatio: gauge('None', (s) => s.memoryFragmentationRatio),

@@ -91,3 +91,15 @@ test('unknown names are omitted, and a range that is not numeric is refused', as
   expect(await ring.json('names=constructor,,Nope&start=-Infinity')).toBe('{}');
   expect(await ring.json('names=CurrItems&start=yesterday')).toBeNull();
 });
+
+test.each([
+  [1, {}],
+  [1, { following: 1, followingLagSeconds: 60 }],
+  [0, { following: 1, followingLagSeconds: 61 }],
+  [0, { following: 1, followingStopped: 1 }],
+])('PrimaryLinkHealthStatus is %i for %j', async (expected, state) => {
+  const { live, run, points } = measured();
+  Object.assign(live, state);
+  run(61);
+  expect((await points('PrimaryLinkHealthStatus'))[0]).toBe(expected);
+});
