@@ -67,7 +67,7 @@ export class RecordingShell {
     mkdirSync(this.#calls);
     const { status, stderr } = spawnSync('bash', ['-euo', 'pipefail', '-c', text], {
       cwd: this.#here,
-      env: { PATH: this.#programs, CALLS: this.#calls },
+      env: { PATH: this.#programs, CALLS: this.#calls, REDIS_PASSWORD: 'example' },
       encoding: 'utf8',
       stdio: ['ignore', 'ignore', 'pipe'],
       timeout: 10_000,
