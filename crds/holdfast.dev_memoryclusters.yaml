@@ -663,7 +663,7 @@ spec:
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 backupPods:
-                  description: Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver. A change restarts no member.
+                  description: Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver and the replicator. A change restarts no member.
                   type: object
                   properties:
                     podMetadata:
@@ -1128,6 +1128,248 @@ spec:
                         - keep
                         - shift
                       default: keep
+                follow:
+                  description: The database that a new cluster replicates. Set redis or archive. The cluster is read-only until it is promoted; removing this field does not promote it. On a writable cluster, the field has no effect until the cluster is demoted.
+                  type: object
+                  properties:
+                    redis:
+                      description: A Redis or Valkey to migrate from. Only a new cluster can follow it.
+                      type: object
+                      required:
+                        - host
+                      properties:
+                        host:
+                          description: The host of a standalone primary, of any node of a cluster, or of a Sentinel.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: ^[-._:a-zA-Z0-9]*$
+                        port:
+                          description: The port of that host.
+                          type: integer
+                          format: int64
+                          minimum: 1
+                          maximum: 65535
+                          default: 6379
+                        tls:
+                          description: Whether the source is reached with TLS.
+                          type: boolean
+                          default: false
+                        serverName:
+                          description: The name in the certificates of all source nodes. Defaults to host or the address of each node.
+                          type: string
+                          maxLength: 253
+                          pattern: ^[-._:a-zA-Z0-9]*$
+                        secretName:
+                          description: A Secret with any of the keys username, password, ca.crt, tls.crt, tls.key, sentinel-username and sentinel-password.
+                          type: string
+                          maxLength: 253
+                          pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        sentinel:
+                          description: Set if host is a Sentinel.
+                          type: object
+                          required:
+                            - masterName
+                          properties:
+                            masterName:
+                              description: The name under which Sentinel monitors the primary.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                        spoolSize:
+                          description: The size of the volume that buffers the RDB files and commands of the source. Defaults to spec.storage.size for each shard. It can only be increased.
+                          anyOf:
+                            - type: integer
+                            - type: string
+                          x-kubernetes-int-or-string: true
+                          pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                          maxLength: 32
+                    archive:
+                      description: A Holdfast cluster with pointInTimeRecovery, to be a standby of.
+                      type: object
+                      required:
+                        - clusterName
+                      properties:
+                        clusterName:
+                          description: The name of the source cluster.
+                          type: string
+                          minLength: 1
+                          maxLength: 40
+                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        clusterId:
+                          description: The ID of that cluster. Required only if the location has several other clusters with its name.
+                          type: string
+                          maxLength: 36
+                          pattern: ^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$
+                        backups:
+                          description: The location of its archive. Read access is enough. Defaults to spec.backups.
+                          type: object
+                          properties:
+                            volumeClaim:
+                              description: Stores backups on a PersistentVolumeClaim in the same namespace.
+                              type: object
+                              required:
+                                - name
+                              properties:
+                                name:
+                                  description: The name of the PersistentVolumeClaim.
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 253
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                path:
+                                  description: The folder on the volume. Defaults to the root of the volume.
+                                  type: string
+                                  maxLength: 512
+                                  pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            s3:
+                              description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
+                              type: object
+                              required:
+                                - bucket
+                              properties:
+                                bucket:
+                                  description: The name of the bucket, which must exist.
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 255
+                                  pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                                prefix:
+                                  description: The prefix of all object names, without a leading or trailing slash.
+                                  type: string
+                                  maxLength: 512
+                                  pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                                endpoint:
+                                  description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
+                                  type: string
+                                  maxLength: 1024
+                                  pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                                region:
+                                  description: The region of the bucket.
+                                  type: string
+                                  maxLength: 63
+                                  pattern: ^[-a-zA-Z0-9]*$
+                                  default: us-east-1
+                                pathStyle:
+                                  description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
+                                  type: boolean
+                                  default: false
+                                secretName:
+                                  description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                serviceAccountName:
+                                  description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                caSecretName:
+                                  description: A Secret whose ca.crt verifies the certificate of the object store.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                serverSideEncryption:
+                                  description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
+                                  type: string
+                                  enum:
+                                    - ""
+                                    - AES256
+                                    - aws:kms
+                                kmsKeyId:
+                                  description: The KMS key for aws:kms. Defaults to the key of the bucket.
+                                  type: string
+                                  maxLength: 2048
+                            gcs:
+                              description: Stores backups in a bucket of Google Cloud Storage.
+                              type: object
+                              required:
+                                - bucket
+                              properties:
+                                bucket:
+                                  description: The name of the bucket, which must exist.
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 255
+                                  pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                                prefix:
+                                  description: The prefix of all object names, without a leading or trailing slash.
+                                  type: string
+                                  maxLength: 512
+                                  pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                                endpoint:
+                                  description: The URL of the service. Defaults to https://storage.googleapis.com.
+                                  type: string
+                                  maxLength: 1024
+                                  pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                                secretName:
+                                  description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                serviceAccountName:
+                                  description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                caSecretName:
+                                  description: A Secret whose ca.crt verifies the certificate of the object store.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            azure:
+                              description: Stores backups in a container of Azure Blob Storage.
+                              type: object
+                              required:
+                                - account
+                                - container
+                              properties:
+                                account:
+                                  description: The name of the storage account.
+                                  type: string
+                                  minLength: 3
+                                  maxLength: 24
+                                  pattern: ^[a-z0-9]+$
+                                container:
+                                  description: The name of the container, which must exist.
+                                  type: string
+                                  minLength: 3
+                                  maxLength: 63
+                                  pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                                prefix:
+                                  description: The prefix of all object names, without a leading or trailing slash.
+                                  type: string
+                                  maxLength: 512
+                                  pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                                endpoint:
+                                  description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                                  type: string
+                                  maxLength: 1024
+                                  pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                                secretName:
+                                  description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                serviceAccountName:
+                                  description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                caSecretName:
+                                  description: A Secret whose ca.crt verifies the certificate of the object store.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            encryption:
+                              description: Encrypts the backup before it leaves the cluster.
+                              type: object
+                              properties:
+                                secretName:
+                                  description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                                  type: string
+                                  maxLength: 253
+                                  pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 image:
                   description: The container image of the members. Defaults to the image pinned in status.effective.image.
                   type: string
@@ -1655,6 +1897,15 @@ spec:
                 - rule: "!has(self.external) || self.external.type == 'LoadBalancer' || ((has(self.external) && has(self.external.loadBalancerClass) ? self.external.loadBalancerClass : '') == '' && !has(self.external.externalTrafficPolicy) && (!has(self.external.loadBalancerSourceRanges) || self.external.loadBalancerSourceRanges.size() == 0))"
                   message: "loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy require external.type: LoadBalancer"
                   fieldPath: .external
+                - rule: "!has(self.follow) || has(self.follow.redis) != has(self.follow.archive)"
+                  message: follow must set exactly one of redis and archive
+                  fieldPath: .follow
+                - rule: "!has(self.follow) || !has(self.follow.archive) || !has(self.follow.archive.backups) || ((has(self.follow.archive.backups.volumeClaim) ? 1 : 0) + (has(self.follow.archive.backups.s3) ? 1 : 0) + (has(self.follow.archive.backups.gcs) ? 1 : 0) + (has(self.follow.archive.backups.azure) ? 1 : 0)) <= 1"
+                  message: follow.archive.backups must set only one of volumeClaim, s3, gcs and azure
+                  fieldPath: .follow
+                - rule: "!has(self.follow) || !has(self.follow.redis) || (!has(self.restoreFrom) && (has(self.snapshotName) ? self.snapshotName : '') == '')"
+                  message: follow.redis cannot be combined with restoreFrom or snapshotName
+                  fieldPath: .follow
                 - rule: "!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port)"
                   message: port cannot be changed
                   fieldPath: .port
@@ -2227,6 +2478,169 @@ spec:
                       type: string
                       maxLength: 64
                       format: date-time
+                follow:
+                  description: The state of following. It is kept after the promotion.
+                  type: object
+                  required:
+                    - phase
+                    - epoch
+                  properties:
+                    phase:
+                      description: "The current step. demoted: the cluster waits for the promotion of its standby."
+                      type: string
+                      enum:
+                        - checking
+                        - copying
+                        - following
+                        - stopped
+                        - promoting
+                        - promoted
+                        - demoting
+                        - demoted
+                    epoch:
+                      description: Numbers the periods in which the cluster follows.
+                      type: integer
+                      format: int64
+                      minimum: 1
+                    source:
+                      description: The database that is followed.
+                      type: string
+                      maxLength: 300
+                    progressPercentage:
+                      description: The progress of the initial copy, in percent.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 100
+                    lagSeconds:
+                      description: The age of the oldest stream time at observedAt.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    observedAt:
+                      description: The time of lagSeconds and streams, which are updated every 10 seconds.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    findings:
+                      description: The results of the preflight check.
+                      type: array
+                      maxItems: 50
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: A finding.
+                        type: object
+                        required:
+                          - severity
+                          - code
+                          - message
+                        properties:
+                          severity:
+                            description: An error prevents the start.
+                            type: string
+                            enum:
+                              - error
+                              - warning
+                          code:
+                            description: A machine-readable name of the problem.
+                            type: string
+                            maxLength: 128
+                          message:
+                            description: The problem and its fix.
+                            type: string
+                            maxLength: 1024
+                    streams:
+                      description: "The positions in the source. After a promotion they are final: later writes of the source are missing."
+                      type: array
+                      maxItems: 1000
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: The changes of one source shard.
+                        type: object
+                        required:
+                          - name
+                          - offset
+                          - time
+                        properties:
+                          name:
+                            description: The name of the stream.
+                            type: string
+                            maxLength: 128
+                          offset:
+                            description: The replication offset or log index that all shards have committed.
+                            type: integer
+                            format: int64
+                            minimum: 0
+                          time:
+                            description: The cluster has all writes that the source made before this time.
+                            type: string
+                            maxLength: 64
+                            format: date-time
+                    stopReason:
+                      description: The reason that following has stopped permanently.
+                      type: object
+                      required:
+                        - code
+                        - message
+                        - inconsistent
+                      properties:
+                        code:
+                          description: A machine-readable name of the problem.
+                          type: string
+                          maxLength: 128
+                        message:
+                          description: The problem and its fix.
+                          type: string
+                          maxLength: 1024
+                        inconsistent:
+                          description: Whether the data may match no state that the source ever had.
+                          type: boolean
+                    request:
+                      description: The requested promotion or demotion that has not ended.
+                      type: object
+                      required:
+                        - name
+                        - token
+                        - time
+                      properties:
+                        name:
+                          description: The name of the operation.
+                          type: string
+                          enum:
+                            - promote
+                            - demote
+                        token:
+                          description: The token from the annotation.
+                          type: string
+                          maxLength: 128
+                        time:
+                          description: The time when the request was first observed.
+                          type: string
+                          maxLength: 64
+                          format: date-time
+                        waitingFor:
+                          description: The reason that it has not begun.
+                          type: string
+                          maxLength: 1024
+                    promotion:
+                      description: The promotion, which is recorded before it begins.
+                      type: object
+                      required:
+                        - time
+                        - forced
+                      properties:
+                        time:
+                          description: The time when it began.
+                          type: string
+                          maxLength: 64
+                          format: date-time
+                        forced:
+                          description: Whether it began without proof that the cluster had all writes.
+                          type: boolean
+                        switchoverToken:
+                          description: The token that the demoted source published.
+                          type: string
+                          maxLength: 1024
                 suspendRequestedAt:
                   description: The time since which a suspension waits for the log to be archived.
                   type: string

@@ -63,7 +63,9 @@ test('once the password matches, the cluster copies and follows the source', asy
   await source(OTHER_PASSWORD, 'config', 'set', 'requirepass', PASSWORD);
   await waitFor('True', 'Replicating');
   await source(PASSWORD, 'eval', WRITE, '0');
-  const status = await terminal.paste(blockOf('docs/how-to/migrate-from-redis.md', 'holdfast status'));
+  const status = await terminal.paste(
+    blockOf('docs/how-to/migrate-from-redis.md', 'holdfast status'),
+  );
   expect(status).toContain('redis:6379');
   await eventually('the write is replicated', 120_000, async () => {
     const value = await terminal.paste('kubectl holdfast connect shop -- get count:1');
@@ -77,16 +79,25 @@ test('after the promotion, the data is equal and the cluster accepts writes', as
   await terminal.paste(blockOf('docs/how-to/migrate-from-redis.md', 'holdfast promote'));
   const elapsedMs = Math.round(performance.now() - startedMs);
   console.log(`e2e: the cutover took ${elapsedMs} ms, including the start of the CLI`);
-  const forwarding = await terminal.leaveRunning('kubectl port-forward --address 127.0.0.1 pod/redis :6379');
+  const forwarding = await terminal.leaveRunning(
+    'kubectl port-forward --address 127.0.0.1 pod/redis :6379',
+  );
   const [address] = /127\.0\.0\.1:\d+/.exec(forwarding) ?? [''];
   // The command fails if the databases differ.
-  await terminal.paste(`HOLDFAST_SOURCE_PASSWORD=${PASSWORD} kubectl holdfast compare redis://${address} shop`);
+  await terminal.paste(
+    `HOLDFAST_SOURCE_PASSWORD=${PASSWORD} kubectl holdfast compare redis://${address} shop`,
+  );
   expect((await terminal.paste('kubectl holdfast connect shop -- incr count:1')).trim()).toBe('4');
 });
 
 test('the operator deletes the replicator and its spool', async () => {
   await eventually('no object of the replicator remains', 120_000, async () => {
-    const names = await namespace.kubectl('get', 'deployment,pod,pvc,secret,networkpolicy', '-o', 'name');
+    const names = await namespace.kubectl(
+      'get',
+      'deployment,pod,pvc,secret,networkpolicy',
+      '-o',
+      'name',
+    );
     expect(names).not.toContain('replicator');
     return true;
   });

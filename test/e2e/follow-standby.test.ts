@@ -60,7 +60,10 @@ function writes(): readonly Write[] {
   return load.lines.map((line) => JSON.parse(line) as Write);
 }
 
-function writesUntil(what: string, isEnough: (last: Write, first: Write) => boolean): Promise<readonly Write[]> {
+function writesUntil(
+  what: string,
+  isEnough: (last: Write, first: Write) => boolean,
+): Promise<readonly Write[]> {
   return eventually(what, TIMEOUT_MS, () => {
     const all = writes();
     const last = all.at(-1);
@@ -151,7 +154,9 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
     expect(new Set(complete).size).toBe(complete.length);
     expect(promoted).toEqual(complete.slice(0, promoted.length));
     const lost = missingFrom(promoted, writes());
-    expect(lost.filter(({ timeMs, target }) => timeMs < Date.parse(time) || target === 1)).toEqual([]);
+    expect(lost.filter(({ timeMs, target }) => timeMs < Date.parse(time) || target === 1)).toEqual(
+      [],
+    );
     expect(await redis(west, 'set', 'accepted', '1')).toBe('OK');
     await west.waitForEvents('MemoryCluster', 'shop', 'PromotionForced');
   });

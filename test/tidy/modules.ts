@@ -151,11 +151,26 @@ export const MODULES: Record<string, Module> = {
   'src/api': { pure: true, may: ['#base'] },
   'src/operator/topology': {
     pure: true,
-    may: ['#base', '#api', '#admin-client/wire.ts', '#node/cluster', '#backup/catalog', '#replicator/protocol'],
+    may: [
+      '#base',
+      '#api',
+      '#admin-client/wire.ts',
+      '#node/cluster',
+      '#backup/catalog',
+      '#replicator/protocol',
+    ],
   },
   'src/operator/resources': {
     pure: true,
-    may: ['#base', '#api', '#operator/topology', '#node/config', '#node/acl', '#backup/catalog', '#replicator/protocol'],
+    may: [
+      '#base',
+      '#api',
+      '#operator/topology',
+      '#node/config',
+      '#node/acl',
+      '#backup/catalog',
+      '#replicator/protocol',
+    ],
   },
   'src/operator/controllers': {
     pure: false,

@@ -192,7 +192,10 @@ export const observedGeneration = integer('The spec generation that this status 
 });
 
 /** The ID of a cluster, or ''. */
-export const CLUSTER_ID = { maxLength: 36, pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$' };
+export const CLUSTER_ID = {
+  maxLength: 36,
+  pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$',
+};
 
 /** The ID of a subnet or a security group. */
 export const NETWORK_ID = { minLength: 1, maxLength: 63, pattern: '^[a-zA-Z0-9][-._a-zA-Z0-9]*$' };

@@ -10,10 +10,20 @@ export const FOLLOW_SAMPLES: readonly RuleSample[] = [
   follows('an archive after a restore', { follow: { archive }, snapshotName: 'a' }, null),
   follows('two sources', { follow: { redis, archive } }, 'S24 OneSource'),
   follows('two locations', { follow: { archive: TWO_LOCATIONS } }, 'S24 OneSourceLocation'),
-  follows('a Redis after a restore', { follow: { redis }, snapshotName: 'a' }, 'S24 FollowOrRestore'),
+  follows(
+    'a Redis after a restore',
+    { follow: { redis }, snapshotName: 'a' },
+    'S24 FollowOrRestore',
+  ),
 ];
 
 function follows(what: string, spec: Spec, refusedBy: string | null): RuleSample {
   const field = refusedBy === null ? {} : { field: 'spec.follow' };
-  return { title: `a cluster that follows ${what}`, kind: 'MemoryCluster', spec, refusedBy, ...field };
+  return {
+    title: `a cluster that follows ${what}`,
+    kind: 'MemoryCluster',
+    spec,
+    refusedBy,
+    ...field,
+  };
 }

@@ -12,7 +12,11 @@ import { readHistoryQuery } from '#cli/recovery-flags.ts';
 import { searchHistory } from '#management/kubernetes/history.ts';
 import { archiverSpec } from '#operator/resources/archiver.ts';
 import { accessTo } from '#operator/resources/backup-location.ts';
-import { companionDeployment, companionPolicy, companionSecret } from '#operator/resources/companion.ts';
+import {
+  companionDeployment,
+  companionPolicy,
+  companionSecret,
+} from '#operator/resources/companion.ts';
 
 const JOBS = pathOf('Job', 'app');
 const STORE_EGRESS = { ports: [{ port: 443 }] };

@@ -81,7 +81,11 @@ async function readArchiver({ client, namespace }: Kube, cluster: KubeObject): P
       return {
         config: JSON.parse(Buffer.from(config, 'base64').toString()) as ArchiverConfig,
         deployment: await client.get('Deployment', namespace, name),
-        policy: await client.get('NetworkPolicy', namespace, companionPolicyName(clusterName, 'archiver')),
+        policy: await client.get(
+          'NetworkPolicy',
+          namespace,
+          companionPolicyName(clusterName, 'archiver'),
+        ),
       };
     }
   } catch (error) {

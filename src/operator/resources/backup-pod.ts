@@ -141,7 +141,10 @@ export function backupEgress(
 }
 
 /** @param remote the rules for destinations other than DNS and the members; undefined allows all */
-export function egressRules(cluster: string | null, remote: readonly object[] | undefined): readonly object[] {
+export function egressRules(
+  cluster: string | null,
+  remote: readonly object[] | undefined,
+): readonly object[] {
   const members =
     cluster === null
       ? []

@@ -134,10 +134,7 @@ export function companionDeployment(
   };
 }
 
-function podSpec(
-  { name, spec, userId }: ClusterContext,
-  request: CompanionSpec,
-): object {
+function podSpec({ name, spec, userId }: ClusterContext, request: CompanionSpec): object {
   const settings = podSettings(spec);
   const { companion, limitMib, spoolClaim } = request;
   const container = {
@@ -153,7 +150,10 @@ function podSpec(
   };
   const given = settings?.scheduling.tolerations ?? [];
   return {
-    ...backupPodSpec({ ...request, name: companionName(name, companion), settings, userId }, container),
+    ...backupPodSpec(
+      { ...request, name: companionName(name, companion), settings, userId },
+      container,
+    ),
     ...(spoolClaim === undefined ? {} : { affinity: onePodPerNode(name, companion) }),
     terminationGracePeriodSeconds: 30,
     tolerations: [

@@ -5,7 +5,11 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { companionName, LABELS, OPERATOR_NAME, PATHS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
-import type { LoginFiles, RedisSourceConfig, ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type {
+  LoginFiles,
+  RedisSourceConfig,
+  ReplicatorConfig,
+} from '#replicator/protocol/config.ts';
 import { mibToHold } from './backup-job.ts';
 import { accessTo, type LocationParts, withIdentity } from './backup-location.ts';
 import { backupEgress, egressRules } from './backup-pod.ts';
@@ -35,7 +39,9 @@ export function replicatorSpec(
 ): CompanionSpec {
   const { redis } = context.spec.follow ?? {};
   const { source, ...parts } =
-    redis === undefined ? archiveParts(context, storeEgress) : redisParts(context, redis, storeEgress);
+    redis === undefined
+      ? archiveParts(context, storeEgress)
+      : redisParts(context, redis, storeEgress);
   const { epoch, cluster, maxmemoryBytes } = config;
   return {
     ...parts,

@@ -142,7 +142,8 @@ export function plan(observed: Observed, now: string): Plan {
     ...followActions(view, following, status, now),
     ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
-  const requeueAfterMs = followRequeueMs(view, following) ?? (follows ? BUSY_MS : requeueAfter(view, status));
+  const requeueAfterMs =
+    followRequeueMs(view, following) ?? (follows ? BUSY_MS : requeueAfter(view, status));
   return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
 }
 

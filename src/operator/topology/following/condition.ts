@@ -55,7 +55,8 @@ function faultOf(inputs: FollowInputs, status: FollowStatus): Evaluation | null 
   if (blocker !== null) return [blocker.reason, blocker.message];
   if (observed.problem !== '') return ['ReplicatorUnavailable', observed.problem];
   const errors = (status.findings ?? []).filter(({ severity }) => severity === 'error');
-  if (errors.length > 0) return ['PreflightFailed', errors.map(({ message }) => message).join('; ')];
+  if (errors.length > 0)
+    return ['PreflightFailed', errors.map(({ message }) => message).join('; ')];
   const error = replicatorOf(observed, status)?.error ?? null;
   return error === null ? null : ['ReplicationFailing', error.message];
 }

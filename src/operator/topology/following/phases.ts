@@ -21,7 +21,10 @@ function recovered(inputs: FollowInputs): FollowStatus | undefined {
   const epoch = Math.max(0, ...states.map((state) => state.epoch));
   if (epoch <= (inputs.previous?.follow?.epoch ?? 0) || !hasAllStates(inputs)) return undefined;
   if (!states.some(({ isFollowing }) => isFollowing)) return { phase: 'promoted', epoch };
-  return { phase: states.every(({ isFollowing }) => isFollowing) ? 'following' : 'demoting', epoch };
+  return {
+    phase: states.every(({ isFollowing }) => isFollowing) ? 'following' : 'demoting',
+    epoch,
+  };
 }
 
 function nextPhase(inputs: FollowInputs, status: FollowStatus): FollowPhase {

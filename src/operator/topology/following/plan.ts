@@ -62,7 +62,8 @@ function runCommands(inputs: FollowInputs): Pick<FollowPlan, 'status' | 'ended'>
     if (command === undefined) continue;
     const step = run(inputs, status, command);
     status = step.status;
-    if (step.refusal !== undefined) ended.push({ name, token: command.token, refusal: step.refusal });
+    if (step.refusal !== undefined)
+      ended.push({ name, token: command.token, refusal: step.refusal });
   }
   return { status, ended };
 }

@@ -81,7 +81,8 @@ function positionsOf(
   const { phase, lagSeconds, observedAt = '' } = status;
   const nowMs = Date.parse(inputs.now);
   const isCurrent =
-    phase === inputs.previous?.follow?.phase && Math.abs(nowMs - Date.parse(observedAt)) < REFRESH_MS;
+    phase === inputs.previous?.follow?.phase &&
+    Math.abs(nowMs - Date.parse(observedAt)) < REFRESH_MS;
   if (isCurrent && lagSeconds !== undefined) return { lagSeconds };
   const streams = currentStreams(inputs, status) ?? status.streams ?? [];
   if (streams.length === 0) return {};

@@ -35,7 +35,8 @@ export function promote(
   { argument, token }: FollowCommand,
 ): RequestStep {
   const refused = (refusal: string): RequestStep => ({ status, refusal });
-  if (argument !== '' && argument !== FORCE) return refused(`the argument must be empty or ${FORCE}`);
+  if (argument !== '' && argument !== FORCE)
+    return refused(`the argument must be empty or ${FORCE}`);
   if (status === undefined) return refused('the cluster does not follow another database');
   if (status.phase === 'promoted') return { status, refusal: '' };
   if (status.phase === 'promoting') return { status };
@@ -60,7 +61,11 @@ function awaitCutover(
   status: FollowStatus,
   token: string,
 ): RequestStep {
-  const request: Request = requestOf(status, 'promote', token) ?? { name: 'promote', token, time: now };
+  const request: Request = requestOf(status, 'promote', token) ?? {
+    name: 'promote',
+    token,
+    time: now,
+  };
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
   const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
   if (check?.result === 'ready') {

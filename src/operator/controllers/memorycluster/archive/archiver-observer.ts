@@ -21,7 +21,11 @@ export class ArchiverObserver {
    * Returns null if archiving is off.
    * @param isDeployed true if the operator has created the archiver's objects
    */
-  async observe(key: string, { spec, status }: MemoryCluster, isDeployed: boolean): Promise<ObservedArchiver | null> {
+  async observe(
+    key: string,
+    { spec, status }: MemoryCluster,
+    isDeployed: boolean,
+  ): Promise<ObservedArchiver | null> {
     if (archiveSettings(spec) === null) {
       this.forget(key);
       return null;

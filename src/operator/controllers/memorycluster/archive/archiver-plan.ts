@@ -4,7 +4,11 @@ import { METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { addressedMembers, companionSettings, isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
+import {
+  addressedMembers,
+  companionSettings,
+  isCompanionDeployed,
+} from '#operator/controllers/memorycluster/companions/inputs.ts';
 import { clusterAccess } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';

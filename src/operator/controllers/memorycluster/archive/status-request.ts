@@ -1,7 +1,15 @@
 /** Requests an archiver's status. */
 import { GAP_REASONS } from '#api/point-in-time.ts';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
-import { isTime, oneOf, orNull, record, records, requestJson, text } from '#operator/controllers/memorycluster/companions/request.ts';
+import {
+  isTime,
+  oneOf,
+  orNull,
+  record,
+  records,
+  requestJson,
+  text,
+} from '#operator/controllers/memorycluster/companions/request.ts';
 
 const isStatus = record({
   clusterId: text(),

@@ -7,11 +7,17 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { KnownShard } from '#operator/resources/backup-job.ts';
 
 /** Returns true if any object of the companion exists. */
-export function isCompanionDeployed({ live, object }: Pick<Observed, 'live' | 'object'>, companion: Companion): boolean {
+export function isCompanionDeployed(
+  { live, object }: Pick<Observed, 'live' | 'object'>,
+  companion: Companion,
+): boolean {
   return live.has(`NetworkPolicy/${companionPolicyName(object.metadata.name, companion)}`);
 }
 
-export function companionSettings({ context, observed, intent }: ClusterView): { readonly image: string; readonly caPhase: string } {
+export function companionSettings({ context, observed, intent }: ClusterView): {
+  readonly image: string;
+  readonly caPhase: string;
+} {
   return {
     image: context.spec.image || observed.operator.image || intent.image,
     caPhase: observed.certificates.authorities.peer?.phase ?? 'stable',
@@ -19,12 +25,16 @@ export function companionSettings({ context, observed, intent }: ClusterView): {
 }
 
 /** Returns the members whose ID is known. */
-export function addressedMembers(observed: Observed, members: readonly MemberStatus[], now: string): KnownShard['members'] {
+export function addressedMembers(
+  observed: Observed,
+  members: readonly MemberStatus[],
+  now: string,
+): KnownShard['members'] {
   return members.flatMap(({ memberId, ...member }) =>
-        memberId === undefined
-          ? []
-          : [{ ...member, memberId, address: newAddress(observed, member.name, now) }],
-      );
+    memberId === undefined
+      ? []
+      : [{ ...member, memberId, address: newAddress(observed, member.name, now) }],
+  );
 }
 
 /**

@@ -16,7 +16,10 @@ import { Authorities } from '#operator/controllers/memorycluster/security/author
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { archived, archiverStatus } from '#operator/controllers/memorycluster/testing/archived.ts';
 import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
-import { FollowingCluster, REDIS_SPEC } from '#operator/controllers/memorycluster/testing/following.ts';
+import {
+  FollowingCluster,
+  REDIS_SPEC,
+} from '#operator/controllers/memorycluster/testing/following.ts';
 import { CLUSTER_ID, NOW } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
 import { backupJobUri, replicatorUri } from '#operator/pki/certificate.ts';
@@ -223,7 +226,9 @@ test('a replicator has its own identity, and keeps its spool and key until it is
   await objects.apply(context, action);
   const key = secretText(at('Secret', name), 'spool.key');
   expect(encryptionKeyProblem(key)).toBeNull();
-  expect(inspect(secretText(at('Secret', name), 'tls.crt')).uris).toEqual([replicatorUri(CLUSTER_ID)]);
+  expect(inspect(secretText(at('Secret', name), 'tls.crt')).uris).toEqual([
+    replicatorUri(CLUSTER_ID),
+  ]);
   expect(at('PersistentVolumeClaim', name)?.metadata.labels?.[LABELS.cluster]).toBeUndefined();
   await objects.stop(context, 'replicator');
   expect(existing()).toEqual(['Secret', 'PersistentVolumeClaim']);

@@ -11,11 +11,20 @@ import { isForbidden, isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { INDEX } from '#operator/controllers/context.ts';
-import type { ApplyArchiver, ApplyReplicator } from '#operator/controllers/memorycluster/actions.ts';
+import type {
+  ApplyArchiver,
+  ApplyReplicator,
+} from '#operator/controllers/memorycluster/actions.ts';
 import type { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
 import { archiverSpec } from '#operator/resources/archiver.ts';
-import { companionDeployment, companionPolicy, companionSecret, type CompanionSpec, SPOOL_KEY_FILE } from '#operator/resources/companion.ts';
+import {
+  companionDeployment,
+  companionPolicy,
+  companionSecret,
+  type CompanionSpec,
+  SPOOL_KEY_FILE,
+} from '#operator/resources/companion.ts';
 import { contentHash } from '#operator/resources/content-hash.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { replicatorSpec } from '#operator/resources/replicator.ts';
@@ -32,7 +41,10 @@ export class CompanionObjects {
   readonly #env: ControllerEnv;
   readonly #certificates: CertificateStore;
   readonly #nowMs: () => number;
-  readonly #applied: Record<Companion, Map<string, Applied>> = { archiver: new Map(), replicator: new Map() };
+  readonly #applied: Record<Companion, Map<string, Applied>> = {
+    archiver: new Map(),
+    replicator: new Map(),
+  };
 
   constructor(
     env: ControllerEnv,

@@ -37,7 +37,11 @@ interface Polling<Status> {
 }
 
 /** Returns the pod of a cluster's companion, unless it is terminating or has ended. */
-export function companionPod({ caches }: ControllerEnv, companion: Companion, key: string): KubeObject | undefined {
+export function companionPod(
+  { caches }: ControllerEnv,
+  companion: Companion,
+  key: string,
+): KubeObject | undefined {
   return caches.Pod.by(INDEX[companion], key).find(
     (pod) => pod.metadata.deletionTimestamp === undefined && !hasEnded(pod),
   );
@@ -51,7 +55,12 @@ export class CompanionObserver<Status extends { readonly clusterId: string }> {
   readonly #nowMs: () => number;
   readonly #clusters = new Map<string, Polling<Status>>();
 
-  constructor(env: ControllerEnv, companion: Companion, requestStatus: (host: string) => Promise<Status>, nowMs: () => number) {
+  constructor(
+    env: ControllerEnv,
+    companion: Companion,
+    requestStatus: (host: string) => Promise<Status>,
+    nowMs: () => number,
+  ) {
     this.#env = env;
     this.#companion = companion;
     this.#requestStatus = requestStatus;
@@ -60,7 +69,11 @@ export class CompanionObserver<Status extends { readonly clusterId: string }> {
   }
 
   /** @param isDeployed true if the companion is expected to run */
-  async observe(key: string, clusterId: string | undefined, isDeployed: boolean): Promise<ObservedCompanion<Status>> {
+  async observe(
+    key: string,
+    clusterId: string | undefined,
+    isDeployed: boolean,
+  ): Promise<ObservedCompanion<Status>> {
     const polling = this.#pollingOf(key);
     if (!isDeployed) polling.seenMs = this.#nowMs();
     const pod = companionPod(this.#env, this.#companion, key);

@@ -32,7 +32,12 @@ export function oneOf(values: readonly unknown[]): Check {
   return (value) => values.includes(value);
 }
 
-export async function requestJson(host: string, port: number, path: string, check: Check): Promise<unknown> {
+export async function requestJson(
+  host: string,
+  port: number,
+  path: string,
+  check: Check,
+): Promise<unknown> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get({ host, port, path, agent: false, signal }, resolve).on('error', reject);

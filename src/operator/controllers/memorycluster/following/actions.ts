@@ -5,7 +5,11 @@ import { parseSlotRange } from '#base/slot.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
-import { addressedMembers, companionSettings, isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
+import {
+  addressedMembers,
+  companionSettings,
+  isCompanionDeployed,
+} from '#operator/controllers/memorycluster/companions/inputs.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { clusterAccess, type KnownShard } from '#operator/resources/backup-job.ts';
 import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
@@ -33,7 +37,8 @@ export function planFollow(view: ClusterView, now: string): FollowPlan {
 
 /** An older image has no replicator, and its pod fails with an error that does not name the cause. */
 function problemOf({ observed: { following, operator }, context: { spec } }: ClusterView): string {
-  if (following.problem === '' || ['', operator.image].includes(spec.image)) return following.problem;
+  if (following.problem === '' || ['', operator.image].includes(spec.image))
+    return following.problem;
   return `check that spec.image is recent enough for spec.follow: ${following.problem}`;
 }
 

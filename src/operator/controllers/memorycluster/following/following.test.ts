@@ -3,8 +3,20 @@ import { describe, expect, test } from 'vitest';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import { after } from '#operator/controllers/memorycluster/testing/archived.ts';
-import { FollowingCluster, REDIS_SPEC, replicatorStatus, shardState } from '#operator/controllers/memorycluster/testing/following.ts';
-import { changed, created, NOW, reasonOf, running, summarizeActions } from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
+  FollowingCluster,
+  REDIS_SPEC,
+  replicatorStatus,
+  shardState,
+} from '#operator/controllers/memorycluster/testing/following.ts';
+import {
+  changed,
+  created,
+  NOW,
+  reasonOf,
+  running,
+  summarizeActions,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
 import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
 
 const READY = { result: 'ready', token: 'switchover' } as const;
@@ -15,9 +27,17 @@ function stageOf({ actions }: Plan): string | undefined {
 }
 
 describe('a new cluster', () => {
-  function planned(base: Observed, reported: Partial<ReplicatorStatus>, laterSpec: object = REDIS_SPEC): Plan {
+  function planned(
+    base: Observed,
+    reported: Partial<ReplicatorStatus>,
+    laterSpec: object = REDIS_SPEC,
+  ): Plan {
     const following = { ...base.following, replicator: replicatorStatus(reported) };
-    const withSpec = (spec: object): Observed => ({ ...base, following, cluster: created({ spec }).cluster });
+    const withSpec = (spec: object): Observed => ({
+      ...base,
+      following,
+      cluster: created({ spec }).cluster,
+    });
     return plan({ ...withSpec(laterSpec), previous: plan(withSpec(REDIS_SPEC), NOW).status }, NOW);
   }
 
@@ -33,7 +53,10 @@ describe('a new cluster', () => {
 
   test('gets members only after the preflight check has passed', () => {
     const bare = { ...created(), certificates: running().certificates };
-    const failed = planned(bare, { phase: 'checking', findings: [{ ...PROBLEM, severity: 'error' }] });
+    const failed = planned(bare, {
+      phase: 'checking',
+      findings: [{ ...PROBLEM, severity: 'error' }],
+    });
     expect(summarizeActions(failed).join()).not.toMatch(/StatefulSet|Claim/);
     expect(failed.actions.at(-1)).toMatchObject({
       config: { stage: 'check', cluster: { shards: [{ slots: [[0, 16383]], members: [] }] } },
@@ -44,7 +67,10 @@ describe('a new cluster', () => {
   });
 
   test('is formed only from the initial snapshots that the replicator reports', () => {
-    const seeded = { phase: 'seeded', seeds: [{ shard: '0001', digest: 'new', records: 1 }] } as const;
+    const seeded = {
+      phase: 'seeded',
+      seeds: [{ shard: '0001', digest: 'new', records: 1 }],
+    } as const;
     const copying = planned(holding('new'), { phase: 'seeding', doneBytes: 1, totalBytes: 4 });
     expect([stageOf(copying), forms(copying)]).toEqual(['seed', false]);
     expect(copying.status.follow?.progressPercentage).toBe(25);
@@ -54,7 +80,10 @@ describe('a new cluster', () => {
 
   test('does not start empty if spec.follow is removed or its members are too old', () => {
     const plans = [{}, REDIS_SPEC].map((spec) => planned(running(), { phase: 'checked' }, spec));
-    expect(plans.map(({ status }) => reasonOf(status, 'Following'))).toEqual(['NoSource', 'MembersOutdated']);
+    expect(plans.map(({ status }) => reasonOf(status, 'Following'))).toEqual([
+      'NoSource',
+      'MembersOutdated',
+    ]);
     expect(plans.some(forms)).toBe(false);
   });
 });
@@ -119,7 +148,10 @@ describe('a promotion', () => {
   test('by force needs no replicator, and reports the lowest positions and the stop reason', () => {
     const cluster = new FollowingCluster(1);
     cluster.states.set('0001', shardState(1, 9));
-    cluster.states.set('0002', { ...shardState(1, 7), stopReason: { ...PROBLEM, isInconsistent: true } });
+    cluster.states.set('0002', {
+      ...shardState(1, 7),
+      stopReason: { ...PROBLEM, isInconsistent: true },
+    });
     cluster.cutover = { result: 'refused', ...PROBLEM };
     expect(cluster.request('promote', '@1').settle().status.follow?.phase).toBe('stopped');
     expect(cluster.result('promote')).toBe('Refused: the cause');
@@ -157,16 +189,19 @@ describe('a demotion', () => {
     expect(cluster.result('demote')).toBe('Done');
   });
 
-  test.each([-1, 0])('is fenced if it does not begin in time (crash in reconcile %i)', (crashAt) => {
-    const cluster = new FollowingCluster(0).request('demote', '@1');
-    cluster.replicator = replicatorStatus({ phase: 'demoting', error: PROBLEM });
-    cluster.settle();
-    cluster.seconds = 60;
-    cluster.settle(crashAt);
-    expect(cluster.result('demote')).toBe('Refused: not ready within 60 s: the cause');
-    expect([...cluster.states.values()].map(({ epoch }) => epoch)).toEqual([1, 1]);
-    expect(cluster.request('demote', '@2').settle().status.follow?.epoch).toBe(2);
-  });
+  test.each([-1, 0])(
+    'is fenced if it does not begin in time (crash in reconcile %i)',
+    (crashAt) => {
+      const cluster = new FollowingCluster(0).request('demote', '@1');
+      cluster.replicator = replicatorStatus({ phase: 'demoting', error: PROBLEM });
+      cluster.settle();
+      cluster.seconds = 60;
+      cluster.settle(crashAt);
+      expect(cluster.result('demote')).toBe('Refused: not ready within 60 s: the cause');
+      expect([...cluster.states.values()].map(({ epoch }) => epoch)).toEqual([1, 1]);
+      expect(cluster.request('demote', '@2').settle().status.follow?.epoch).toBe(2);
+    },
+  );
 
   test('is canceled by a forced promotion', () => {
     const cluster = new FollowingCluster(0).request('demote', '@1');

@@ -6,7 +6,10 @@ import { keyOf, stringAt } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
 import { isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
-import { CompanionObserver, companionPod } from '#operator/controllers/memorycluster/companions/observer.ts';
+import {
+  CompanionObserver,
+  companionPod,
+} from '#operator/controllers/memorycluster/companions/observer.ts';
 import type { MemberPool } from '#operator/controllers/memorycluster/membership/member-pool.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isUnpromoted, NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
@@ -17,7 +20,10 @@ import { primaryOf } from '#operator/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
 import { requestCutover, requestReplicatorStatus } from './requests.ts';
 
-export type FollowedCluster = Pick<Observed, 'cluster' | 'live' | 'object' | 'previous' | 'members'>;
+export type FollowedCluster = Pick<
+  Observed,
+  'cluster' | 'live' | 'object' | 'previous' | 'members'
+>;
 
 export class FollowingObserver {
   readonly #env: ControllerEnv;
@@ -56,7 +62,10 @@ export class FollowingObserver {
     this.#replicators.forget(key);
   }
 
-  async #readStates(key: string, { members }: FollowedCluster): Promise<ObservedFollowing['states']> {
+  async #readStates(
+    key: string,
+    { members }: FollowedCluster,
+  ): Promise<ObservedFollowing['states']> {
     const shards = Map.groupBy(members.values(), ({ name }) => parseMemberName(name)?.shard ?? '');
     const reads = [...shards].map(async ([shard, ofShard]) => {
       const client = this.#members.client(key, primaryOf(ofShard)?.name ?? '');

@@ -1,5 +1,13 @@
 /** Requests a replicator's status and its cutover check. */
-import { type Check, oneOf, orNull, record, records, requestJson, text } from '#operator/controllers/memorycluster/companions/request.ts';
+import {
+  type Check,
+  oneOf,
+  orNull,
+  record,
+  records,
+  requestJson,
+  text,
+} from '#operator/controllers/memorycluster/companions/request.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
 
 const isCount: Check = (value) => typeof value === 'number' && value >= 0;
@@ -21,7 +29,10 @@ const isReady = record({ ...ORIGIN, result: oneOf(['ready']), token: text(1024) 
 const isNotReady = record({ ...ORIGIN, ...PROBLEM, result: oneOf(['waiting', 'refused']) });
 const isCutover: Check = (value) => isReady(value) || isNotReady(value);
 
-export async function requestReplicatorStatus(host: string, port: number): Promise<ReplicatorStatus> {
+export async function requestReplicatorStatus(
+  host: string,
+  port: number,
+): Promise<ReplicatorStatus> {
   return (await requestJson(host, port, '/status', isStatus)) as ReplicatorStatus;
 }
 

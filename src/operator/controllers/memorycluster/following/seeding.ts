@@ -2,7 +2,12 @@
 import { hasServed, newShards } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { hasPassedPreflight, isSeeding, seedDigests, startsByFollowing } from '#operator/topology/following/seeding.ts';
+import {
+  hasPassedPreflight,
+  isSeeding,
+  seedDigests,
+  startsByFollowing,
+} from '#operator/topology/following/seeding.ts';
 
 export interface Seeding {
   /** True until the preflight check has passed. No member is created meanwhile. */

@@ -25,6 +25,8 @@ export function decideShards(
       return { ...member, status: observed.members.get(member.name)?.status ?? null };
     }),
     going: going.map(({ name }) => name),
-    blocker: followingPause(previous?.follow) || (sets.some(isStandalone) ? 'its members still run in standalone mode' : ''),
+    blocker:
+      followingPause(previous?.follow) ||
+      (sets.some(isStandalone) ? 'its members still run in standalone mode' : ''),
   });
 }

@@ -17,7 +17,13 @@ import type {
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { backupJobUri, issue, memberUri, operatorUri, replicatorUri } from '#operator/pki/certificate.ts';
+import {
+  backupJobUri,
+  issue,
+  memberUri,
+  operatorUri,
+  replicatorUri,
+} from '#operator/pki/certificate.ts';
 import type { SubjectNames } from '#operator/pki/certificate.ts';
 import { expiryMs, renewalReason } from '#operator/pki/inspect.ts';
 import { trustBundle } from '#operator/pki/rotation.ts';
@@ -181,7 +187,11 @@ export class CertificateStore {
    * Returns a companion's certificate: the one in `secret`, or a new one if that is due. It has the lifetime of a
    * member's certificate, so that it outlasts an operator outage. An archiver has the permissions of a backup job.
    */
-  async companionIdentity(owner: Owner, companion: Companion, secret: KubeObject | null): Promise<PemIdentity | null> {
+  async companionIdentity(
+    owner: Owner,
+    companion: Companion,
+    secret: KubeObject | null,
+  ): Promise<PemIdentity | null> {
     const ca = await this.#validPeerCa(owner);
     if (ca === null) return null;
     const uriOf = companion === 'archiver' ? backupJobUri : replicatorUri;

@@ -12,7 +12,11 @@ import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts'
 import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { endedCommands, lastCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
+import {
+  endedCommands,
+  lastCommands,
+  refusalText,
+} from '#operator/controllers/memorycluster/commands.ts';
 import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
 import { reportParameterGroup } from '#operator/controllers/memorycluster/groups/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
@@ -121,7 +125,9 @@ function commandsRun(
     ...rotation.ended,
     ...endedCommands(view),
     ...following.ended.map(({ refusal, ...command }) => ({
- ...command, result: refusal === '' ? 'Done' : refusalText(refusal) })),
+      ...command,
+      result: refusal === '' ? 'Done' : refusalText(refusal),
+    })),
     ...endedRecoveries(view),
     ...(upgrade.command === null ? [] : [upgrade.command]),
   ];

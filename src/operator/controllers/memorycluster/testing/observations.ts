@@ -371,9 +371,9 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'divide-slots':
       case 'apply-archiver':
       case 'delete-archiver':
-    case 'apply-replicator':
-    case 'stop-replicator':
-    case 'delete-replicator':
+      case 'apply-replicator':
+      case 'stop-replicator':
+      case 'delete-replicator':
       case 'request-certificate':
       case 'withdraw-certificate':
         return action.type;
