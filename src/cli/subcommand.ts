@@ -17,7 +17,7 @@ export type Flag = { readonly short?: string; readonly help: string } & (
 /** Flags by long name. */
 export type Flags = Readonly<Record<string, Flag>>;
 
-/** One way to call a subcommand. `backup`, `restore` and `history` have two: for Kubernetes and for local mode. */
+/** One way to call a subcommand. Some subcommands have two: for Kubernetes and for local mode. */
 export interface CommandForm {
   /** The usage line, without the program name. */
   readonly synopsis: string;

@@ -24,6 +24,7 @@ export function eventLine(event: ClusterEvent): string | null {
     case 'refused':
     case 'blocked':
     case 'archive':
+    case 'follow':
     case 'recovery':
       return event.message;
     case 'formed':

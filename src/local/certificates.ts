@@ -12,6 +12,7 @@ import {
   type KeyPair,
   memberUri,
   operatorUri,
+  replicatorUri,
 } from '#operator/pki/certificate.ts';
 import { needsRenewal, renewalReason } from '#operator/pki/inspect.ts';
 import { type ClusterFiles, readText, writeFile } from './files.ts';
@@ -53,14 +54,13 @@ export async function ensureCertificates(
     usages: ['client'],
     nowMs,
   });
-  await ensureLeaf(files.backupJobTls, 'tls', {
-    ca: peerCa,
-    commonName: 'holdfast backup job',
-    uris: [backupJobUri(clusterId)],
-    usages: ['client'],
-    nowMs,
-  });
-  writeIfChanged(join(files.backupJobTls, 'ca.crt'), peerCa.certificate);
+  for (const [directory, commonName, uri] of [
+    [files.backupJobTls, 'holdfast backup job', backupJobUri(clusterId)],
+    [files.replicator.tls, 'holdfast replicator', replicatorUri(clusterId)],
+  ]) {
+    await ensureLeaf(directory, 'tls', { ca: peerCa, commonName, uris: [uri], usages: ['client'], nowMs });
+    writeIfChanged(join(directory, 'ca.crt'), peerCa.certificate);
+  }
   for (const name of request.members) {
     const directory = files.member(name).peerTls;
     const names = {

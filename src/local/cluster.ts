@@ -23,6 +23,7 @@ import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';
+import { type FollowEvent, Following } from './following/following.ts';
 import { liveChange } from './live-change.ts';
 import { type BackupSource, sourceOf } from './member-access.ts';
 import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
@@ -90,6 +91,7 @@ export type ClusterEvent =
   | ProcessEvent
   | ReconcilerEvent
   | ArchiveEvent
+  | FollowEvent
   /** The manifest requests something that the existing cluster cannot apply. */
   | { readonly type: 'refused'; readonly message: string }
   /** The cluster cannot continue without an administrator. Reported once. */
@@ -130,6 +132,7 @@ export class LocalClusterError extends Error {
 
 export class LocalCluster {
   readonly archiving: Archiving;
+  readonly following: Following;
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
@@ -156,6 +159,13 @@ export class LocalCluster {
     this.#definition = options.definition;
     this.#files = clusterFiles(options.directory, options.definition.name);
     this.archiving = new Archiving(this.#files, (event) => options.onEvent?.(event));
+    this.following = new Following({
+      files: this.#files,
+      archiving: this.archiving,
+      client: (name) => this.clientOf(name),
+      refresh: () => this.refresh(),
+      onEvent: (event) => options.onEvent?.(event),
+    });
   }
 
   get name(): string {
@@ -257,16 +267,19 @@ export class LocalCluster {
     });
     await this.#run(members);
     const isUploaded = await this.#bringContent(state.now);
+    const isRestored = isUploaded || (this.#options.beginsWithInitialSnapshot ?? false);
+    this.following.start(definition, !isRestored && state.now.served !== true);
     const issuer = new TokenIssuer(this.#options.directory);
     this.#reconciler = new Reconciler({
       definition,
       files: this.#files,
       state,
       archiving: this.archiving,
+      following: this.following,
       tokenTrust: () => this.#options.tokenTrust ?? issuer.trustFor(definition),
       members: this.#processes.all,
       hostFor: this.#options.hostFor ?? (() => LOOPBACK),
-      beginsWithInitialSnapshot: isUploaded || (this.#options.beginsWithInitialSnapshot ?? false),
+      beginsWithInitialSnapshot: isRestored,
       onEvent: (event) => onEvent?.(event),
     });
     this.#renewal = setInterval(() => {
@@ -380,11 +393,12 @@ export class LocalCluster {
     return this.#definition;
   }
 
-  /** Stops the archiver and then all members, and resolves when the last is gone. Data and ports are kept. */
+  /** Stops the replicator, the archiver and then all members, and waits for them. Data and ports are kept. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#renewal !== null) clearInterval(this.#renewal);
     if (this.#watch !== null) clearTimeout(this.#watch);
+    await this.following.stop();
     await this.archiving.stop();
     await this.#processes?.stop();
     await this.#reconciling;
@@ -448,11 +462,12 @@ export class LocalCluster {
    */
   async ready(): Promise<void> {
     const { readyWithinMs = READY_WITHIN_MS, onEvent } = this.#options;
-    const deadlineMs = performance.now() + readyWithinMs;
+    let deadlineMs = performance.now() + readyWithinMs;
     for (;;) {
       const waiting = (await this.#reconcile()).missing.join('; ');
       if (waiting === '' || this.#stopping) return;
       onEvent?.({ type: 'waiting', why: waiting });
+      if (this.following.isCopying) deadlineMs = performance.now() + readyWithinMs;
       if (performance.now() > deadlineMs) {
         const message = `not ready after ${readyWithinMs} ms (see ${this.#files.root}/*/node.log): ${waiting}`;
         throw new LocalClusterError('NOT_READY', message);

@@ -26,6 +26,7 @@ import {
   decideSettings,
 } from '#operator/topology/settings.ts';
 import type { GivenCertificate } from './certificates.ts';
+import { type ResolvedSource, resolveSource } from './following/source.ts';
 import { ManifestError, type Manifests } from './manifest/manifest.ts';
 import { resolveArchiveLocation, type ResolvedLocation } from './backups/location.ts';
 import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './backups/snapshots.ts';
@@ -44,6 +45,8 @@ export interface ClusterDefinition {
   readonly encryptionKey: string | null;
   /** The location that the log is archived to; null if there is none. */
   readonly archiveLocation: ResolvedLocation | null;
+  /** The database of spec.follow; null if there is none. */
+  readonly source: ResolvedSource | null;
   /** Backups to take when the cluster is ready. */
   readonly snapshots: readonly SnapshotDefinition[];
   /** Fields that are set but have no effect. */
@@ -105,6 +108,7 @@ function define(
     archiveLocation: resolveArchiveLocation(spec, manifests.secrets, (text) =>
       problem('spec', text),
     ),
+    source: resolveSource(spec, manifests.secrets, (text) => problem('spec', text)),
     snapshots,
     inactive: [
       ...new Set([...onlyOnKubernetes(spec), ...overridden]),

@@ -9,6 +9,7 @@
  *   DIR/<cluster>/pki/…                         CA keys and the operator's certificate
  *   DIR/<cluster>/courier/                      tls.crt tls.key ca.crt of backup jobs
  *   DIR/<cluster>/archiver/                     the archiver's configuration, keys and log
+ *   DIR/<cluster>/replicator/                   the same for the replicator; its spool; status and requests
  *   DIR/<cluster>/shard-<shard>/identity.json   the bootstrap record; creating it forms the shard
  *   DIR/<cluster>/shard-<shard>/retiring …      marker files for the shard's state (records.ts)
  *   DIR/<cluster>/<member>/data                 the member's data directory
@@ -56,7 +57,18 @@ export const clusterFiles = (directory: string, cluster: string) => {
       config: join(root, 'archiver', 'config.json'),
       log: join(root, 'archiver', 'archiver.log'),
     },
-    identity: (shard: string) => join(root, `shard-${shard}`, 'identity.json'),
+    replicator: {
+home: join(root, 'replicator'),
+config: join(root, 'replicator', 'config.json'),
+log: join(root, 'replicator', 'replicator.log'),
+record: join(root, 'replicator', 'status.json'),
+request: join(root, 'replicator', 'request.json'),
+tls: join(root, 'replicator', 'tls'),
+secret: join(root, 'replicator', 'secret'),
+spool: join(root, 'replicator', 'spool'),
+spoolKey: join(root, 'replicator', 'spool-key'),
+},
+identity: (shard: string) => join(root, `shard-${shard}`, 'identity.json'),
     mark: (shard: string, mark: ShardMark) => join(root, `shard-${shard}`, mark),
     member: (name: string) => {
       const home = join(root, name);
@@ -149,6 +161,14 @@ export function removeFile(path: string): void {
 /** Deletes a folder if it exists and is empty. */
 export function removeIfEmpty(folder: string): void {
   if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
+}
+
+/** Deletes the named files with their temporary versions, and then the folder if it is empty. */
+export function removeNamed(folder: string, names: readonly string[]): void {
+  for (const name of existsSync(folder) ? readdirSync(folder) : []) {
+    if (names.includes(name.replace(/\.\d+\.tmp$/, ''))) rmSync(join(folder, name));
+  }
+  removeIfEmpty(folder);
 }
 
 function writeBeside(path: string, content: string, mode: number): string {

@@ -1,6 +1,6 @@
 /**
  * Selects the manifest changes that a running local cluster can apply: shard and member counts, users, parameters, the
- * reclaim policy and archiving. All other fields keep their values from startup until the cluster is restarted. This
+ * reclaim policy, archiving and the source. Other fields keep their values until the cluster is restarted. This
  * also holds for members that are added later, so the members of a shard never differ in those fields.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -21,6 +21,7 @@ const PARTS = [
   ['clientCertificate', 'the Secret of tls.secretName'],
   ['encryptionKey', 'the Secret of storage.encryption'],
   ['archiveLocation', 'the archive location'],
+  ['source', 'the source'],
   ['snapshots', 'Snapshots'],
 ] as const;
 
@@ -46,8 +47,8 @@ export function liveChange(running: ClusterDefinition, wanted: ClusterDefinition
 }
 
 function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): ClusterDefinition {
-  const { pointInTimeRecovery: _, ...was } = running.spec;
-  const { spec: desired, acl, users, archiveLocation, inactive, warnings } = wanted;
+  const { pointInTimeRecovery: _, follow: _follow, ...was } = running.spec;
+  const { spec: desired, acl, users, archiveLocation, source, inactive, warnings } = wanted;
   const spec = {
     ...was,
     // Members in standalone mode would not redirect clients to other shards.
@@ -59,9 +60,10 @@ function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): C
     parameterGroupName: desired.parameterGroupName,
     parameters: desired.parameters,
     backups: desired.backups,
+    ...(desired.follow && { follow: desired.follow }),
     ...(desired.pointInTimeRecovery && { pointInTimeRecovery: desired.pointInTimeRecovery }),
   };
-  return { ...running, spec, acl, users, archiveLocation, inactive, warnings };
+  return { ...running, spec, acl, users, archiveLocation, source, inactive, warnings };
 }
 
 function listed(what: string, names: readonly string[]): readonly string[] {

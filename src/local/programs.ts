@@ -15,5 +15,6 @@ function find(name: string): string {
 export const NODE_MAIN = find('node/main');
 export const BACKUP_MAIN = find('backup/main');
 export const ARCHIVER_MAIN = find('backup/archiver/main');
+export const REPLICATOR_MAIN = find('replicator/main');
 /** Loaded into a child process so that it exits with this process. The child's stdin must be a pipe. */
 export const EXIT_WITH_PARENT = find('local/exit-with-parent');

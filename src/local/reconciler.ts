@@ -11,6 +11,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#node/config/parameters.ts';
 import { withLogRetention } from '#operator/topology/archiving.ts';
 import { countSlots } from '#operator/topology/balance.ts';
+import { isSeeding } from '#operator/topology/following/seeding.ts';
 import { commonInitialSnapshot, type FormationStep } from '#operator/topology/formation.ts';
 import { viewShards } from '#operator/topology/initial-slots.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -29,6 +30,7 @@ import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
 import type { Archiving } from './backups/archiving.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, createFile } from './files.ts';
+import type { Following } from './following/following.ts';
 import { type MemberList, memberListFor } from './member-list.ts';
 import { LOOPBACK } from './ports.ts';
 import type { LocalMember } from './processes.ts';
@@ -70,6 +72,7 @@ export interface ReconcilerOptions {
   readonly files: ClusterFiles;
   readonly state: LiveState;
   readonly archiving: Archiving;
+  readonly following: Following;
   /** Called only if a user logs in with tokens. */
   readonly tokenTrust: () => TokenTrust;
   /** The members by name. The caller maintains this map. */
@@ -167,7 +170,7 @@ export class Reconciler {
     const { definition, files, state } = this.#options;
     const running = await this.observe();
     const seen = new Map(running.map((member) => [member.name, member]));
-    const blocker = hiddenKeys(running);
+    const blocker = this.#options.following.reshardingPause || hiddenKeys(running);
     const memberList = memberListFor(definition, files, {
       running,
       statusOf: (name) => seen.get(name)?.status ?? null,
@@ -204,7 +207,7 @@ export class Reconciler {
       if (primary !== undefined) this.#before.set(name, primary.status.slots);
     }
     if (isWhole) this.#remember(shards);
-    const { archiving, definition, state } = this.#options;
+    const { archiving, following, definition, state } = this.#options;
     // An archiver that is switched off needs the previous settings to store its last entries.
     if (state.now.served === true) await archiving.reconcile(definition);
     const settings = this.#settingsOf(shards);
@@ -223,7 +226,11 @@ export class Reconciler {
       if (formation.step === 'blocked') throw new BlockedError(formation);
     }
     if (!isWhole && missing.length === 0) missing.push('not all slots are served yet');
-    changing.push(...(await this.#resharding.advance(shards, settings.revision)));
+    const migrations = await this.#resharding.advance(shards, settings.revision);
+    changing.push(...migrations);
+    const isResharding = migrations.length > 0 || shards.some(({ record }) => record === undefined);
+    await following.reconcile({ definition, state: state.now, shards, isResharding });
+    if (isSeeding(following.status) && following.condition !== null) missing.unshift(following.condition.message);
     if (memberList.refusal !== null && refused === '') changing.push(memberList.refusal.message);
     return { missing, changing };
   }
@@ -243,17 +250,16 @@ export class Reconciler {
     const { definition, files, state } = this.#options;
     const ofShard = Map.groupBy(members, ({ shard }) => shard);
     const records = new Map(planned.map(({ name }) => [name, readRecord(files, name)]));
-    const initialSnapshots = new Map(
-      planned.map(({ name }) => [name, commonInitialSnapshot(ofShard.get(name) ?? [])]),
-    );
-    // Form no shard from a backup until every shard has its initial snapshot.
-    const isWhole = planned.every(
-      ({ name }) => initialSnapshots.get(name) !== null || records.get(name),
-    );
+    const unformed = planned
+      .filter(({ name }) => records.get(name) === undefined)
+      .map(({ name }) => ({ name, members: ofShard.get(name) ?? [] }));
+    const initialSnapshots = this.#options.beginsWithInitialSnapshot
+      ? uploadedSnapshots(unformed)
+      : this.#options.following.initialSnapshots(unformed, unformed.length < planned.length);
     const now = new Date().toISOString();
     const view = (shard: PlannedShard, grants?: readonly SlotRange[] | null): ShardView => {
       const { name, slots, leaving } = shard;
-      const needsInitialSnapshot = this.#options.beginsWithInitialSnapshot && slots !== null;
+      const needsInitialSnapshot = initialSnapshots !== null && slots !== null;
       const observed = {
         shard: name,
         members: ofShard.get(name) ?? [],
@@ -264,7 +270,7 @@ export class Reconciler {
         ...(grants === undefined ? {} : { grants }),
         adoptClusterId: definition.spec.storage.adoptClusterId,
         ...(needsInitialSnapshot
-          ? { seed: isWhole ? (initialSnapshots.get(name) ?? null) : null }
+          ? { seed: initialSnapshots.get(name) ?? null }
           : {}),
         remedies: {
           removeDisks: `delete ${files.member(`${definition.name}-${name}-*`).data}`,
@@ -435,6 +441,12 @@ export class Reconciler {
     const record = readRecord(this.#options.files, shard);
     return record?.voters.find((voter) => voter.name === name)?.memberId;
   }
+}
+
+/** Returns no digest until every shard has its initial snapshot, so that no shard is formed from a partial restore. */
+function uploadedSnapshots(shards: readonly Pick<ShardView, 'name' | 'members'>[]): ReadonlyMap<string, string | null> {
+  const digests = shards.map(({ name, members }) => [name, commonInitialSnapshot(members)] as const);
+  return new Map(digests.every(([, digest]) => digest !== null) ? digests : []);
 }
 
 /** True if the shards that have a primary own all slots. */

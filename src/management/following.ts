@@ -13,7 +13,7 @@ import {
   PHASE_DESCRIPTIONS,
 } from '#management/model/following.ts';
 import { ManagementError } from './errors.ts';
-import { findCluster, type Objects } from './kube.ts';
+import { findCluster, type Clusters } from './kube.ts';
 import { annotate, findRun, isRequested, type OperationRequest } from './operations.ts';
 
 /** Applications cannot write while the caller waits. */
@@ -40,7 +40,7 @@ export function checkPromotion(cluster: KubeObject): FollowView {
 }
 
 export function requestPromotion(
-  kube: Objects,
+  kube: Clusters,
   cluster: KubeObject,
   isForced: boolean,
 ): Promise<OperationRequest> {
@@ -68,7 +68,7 @@ export function checkDemotion(cluster: KubeObject, standby: Standby): Required<S
 
 /** Stores the standby and the request in one change. The standby replaces the Redis source of a past migration. */
 export function requestDemotion(
-  kube: Objects,
+  kube: Clusters,
   cluster: KubeObject,
   archive: Required<Standby>,
 ): Promise<OperationRequest> {
@@ -81,7 +81,7 @@ export function requestDemotion(
  * @param onProgress receives each new reason for waiting.
  */
 export async function waitForRoleChange(
-  kube: Objects,
+  kube: Clusters,
   request: OperationRequest,
   onProgress: (text: string) => void,
   interrupted: AbortSignal,
@@ -120,7 +120,7 @@ function resultOf(cluster: KubeObject, request: OperationRequest): FollowView | 
 
 /** Removes the request unless it has begun, and returns the error that reports the outcome. */
 async function withdraw(
-  { client, namespace }: Objects,
+  { client, namespace }: Clusters,
   object: KubeObject,
   { cluster, name }: OperationRequest,
 ): Promise<ManagementError> {

@@ -17,6 +17,12 @@ export interface Kube<Client extends ObjectStore = KubeClient> {
 /** The context of the operations that need only objects, and therefore also work in local mode. */
 export type Objects = Kube<ObjectStore>;
 
+/** The context of the operations that only read and patch MemoryClusters. */
+export interface Clusters {
+  readonly client: Pick<ObjectStore, 'get' | 'list' | 'merge'>;
+  readonly namespace: string;
+}
+
 /** Error codes of node:net, node:tls and node:dns that mean the connection failed. */
 const CONNECTION_ERRORS =
   /^(?:E(?:CONN|HOST|NET|TIMEDOUT|NOTFOUND|AI_AGAIN|PROTO|PIPE)|CERT_|ERR_TLS|ERR_SSL|UNABLE_TO|SELF_SIGNED|DEPTH_ZERO|StaleSocket)/;
@@ -30,7 +36,7 @@ export function describeKubeError(error: unknown, server: string): string | null
 }
 
 /** Lists the MemoryClusters in `namespace`, or in all namespaces if it is ''. */
-export async function listClusters({ client }: Objects, namespace: string): Promise<KubeObject[]> {
+export async function listClusters({ client }: Clusters, namespace: string): Promise<KubeObject[]> {
   try {
     return [...(await client.list('MemoryCluster', namespace)).items];
   } catch (error) {
@@ -42,7 +48,7 @@ export async function listClusters({ client }: Objects, namespace: string): Prom
 }
 
 /** Returns the named MemoryCluster. If it does not exist, the error lists the alternatives. */
-export async function findCluster(kube: Objects, name: string): Promise<KubeObject> {
+export async function findCluster(kube: Clusters, name: string): Promise<KubeObject> {
   const { client, namespace } = kube;
   try {
     return await client.get('MemoryCluster', namespace, name);

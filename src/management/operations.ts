@@ -6,7 +6,7 @@
 import type { COMMANDS } from '#api/names.ts';
 import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { ManagementError } from './errors.ts';
-import { findCluster, type Objects } from './kube.ts';
+import { findCluster, type Clusters, type Objects } from './kube.ts';
 
 const POLL_INTERVAL_MS = 500;
 const RESULT_TIMEOUT_MS = 120_000;
@@ -216,7 +216,7 @@ export function findRun(
 
 /** Stores a request. `spec` is a merge patch that is applied in the same change. */
 export async function annotate(
-  kube: Objects,
+  kube: Clusters,
   cluster: KubeObject,
   name: OperationRequest['name'],
   argument: string,

@@ -229,6 +229,7 @@ export const MODULES: Record<string, Module> = {
       '#kube/object.ts',
       '#kube/store.ts',
       '#management',
+      '#replicator/protocol',
       'node:',
       'yaml',
     ],

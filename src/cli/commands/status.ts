@@ -7,6 +7,7 @@ import { untilInterrupted } from '#cli/terminal.ts';
 import { findCluster, type Kube, listClusters } from '#management/kube.ts';
 import type { ClusterView } from '#management/model/cluster.ts';
 import { inspectCluster } from '#management/status.ts';
+import { localStatus } from './following/local.ts';
 
 export const status: Subcommand = {
   group: 'inspect',
@@ -25,6 +26,7 @@ export const status: Subcommand = {
       help: 'Refresh every two seconds until you press Ctrl-C.',
     },
   },
+  local: localStatus,
   async run(options, operands) {
     if (operands.length > 1) throw new UsageError('status accepts at most one cluster name');
     const [name] = operands;

@@ -17,6 +17,7 @@ import type { BackupSource } from '#local/member-access.ts';
 import { readState } from '#local/state.ts';
 import type { AppliedUsers } from '#operator/controllers/context.ts';
 import { commandEvents, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { isSeeding } from '#operator/topology/following/seeding.ts';
 import { keptUserNames } from '#operator/topology/settings.ts';
 import { ownsFolder, removeFolder } from './cluster-folder.ts';
 import { ClusterRun, isSteady } from './cluster-run.ts';
@@ -139,6 +140,8 @@ export class ClusterController {
       await this.stop();
     } else if (run.isStarted && !isDeepStrictEqual(run.definition, wanted)) {
       await this.#change(object, run, wanted);
+    } else if (!run.isStarted && changesInitialCopy(run, wanted)) {
+      await this.stop();
     }
   }
 
@@ -227,4 +230,14 @@ export class ClusterController {
     this.#announced.set(reason, note);
     if (note !== '') announce(this.#context, object, { type, reason, note });
   }
+}
+
+/** True if the start must be repeated with `wanted`, which may correct an error of the preflight check. */
+function changesInitialCopy({ cluster, definition }: ClusterRun, wanted: ClusterDefinition): boolean {
+  if (!isSeeding(cluster?.following.status)) return false;
+  return (
+    needsRestart(definition, wanted) ||
+    definition.spec.numShards !== wanted.spec.numShards ||
+    !isDeepStrictEqual(definition.source, wanted.source)
+  );
 }

@@ -4,11 +4,12 @@
  * Invariant: the cluster ID in the state file identifies the folder's owner, so that file is written first and deleted
  * last. A stored cluster never uses or deletes the data of another cluster with the same name.
  */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemoryCluster } from '#api/kinds.ts';
-import { type ClusterFiles, removeFile, removeIfEmpty } from '#local/files.ts';
+import { type ClusterFiles, removeFile, removeIfEmpty, removeNamed } from '#local/files.ts';
+import { removeSource } from '#local/following/source.ts';
 import { isFree } from '#local/ports.ts';
 import { removeMember } from '#local/processes.ts';
 import { existingMembers, readRecords } from '#local/records.ts';
@@ -77,6 +78,9 @@ export async function removeFolder(files: ClusterFiles, cluster: string): Promis
   removeNamed(files.pki, pairs);
   removeNamed(files.backupJobTls, ['tls.crt', 'tls.key', 'ca.crt']);
   removeNamed(files.archiver.home, ['config.json', 'archiver.log', 'key', 'ca.crt']);
+  removeSource(files);
+  removeNamed(files.replicator.tls, ['tls.crt', 'tls.key', 'ca.crt']);
+  removeNamed(files.replicator.home, ['config.json', 'replicator.log', 'status.json', 'request.json']);
   for (const path of [files.caForClients, files.encryptionKey, files.recovery, files.state]) {
     removeFile(path);
   }
@@ -96,14 +100,6 @@ function removeShards(files: ClusterFiles, cluster: string): void {
       ]);
     }
   }
-}
-
-/** Deletes the named files with their temporary versions, and then the folder if it is empty. */
-function removeNamed(folder: string, names: readonly string[]): void {
-  for (const name of existsSync(folder) ? readdirSync(folder) : []) {
-    if (names.includes(name.replace(/\.\d+\.tmp$/, ''))) rmSync(join(folder, name));
-  }
-  removeIfEmpty(folder);
 }
 
 /** The members of a killed process need a moment to exit. The wait is limited: another program may use a port. */

@@ -53,12 +53,14 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
   const parameterGroup =
     current !== null && hasSettings(current) ? desired.parameterGroup : groupBefore;
   const archive = cluster?.archiving.health(object.status) ?? null;
+  const { status: follow, condition: following } = cluster?.following ?? {};
   const intents = [
     accepted(findings, current),
     ready(findings, observation),
     quorum(shards),
     acl(findings, current),
     ...(archive === null ? [] : [archive.condition]),
+    ...(following ? [following] : []),
   ];
   return {
     ...before,
@@ -71,6 +73,7 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
     ...(parameterGroup === undefined ? {} : { parameterGroup }),
     ...pendingUpdates(findings),
     ...(archive?.status && { pointInTimeRecovery: archive.status }),
+    ...(follow && { follow }),
     ...(run?.restore && { restore: run.restore }),
     inactiveFields: desired.definition?.inactive.slice(0, MAX_INACTIVE_FIELDS) ?? [],
     conditions: mergeConditions<typeof CLUSTER_CONDITIONS>(

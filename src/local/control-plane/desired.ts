@@ -9,8 +9,9 @@ import { ENGINE_VERSIONS, type MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { isBuiltInParameterGroup } from '#api/parameter-group.ts';
 import { fieldAt } from '#kube/object.ts';
-import { resolveArchiveLocation, type ResolvedLocation } from '#local/backups/location.ts';
+import { resolveArchiveLocation } from '#local/backups/location.ts';
 import { type ClusterDefinition, invalidValues, resolveMemberInputs } from '#local/definition.ts';
+import { resolveSource } from '#local/following/source.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import type { ClusterState } from '#local/state.ts';
 import { inactiveParameters } from '#node/config/parameters.ts';
@@ -74,7 +75,8 @@ export function desiredOf(
   const acl = observeAcl(store, given.aclName, kept);
   const { users } = decideSettings(acl, kept, 0).settings;
   const refusals: Refusal[] = [];
-  const keys = resolveMemberInputs(given, { secrets: readSecrets(store) }, (field, text) => {
+  const secrets = readSecrets(store);
+  const keys = resolveMemberInputs(given, { secrets }, (field, text) => {
     refusals.push({ reason: 'Invalid', message: `${field}: ${text}` });
   });
   if (refusals.length > 0) {
@@ -95,7 +97,8 @@ export function desiredOf(
     ...(hasGroup ? [] : ['parameterGroupName']),
     ...inactiveParameters(given.parameters),
   ];
-  const archiveLocation = desiredArchiveLocation(store, spec, running, refusals);
+  const archiveLocation = resolveOrKeep(running?.archiveLocation, refusals, (problem) => resolveArchiveLocation(spec, secrets, problem));
+  const source = resolveOrKeep(running?.source, refusals, (problem) => resolveSource(spec, secrets, problem));
   const identity = { name: metadata.name, namespace: NAMESPACE };
   const version = group && {
     name: group.metadata.name,
@@ -109,6 +112,7 @@ export function desiredOf(
       users,
       ...keys,
       archiveLocation,
+      source,
       inactive,
       snapshots: [],
       warnings: [],
@@ -118,16 +122,12 @@ export function desiredOf(
   };
 }
 
-function desiredArchiveLocation(
-  store: FileStore,
-  spec: MemoryClusterSpec,
-  running: ClusterDefinition | null,
-  refusals: Refusal[],
-): ResolvedLocation | null {
+/** Returns the applied value if `resolve` reports a problem. */
+function resolveOrKeep<T>(applied: T | undefined, refusals: Refusal[], resolve: (problem: (text: string) => void) => T): T | null {
   const problems = new Set<string>();
-  const location = resolveArchiveLocation(spec, readSecrets(store), (text) => problems.add(text));
+  const resolved = resolve((text) => problems.add(text));
   for (const message of problems) refusals.push({ reason: 'Invalid', message });
-  return problems.size === 0 ? location : (running?.archiveLocation ?? null);
+  return problems.size === 0 ? resolved : (applied ?? null);
 }
 
 /** True if the definitions differ in a value that members read only at their start. */

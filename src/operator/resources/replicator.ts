@@ -76,7 +76,12 @@ function redisParts(
   const bytes = spoolBytes(context.spec, redis);
   const claim = spoolClaim(context, bytes);
   return {
-    source: redisConfig(redis, Math.floor(bytes * USABLE_SPOOL_SHARE)),
+    source: redisConfig(redis, PATHS.redisSecret, {
+      // The root of a volume may contain `lost+found`.
+      dir: `${PATHS.spool}/data`,
+      maxBytes: Math.floor(bytes * USABLE_SPOOL_SHARE),
+      keyFile: `${PATHS.task}/${SPOOL_KEY_FILE}`,
+    }),
     backups: NO_LOCATION,
     egress: egressRules(context.name, storeEgress),
     secretName: redis.secretName,
@@ -85,11 +90,13 @@ function redisParts(
   };
 }
 
-function redisConfig(
+/** @param secretDir has a file for each key of the source's Secret */
+export function redisConfig(
   { host, port, tls, serverName, sentinel }: RedisSource,
-  maxBytes: number,
+  secretDir: string,
+  spool: RedisSourceConfig['spool'],
 ): RedisSourceConfig {
-  const file = (key: string): string => `${PATHS.redisSecret}/${key}`;
+  const file = (key: string): string => `${secretDir}/${key}`;
   const login = (prefix: string): LoginFiles => ({
     usernameFile: file(`${prefix}username`),
     passwordFile: file(`${prefix}password`),
@@ -102,8 +109,7 @@ function redisConfig(
     login: login(''),
     sentinel: sentinel === undefined ? null : { ...sentinel, login: login('sentinel-') },
     tls: tls ? { ...tlsFiles, serverName } : null,
-    // The root of a volume may contain `lost+found`.
-    spool: { dir: `${PATHS.spool}/data`, maxBytes, keyFile: `${PATHS.task}/${SPOOL_KEY_FILE}` },
+    spool,
   };
 }
 
@@ -117,7 +123,7 @@ function redisStorage({ secretName }: RedisSource, claimName: string): LocationP
   return { volumes, mounts, environment: [] };
 }
 
-function spoolBytes({ storage, numShards }: MemoryClusterSpec, { spoolSize }: RedisSource): number {
+export function spoolBytes({ storage, numShards }: MemoryClusterSpec, { spoolSize }: RedisSource): number {
   const bytes = parseQuantity(spoolSize ?? storage.size) ?? 0;
   return spoolSize === undefined ? bytes * numShards : bytes;
 }

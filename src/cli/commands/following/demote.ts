@@ -3,10 +3,11 @@ import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/k
 import { confirm, CONFIRM_OPTIONS } from '#cli/operation.ts';
 import type { Flags, ParsedFlags, Subcommand } from '#cli/subcommand.ts';
 import { checkDemotion, requestDemotion } from '#management/following.ts';
-import { findCluster, type Objects } from '#management/kube.ts';
+import { findCluster, type Clusters } from '#management/kube.ts';
+import { localRoleChange } from './local.ts';
 import { requestAndWait } from './wait.ts';
 
-export const DEMOTE_OPTIONS = {
+const DEMOTE_OPTIONS = {
   to: {
     type: 'string',
     value: 'STANDBY',
@@ -32,13 +33,14 @@ export const demote: Subcommand = {
   ],
   examples: ['demote shop --to shop-west'],
   options: { ...KUBE_OPTIONS, ...DEMOTE_OPTIONS },
+  local: localRoleChange('demote', DEMOTE_OPTIONS, runDemote),
   async run(options, operands) {
     const name = oneCluster('demote', operands);
     await withKube(options, (kube) => runDemote(kube, name, options));
   },
 };
 
-export async function runDemote(kube: Objects, name: string, options: ParsedFlags): Promise<void> {
+async function runDemote(kube: Clusters, name: string, options: ParsedFlags): Promise<void> {
   const { to, 'cluster-id': id } = options;
   const asJson = wantsJson(options);
   const cluster = await findCluster(kube, name);

@@ -4,11 +4,12 @@ import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/k
 import { confirm, CONFIRM_OPTIONS } from '#cli/operation.ts';
 import type { Flags, ParsedFlags, Subcommand } from '#cli/subcommand.ts';
 import { checkPromotion, requestPromotion } from '#management/following.ts';
-import { findCluster, type Objects } from '#management/kube.ts';
+import { findCluster, type Clusters } from '#management/kube.ts';
 import { type FollowView, mayLackWrites } from '#management/model/following.ts';
+import { localRoleChange } from './local.ts';
 import { requestAndWait } from './wait.ts';
 
-export const PROMOTE_OPTIONS = {
+const PROMOTE_OPTIONS = {
   force: {
     type: 'boolean',
     help: 'Do not wait for the source. Writes that the cluster has not received are lost.',
@@ -27,13 +28,14 @@ export const promote: Subcommand = {
   ],
   examples: ['promote shop', 'promote shop --force'],
   options: { ...KUBE_OPTIONS, ...PROMOTE_OPTIONS },
+  local: localRoleChange('promote', PROMOTE_OPTIONS, runPromote),
   async run(options, operands) {
     const name = oneCluster('promote', operands);
     await withKube(options, (kube) => runPromote(kube, name, options));
   },
 };
 
-export async function runPromote(kube: Objects, name: string, options: ParsedFlags): Promise<void> {
+async function runPromote(kube: Clusters, name: string, options: ParsedFlags): Promise<void> {
   const asJson = wantsJson(options);
   const isForced = options['force'] === true;
   const cluster = await findCluster(kube, name);

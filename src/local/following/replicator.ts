@@ -1,0 +1,80 @@
+/** Runs the replicator of a local cluster, and restarts it when its source or its epoch changes. */
+import { isDeepStrictEqual } from 'node:util';
+import { CompanionProcess } from '#local/companion-process.ts';
+import type { ClusterFiles } from '#local/files.ts';
+import { REPLICATOR_MAIN } from '#local/programs.ts';
+import type { ProcessEvent } from '#local/supervisor.ts';
+import { requestCutover, requestReplicatorStatus } from '#operator/controllers/memorycluster/following/requests.ts';
+import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
+import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import { grantSource, type ResolvedSource } from './source.ts';
+
+/** The time for which a replicator that is starting or restarting may be silent. */
+const SILENCE_MS = 20_000;
+
+interface Running extends Pick<ReplicatorConfig, 'source' | 'epoch'> {
+  readonly resolved: ResolvedSource;
+  readonly process: CompanionProcess<ReplicatorConfig>;
+}
+
+export class Replicator {
+  readonly #files: ClusterFiles;
+  readonly #onEvent: (event: ProcessEvent) => void;
+  #running: Running | null = null;
+  #lastSeenAtMs = 0;
+  #isClosed = false;
+
+  constructor(files: ClusterFiles, onEvent: (event: ProcessEvent) => void) {
+    this.#files = files;
+    this.#onEvent = onEvent;
+  }
+
+  get pid(): number | null {
+    return this.#running?.process.pid ?? null;
+  }
+
+  async run(resolved: ResolvedSource, config: Omit<ReplicatorConfig, 'source' | 'listen'>): Promise<void> {
+    const { epoch } = config;
+    if (this.#running?.epoch !== epoch || !isDeepStrictEqual(this.#running.resolved, resolved)) await this.stop();
+    if (this.#isClosed) return;
+    this.#running ??= this.#prepare(resolved, epoch);
+    this.#running.process.run({ ...config, source: this.#running.source });
+  }
+
+  async observe(checksCutover: boolean): Promise<Omit<ObservedFollowing, 'states'>> {
+    if (this.#running === null) return { replicator: null, cutover: null, problem: '' };
+    const { process } = this.#running;
+    const [replicator, cutover] = await Promise.all([
+      process.request(requestReplicatorStatus),
+      checksCutover ? process.request(requestCutover) : null,
+    ]);
+    if (replicator !== null) this.#lastSeenAtMs = performance.now();
+    const isSilent = performance.now() - this.#lastSeenAtMs > SILENCE_MS;
+    const problem = isSilent ? `the replicator does not respond: see ${this.#files.replicator.log}` : '';
+    return { replicator, cutover, problem };
+  }
+
+  async stop(): Promise<void> {
+    await this.#running?.process.stop();
+    this.#running = null;
+  }
+
+  /** Stops the replicator permanently. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.stop();
+  }
+
+  #prepare(resolved: ResolvedSource, epoch: number): Running {
+    const { source, env } = grantSource(resolved, this.#files);
+    const process = new CompanionProcess<ReplicatorConfig>({
+      name: 'replicator',
+      program: REPLICATOR_MAIN,
+      files: this.#files.replicator,
+      env,
+      onEvent: this.#onEvent,
+    });
+    this.#lastSeenAtMs = performance.now();
+    return { resolved, source, epoch, process };
+  }
+}
