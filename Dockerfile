@@ -39,12 +39,13 @@ COPY --from=packages /holdfast/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY --from=programs /holdfast/dist ./dist
 # Pod specs and the Helm chart start the programs by these paths.
-RUN mkdir -p src/backup/archiver src/gateway src/node src/operator .compile-cache \
+RUN mkdir -p src/backup/archiver src/gateway src/node src/operator src/replicator .compile-cache \
     && ln -s ../../../dist/backup/archiver/main.js src/backup/archiver/main.ts \
     && ln -s ../../dist/backup/main.js src/backup/main.ts \
     && ln -s ../../dist/gateway/main.js src/gateway/main.ts \
     && ln -s ../../dist/node/main.js src/node/main.ts \
     && ln -s ../../dist/operator/main.js src/operator/main.ts \
+    && ln -s ../../dist/replicator/main.js src/replicator/main.ts \
     && chown 1000:1000 .compile-cache
 USER 1000:1000
 # Fills the compile cache, which halves the startup time. At run time the cache is read-only and used only by this user.

@@ -74,6 +74,7 @@ const PACKAGE = {
     '#node/*.ts': './node/*.js',
     '#node/*.wasm': './node/*.wasm',
     '#operator/*.ts': './operator/*.js',
+    '#replicator/*.ts': './replicator/*.js',
   },
 };
 

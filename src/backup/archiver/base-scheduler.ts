@@ -8,10 +8,10 @@ import type { Base, Chain } from '#backup/timeline/chain.ts';
 import { expiredOf, neededFrom } from '#backup/timeline/retention.ts';
 import { blockerOf, coveragesOf, startTimeOf } from '#backup/timeline/windows.ts';
 import { BaseBackup } from './base-backup.ts';
-import { LastError } from './errors.ts';
+import { LastError } from '#backup/companion/last-error.ts';
 import type { ShardArchiver } from './shard-archiver.ts';
 import type { TimelineCache } from './timeline-cache.ts';
-import { pause } from './wait.ts';
+import { pause } from '#backup/companion/wait.ts';
 
 const POLL_MS = 250;
 const MAINTENANCE_INTERVAL_MS = 3_600_000;

@@ -1,10 +1,7 @@
-/** Defines the archiver's own errors, and tracks the current error of each activity for the status. */
-import type { Logger } from 'pino';
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+/** Defines the archiver's own errors. */
 import type { ChainStart } from '#backup/timeline/chain.ts';
 
 export type ArchiverErrorCode =
-  | 'InvalidConfig'
   /** No member of a shard serves the next entries. */
   | 'FeedUnavailable'
   /** The members run a version without the change feed. */
@@ -54,27 +51,3 @@ export function feedError({
   return new ArchiverError(kind === 'too-old' ? 'UpgradeRequired' : 'FeedUnavailable', message);
 }
 
-/** Holds the error of an activity that is retried. It logs only changes, so that an outage does not flood the log. */
-export class LastError {
-  value: ArchiverStatus['error'] = null;
-  readonly #log: Logger;
-  readonly #activity: string;
-
-  constructor(log: Logger, activity: string) {
-    this.#log = log;
-    this.#activity = activity;
-  }
-
-  set(thrown: unknown): void {
-    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-    const code = 'code' in error ? String(error.code) : 'Failed';
-    if (code !== this.value?.code)
-      this.#log.warn({ code, error: error.message }, `${this.#activity} failed`);
-    this.value = { code, message: error.message };
-  }
-
-  clear(): void {
-    if (this.value !== null) this.#log.info(`${this.#activity} works again`);
-    this.value = null;
-  }
-}

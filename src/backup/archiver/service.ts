@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
 import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
-import { LastError } from './errors.ts';
-import { pause } from './wait.ts';
+import { LastError } from '#backup/companion/last-error.ts';
+import { pause } from '#backup/companion/wait.ts';
 
 /** The files are polled, because Kubernetes replaces them through a symbolic link. */
 const POLL_MS = 250;

@@ -17,9 +17,10 @@ import {
 import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
 import { ORIGIN } from '#node/feed/position.ts';
 import { type ChainWriter, isChainDamage } from './chain-writer.ts';
-import { ChainEnd, type EndReason, feedError, LastError } from './errors.ts';
+import { ChainEnd, type EndReason, feedError } from './errors.ts';
 import type { ShardMembers } from './shard-members.ts';
-import { pause, waitFor } from './wait.ts';
+import { LastError } from '#backup/companion/last-error.ts';
+import { pause, waitFor } from '#backup/companion/wait.ts';
 
 /** A request costs a member far more than an entry, so a reader that has caught up lets entries accumulate. */
 const POLL_MS = 250;

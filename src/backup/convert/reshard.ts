@@ -28,6 +28,8 @@ export interface NewShard {
   readonly slots: readonly (readonly [number, number])[];
   /** The member IDs of its first voters. */
   readonly voters: readonly string[];
+  /** Replaces the fields that are otherwise merged from the sources, whose following state is always dropped. */
+  readonly head?: Partial<Pick<SnapshotHead, 'following' | 'formatLevel' | 'libraries'>>;
   /** Receives the next bytes of its snapshot. They are valid only during the call. */
   emit(bytes: Uint8Array): void;
 }
@@ -71,6 +73,7 @@ export class Resharder {
         libraries,
         scripts,
         indexCatalog: newestCatalog(sources.map(({ indexCatalog }) => indexCatalog)),
+        ...shard.head,
       };
       for (const [first, last] of shard.slots) this.#owners.fill(number, first, last + 1);
       return new FileWriter(head, (bytes) => shard.emit(bytes));

@@ -19,7 +19,7 @@ const OTHER_RDB_NAME = /\.(rdb|aof)\b[^./]*$|\.(t?gz|bz2|xz|zst|lz4|zip|tar)$/i;
 const START_BYTES = 512;
 
 /** The error for a file that is an AOF or a part of one. */
-export function aofRefusal(store: Store, name: string): BackupJobError {
+export function aofRefusal(store: Pick<Store, 'location'>, name: string): BackupJobError {
   return new BackupJobError(
     'UnsupportedSource',
     `${name} in ${store.location} belongs to a Redis append-only file (AOF), which Holdfast cannot restore. ` +

@@ -36,10 +36,14 @@ import { readUnpacked } from './unpack.ts';
 /** Called with the size of each chunk after it is processed. */
 type After = (bytes: number) => Promise<void>;
 
+type RdbFolder = Pick<Store, 'location' | 'read'>;
+
 export interface Content {
   readonly kind: 'backup' | 'rdb';
   readonly totalBytes: number;
   readonly heads: readonly SourceHead[];
+  /** The function libraries of each part or RDB file. */
+  readonly fileLibraries: readonly SourceHead['libraries'][];
   /** The engine version of the cluster that was backed up, or null for RDB files. */
   readonly engineVersion: string | null;
   /** The members must build search indexes. Those of RDB files are not restored. */
@@ -59,7 +63,10 @@ export type SourceOptions = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
 /** Rejects with the store's errors, `Damaged`, `UnsupportedSource` and `TimeUnknown`. */
 export async function openContent(store: Store, wanted: SourceOptions): Promise<Content> {
   refuseAofName(store, wanted.manifest);
-  if (await isRdbSource(store, wanted.manifest)) return await openRdb(store, wanted);
+  if (await isRdbSource(store, wanted.manifest)) {
+const unpacked: RdbFolder = { location: store.location, read: (name) => readUnpacked(store, name) };
+return await openRdb(unpacked, await rdbFiles(store, wanted.manifest), wanted);
+}
   return await openParts(store, await readManifest(store, wanted.manifest), wanted);
 }
 
@@ -78,6 +85,7 @@ async function openParts(
     hasIndexes: catalog.indexes.length > 0,
     totalBytes: totalsOf(manifest.parts).sizeBytes,
     heads,
+    fileLibraries: heads.map(({ libraries }) => libraries),
     engineVersion: manifest.cluster.engineVersion,
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
@@ -103,8 +111,8 @@ export async function readHead(store: Store, part: Part): Promise<SnapshotHead> 
   throw new BackupJobError('Damaged', `${part.object} in ${store.location} has no snapshot header`);
 }
 
-async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions): Promise<Content> {
-  const names = await rdbFiles(store, manifest);
+/** Reads the named RDB files several times. `manifest` describes them in messages. */
+export async function openRdb(store: RdbFolder, names: readonly string[], { manifest, expiry, nowMs }: SourceOptions): Promise<Content> {
   const shifts = expiry === 'shift';
   // The file being read. Parser errors contain only an offset.
   let current = '';
@@ -113,7 +121,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
       (name) =>
         async function* () {
           current = name;
-          for await (const piece of readUnpacked(store, name)) {
+          for await (const piece of store.read(name)) {
             yield piece;
             await after(piece.length);
           }
@@ -152,6 +160,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: SourceOptions)
     hasIndexes: false,
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     heads: [{ shardTimeMs: plan.nowMs, formatLevel: plan.formatLevel, libraries: plan.libraries }],
+    fileLibraries: plan.files.map(({ libraries }) => libraries),
     engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
     leftOut: plan.files.flatMap((file, at) =>
@@ -184,7 +193,7 @@ function describeLeftOut({ modules, omissions }: RdbContent): string[] {
 
 /** A server can be configured with more databases than Holdfast has. */
 function refuseHighDatabases(
-  store: Store,
+  store: RdbFolder,
   names: readonly string[],
   contents: readonly RdbContent[],
 ): void {
@@ -201,7 +210,7 @@ function refuseHighDatabases(
 
 /** Refuses files that give two values for one key or library: they are not the shards of one cluster. */
 async function refuseOverlap(
-  store: Store,
+  store: RdbFolder,
   names: readonly string[],
   files: readonly PartSource[],
   contents: readonly RdbContent[],

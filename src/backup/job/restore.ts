@@ -2,9 +2,9 @@
  * Restores a backup or RDB files into a new cluster whose shards have no bootstrap record yet. It builds an initial
  * snapshot for each shard and uploads it to the members that will be the shard's first voters.
  */
-import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
+import type { CheckTask, InitialSnapshotResult, RestoreTask, ShardAccess } from '#backup/catalog/task.ts';
 import { findLaterGlobal } from '#backup/convert/library-globals.ts';
-import { Resharder } from '#backup/convert/reshard.ts';
+import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -25,8 +25,19 @@ export async function checkRestore(task: CheckTask, store: Store, emit: Reporter
 }
 
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {
-  const { cluster, maxmemoryBytes } = task;
   const content = await openContent(store, task);
+  const seeds = await uploadContent(task, content, new Progress(emit));
+  emit({ type: 'restored', seeds, leftOut: content.leftOut });
+}
+
+/** Builds and uploads the initial snapshots. An error that `progress` throws cancels the upload. */
+export async function uploadContent(
+  task: Pick<RestoreTask, 'cluster' | 'clusterMode' | 'maxmemoryBytes'>,
+  content: Content,
+  progress: Progress,
+  headOf?: (shard: ShardAccess) => NewShard['head'],
+): Promise<InitialSnapshotResult[]> {
+  const { cluster, maxmemoryBytes } = task;
   refuseUnfit(task, cluster.shards, content);
   const deliveries = cluster.shards.map((shard) => {
     return new SnapshotDelivery(shard, clientsOf(cluster, shard));
@@ -38,10 +49,10 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
       name: delivery.shard.name,
       slots: delivery.shard.slots,
       voters: delivery.shard.members.map(({ memberId }) => memberId),
+      head: headOf?.(delivery.shard) ?? {},
       emit: (bytes: Uint8Array) => delivery.add(bytes),
     }));
     const reshape = new Resharder(shards, content.heads);
-    const progress = new Progress(emit);
     const memoryPerByte = memoryPerSnapshotByte(content);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {
@@ -57,16 +68,15 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
     const results = reshape.finish();
     await sendAll(true);
     await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));
-    const seeds = results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
-    emit({ type: 'restored', seeds, leftOut: content.leftOut });
+    return results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
   } finally {
     for (const delivery of deliveries) delivery.close();
   }
 }
 
 /** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
-function refuseUnfit(
-  { clusterMode, maxmemoryBytes }: CheckTask | RestoreTask,
+export function refuseUnfit(
+  { clusterMode, maxmemoryBytes }: Pick<CheckTask, 'clusterMode' | 'maxmemoryBytes'>,
   shards: CheckTask['shards'],
   content: Content,
 ): void {
@@ -81,7 +91,7 @@ function refuseUnfit(
 }
 
 /** Rejects a function library that cannot run below engine version 7.3. */
-function refuseLaterLibraries({ heads, engineVersion }: Content): void {
+export function refuseLaterLibraries({ heads, engineVersion }: Content): void {
   // The libraries of an earlier engine version behave as they did in the original cluster.
   if (engineVersion !== null && engineVersion !== '7.3') return;
   for (const { name, source } of heads.flatMap(({ libraries }) => [...libraries.values()])) {

@@ -9,7 +9,7 @@ export interface Problem {
   readonly message: string;
 }
 
-/** A result of the preflight check. An error prevents the start; the replicator repeats the check until none is left. */
+/** A result of the preflight check. An error prevents the start until a repeated check passes. */
 export interface Finding extends Problem {
   readonly severity: 'error' | 'warning';
 }

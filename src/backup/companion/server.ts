@@ -1,12 +1,25 @@
-/** Serves the archiver's `/status`, `/metrics` and `/healthz`. */
+/** Serves `/status`, `/metrics` and `/healthz` for an archiver or a replicator. */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { ArchiverMetrics } from './metrics.ts';
-import type { ArchiverService } from './service.ts';
+import type { Registry } from 'prom-client';
+import type { ClusterAccess } from '#backup/catalog/task.ts';
+
+interface Service<Status> {
+  readonly config: { readonly cluster: ClusterAccess; readonly listen: { readonly host: string; readonly port: number } };
+  /** Further JSON responses, by path. */
+  readonly routes?: ReadonlyMap<string, () => Promise<object>>;
+  /** Returns null during the start. */
+  status(): Status | null;
+}
+
+interface Metrics<Status> {
+  readonly registry: Registry;
+  render(cluster: ClusterAccess, status: Status): Promise<string>;
+}
 
 /** Returns the port once the server is listening. */
-export async function serve(service: ArchiverService, metrics: ArchiverMetrics): Promise<number> {
+export async function serve<Status>(service: Service<Status>, metrics: Metrics<Status>): Promise<number> {
   const server = createServer(({ url = '' }, response) => {
     respond(url.split('?')[0], response, service, metrics).catch(() => response.destroy());
   });
@@ -16,20 +29,22 @@ export async function serve(service: ArchiverService, metrics: ArchiverMetrics):
   return (server.address() as AddressInfo).port;
 }
 
-async function respond(
+async function respond<Status>(
   path: string,
   response: ServerResponse,
-  service: ArchiverService,
-  metrics: ArchiverMetrics,
+  service: Service<Status>,
+  metrics: Metrics<Status>,
 ): Promise<void> {
   const send = (code: number, body: string, type = 'text/plain'): void => {
     response.writeHead(code, { 'content-type': type }).end(body);
   };
   // A restart fixes neither the store nor the members, so health does not depend on them.
   if (path === '/healthz') return send(200, 'ok\n');
+  const route = service.routes?.get(path);
+  if (route !== undefined) return send(200, JSON.stringify(await route()), 'application/json');
   if (path !== '/status' && path !== '/metrics') return send(404, 'not found\n');
   const status = service.status();
-  if (status === null) return send(503, 'the archive is being loaded\n');
+  if (status === null) return send(503, 'starting\n');
   if (path === '/status') return send(200, JSON.stringify(status), 'application/json');
   return send(
     200,

@@ -1,0 +1,76 @@
+/** Keeps a {@link Replication} running as the configuration file describes. An invalid file changes nothing. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import type { Logger } from 'pino';
+import { LastError } from '#backup/companion/last-error.ts';
+import { pause } from '#backup/companion/wait.ts';
+import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { SourceFactory } from '#replicator/target/source.ts';
+import { StopFollowing } from '#replicator/target/stop.ts';
+import { loadConfig, type LoadedConfig } from './config.ts';
+import { Replication } from './replication.ts';
+
+const POLL_MS = 250;
+const CUTOVER_MS = 1500;
+const UNFINISHED: CutoverResult = { result: 'waiting', code: 'Checking', message: 'the comparison with the source has not finished' };
+
+export class ReplicatorService {
+  config: LoadedConfig;
+  readonly routes = new Map([['/cutover', () => this.cutover()]]);
+  readonly #path: string;
+  readonly #configError: LastError;
+  readonly #create: () => Replication;
+  #replication: Replication;
+
+  /** Throws if the configuration is invalid. */
+  constructor(path: string, createSource: SourceFactory, log: Logger) {
+    this.config = loadConfig(path);
+    this.#path = path;
+    this.#configError = new LastError(log, 'reading the configuration');
+    this.#create = () => new Replication(this.config, createSource, log);
+    this.#replication = this.#create();
+  }
+
+  /** Runs until the signal is aborted. Two replications never overlap, because they would share the spool. */
+  async run(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const current = new AbortController();
+      await Promise.all([this.#replication.run(current.signal), this.#watchConfig(signal).then(() => current.abort())]);
+      if (signal.aborted) return;
+      this.#replication = this.#create();
+    }
+  }
+
+  status(): ReplicatorStatus {
+    const status = this.#replication.status();
+    return { ...status, error: status.error ?? this.#configError.value };
+  }
+
+  /** A late result is discarded, because the source may have accepted writes since the check began. */
+  async cutover(): Promise<CutoverCheck> {
+    const { cluster, epoch } = this.#replication.config;
+    const result = await Promise.race([this.#replication.cutover().catch(failedCheck), sleep(CUTOVER_MS, UNFINISHED, { ref: false })]);
+    return { clusterId: cluster.clusterId, epoch, ...result };
+  }
+
+  /** Resolves when the replication must end. */
+  async #watchConfig(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && this.config.sourceVersion === this.#replication.config.sourceVersion) {
+      this.#replication.config = this.config;
+      await pause(POLL_MS, signal);
+      try {
+        const config = loadConfig(this.#path);
+        if (!isDeepStrictEqual(config, this.config)) this.config = config;
+        this.#configError.clear();
+      } catch (error) {
+        this.#configError.set(error);
+      }
+    }
+  }
+}
+
+function failedCheck(error: unknown): CutoverResult {
+  const message = error instanceof Error ? error.message : String(error);
+  if (error instanceof StopFollowing) return { result: 'refused', code: error.reason.code, message };
+  return { result: 'waiting', code: 'CheckFailed', message };
+}

@@ -1,0 +1,68 @@
+/** Uploads the initial snapshots of a following cluster. They hold all data of the source and the first positions. */
+import type { MemberStatus } from '#admin-client/wire.ts';
+import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { ClusterAccess, InitialSnapshotResult, ShardAccess } from '#backup/catalog/task.ts';
+import { clientsOf } from '#backup/job/members.ts';
+import type { Progress } from '#backup/job/progress.ts';
+import { refuseLaterLibraries, uploadContent } from '#backup/job/restore.ts';
+import type { Content } from '#backup/job/restore-source.ts';
+import { initialRecords } from '#node/following/records.ts';
+import { FOLLOWING_LEVEL, type Positions } from '#node/following/state.ts';
+import { type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import { StopFollowing } from './stop.ts';
+
+export interface InitialCopy {
+  /** Opened with `expiry: 'keep'`, because the source may still change a key that has expired by our clock. */
+  readonly content: Content;
+  /** The slots of each part or RDB file of the content. */
+  readonly slots: readonly (readonly SlotRange[])[];
+  readonly positions: Positions;
+}
+
+export async function uploadCopy(config: Omit<ReplicatorConfig, 'source'>, copy: InitialCopy, progress: Progress): Promise<InitialSnapshotResult[]> {
+  const { content, positions } = copy;
+  if (content.leftOut.length > 0) {
+    throw new StopFollowing(
+      'UnsupportedSource',
+      `Holdfast cannot store ${content.leftOut.join('; ')}: remove this data from the source, then create the cluster again`,
+    );
+  }
+  if (config.engineVersion !== '7.3') refuseLaterLibraries(content);
+  return await uploadContent(config, content, progress, (shard) => ({
+    following: initialRecords(config.epoch, positions),
+    formatLevel: Math.max(FOLLOWING_LEVEL, ...content.heads.map((head) => head.formatLevel)),
+    libraries: librariesFor(shard, copy),
+  }));
+}
+
+/** A shard takes its libraries from the source shard that owns its lowest slot. */
+function librariesFor(shard: ShardAccess, { content, slots }: InitialCopy): LibraryMap {
+  const lowest = Math.min(...shard.slots.map(([first]) => first));
+  const file = slots.findIndex((ranges) => ranges.some(([first, last]) => first <= lowest && lowest <= last));
+  return file < 0 ? NO_LIBRARIES : content.fileLibraries[file];
+}
+
+/**
+ * Returns `formed` once any shard is formed, the snapshots if all members hold theirs, and otherwise null. A complete
+ * copy must not be replaced, because the controller may have recorded its digests.
+ */
+export async function inspectCopy(cluster: ClusterAccess): Promise<'formed' | InitialSnapshotResult[] | null> {
+  const shards = await Promise.all(cluster.shards.map((shard) => statusesOf(cluster, shard)));
+  if (shards.flat().some((result) => result.status === 'fulfilled' && result.value.formed)) return 'formed';
+  const copies = shards.map((results, at) => {
+    const held = results.map((result) => {
+      if (result.status === 'rejected') throw result.reason;
+      return result.value.seed;
+    });
+    const first = held.at(0);
+    if (!first || held.some((one) => one?.digest !== first.digest)) return null;
+    return { shard: cluster.shards[at].name, ...first };
+  });
+  return copies.every((copy) => copy !== null) ? copies : null;
+}
+
+function statusesOf(cluster: ClusterAccess, shard: ShardAccess): Promise<PromiseSettledResult<MemberStatus>[]> {
+  if (shard.members.length === 0) return Promise.reject(new Error(`shard ${shard.name} has no members yet`));
+  return Promise.allSettled(clientsOf(cluster, shard).map((client) => client.status().finally(() => client.close())));
+}

@@ -1,0 +1,89 @@
+/** Sends requests to the primary of one target shard, and repeats them through failovers and a full memory or disk. */
+import type { Logger } from 'pino';
+import type { NodeClient } from '#admin-client/client.ts';
+import { NodeClientError } from '#admin-client/errors.ts';
+import type { ClusterAccess } from '#backup/catalog/task.ts';
+import { LastError } from '#backup/companion/last-error.ts';
+import { pause } from '#backup/companion/wait.ts';
+import { clientsOf } from '#backup/job/members.ts';
+import type { RefusalCode } from '#node/following/refusals.ts';
+import type { FollowingReport, StreamPosition } from '#node/following/state.ts';
+
+const FIRST_RETRY_MS = 5;
+const LONGEST_RETRY_MS = 250;
+const FINAL: ReadonlySet<string> = new Set<RefusalCode>(['NotFollowing', 'Stopped', 'WrongPosition', 'UnitRefused', 'TooLarge']);
+/** The primary itself asks for a retry, so the other members need not be tried. */
+const TEMPORARY: ReadonlySet<string> = new Set<RefusalCode>(['OutOfMemory', 'DiskFull', 'OlderMembers', 'SlotsMoving']);
+
+export interface TargetContext {
+  readonly log: Logger;
+  /** Returns the current configuration. `tlsVersion` changes with the certificates. */
+  config(): { readonly epoch: number; readonly cluster: ClusterAccess; readonly tlsVersion: string };
+}
+
+export class ShardLink {
+  readonly name: string;
+  readonly error: LastError;
+  /** The positions in this epoch that are known to be committed. */
+  readonly positions = new Map<string, StreamPosition>();
+  readonly #context: TargetContext;
+  readonly #signal: AbortSignal;
+  #clients: readonly NodeClient[] = [];
+  #clientsVersion = '';
+  #primary = 0;
+
+  constructor(name: string, context: TargetContext, signal: AbortSignal) {
+    this.name = name;
+    this.error = new LastError(context.log, `writing to shard ${name}`);
+    this.#context = context;
+    this.#signal = signal;
+  }
+
+  /** The request must be safe to repeat. Rejects if the primary refuses it permanently, or the signal is aborted. */
+  async call<T>(request: (primary: NodeClient) => Promise<T>): Promise<T> {
+    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, LONGEST_RETRY_MS)) {
+      this.#signal.throwIfAborted();
+      const clients = this.#currentClients();
+      const member = this.#primary % clients.length;
+      try {
+        const result = await request(clients[member]);
+        this.error.clear();
+        return result;
+      } catch (error) {
+        if (!(error instanceof NodeClientError) || FINAL.has(error.code)) throw error;
+        if (!TEMPORARY.has(error.code)) this.#primary = member + 1;
+        const hidesCause = error.code === 'NotPrimary' && this.error.value !== null;
+        if (delayMs === LONGEST_RETRY_MS && !hidesCause) this.error.set(error);
+      }
+      await pause(delayMs, this.#signal);
+    }
+  }
+
+  async read(): Promise<FollowingReport> {
+    const report = await this.call((primary) => primary.following());
+    if (report.epoch !== this.#context.config().epoch) return report;
+    for (const [stream, position] of Object.entries(report.positions)) {
+      // A unit may have committed since the primary sent the report.
+      if (position.offset > (this.positions.get(stream)?.offset ?? -1)) this.positions.set(stream, position);
+    }
+    return report;
+  }
+
+  close(): void {
+    for (const client of this.#clients) client.close();
+  }
+
+  #currentClients(): readonly NodeClient[] {
+    const { cluster, tlsVersion } = this.#context.config();
+    const shard = cluster.shards.find(({ name }) => name === this.name);
+    const members = shard?.members.filter(({ kind }) => kind === 'data') ?? [];
+    if (shard === undefined || members.length === 0) throw new Error(`shard ${this.name} has no data member yet`);
+    const version = JSON.stringify([tlsVersion, members]);
+    if (version !== this.#clientsVersion) {
+      this.close();
+      this.#clients = clientsOf(cluster, { ...shard, members });
+      this.#clientsVersion = version;
+    }
+    return this.#clients;
+  }
+}

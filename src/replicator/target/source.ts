@@ -1,0 +1,36 @@
+/** Declares what the replicator needs from a database that it follows. */
+import type { Logger } from 'pino';
+import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type { CutoverResult, Finding, Problem } from '#replicator/protocol/status.ts';
+import type { InitialCopy } from './seeding.ts';
+import type { Target } from './target.ts';
+
+export interface SourceContext {
+  readonly log: Logger;
+  /** Returns the current configuration. If its source, epoch or slots change, a new Source replaces this one. */
+  config(): ReplicatorConfig;
+  /** Reports the download of the initial copy. */
+  onProgress(doneBytes: number, totalBytes: number): void;
+}
+
+/**
+ * A method that rejects with `StopFollowing` ends following. After any other error, the replicator aborts the signal
+ * and calls the method again with a new Target. A restarted replicator may begin with any method.
+ */
+export interface Source {
+  /** A fault that the source is retrying itself. */
+  readonly error?: Problem | null;
+  /** True while a demoted cluster waits for the promotion of its standby. */
+  readonly isDemoted?: boolean;
+  check(signal: AbortSignal): Promise<readonly Finding[]>;
+  seed(signal: AbortSignal): Promise<InitialCopy>;
+  /** Precedes `follow` in the stage `demote`, even if the demotion is already complete. */
+  demote?(target: Target, signal: AbortSignal): Promise<void>;
+  /** Writes all streams from `target.positions()` until the signal is aborted. */
+  follow(target: Target, signal: AbortSignal): Promise<void>;
+  /** Called while `follow` runs. A result that takes more than 1.5 seconds is discarded. */
+  cutover(target: Target): Promise<CutoverResult>;
+  close(): Promise<void> | void;
+}
+
+export type SourceFactory = (context: SourceContext) => Source;
