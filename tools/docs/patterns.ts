@@ -20,6 +20,7 @@ const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
   ['[-*a-zA-Z0-9.:]+', 'letters, digits, `-`, `.`, `:` and `*`'],
   ['[-+_/a-zA-Z0-9]*', 'letters, digits, `-`, `+`, `_` and `/`'],
   ['[-._/a-zA-Z0-9]*', 'letters, digits, `-`, `_`, `.` and `/`'],
+  ['[-._:a-zA-Z0-9]*', 'host name or IP address'],
   ['[^ ]*', 'no spaces'],
   ['[^\\x00-\\x1f\\x7f]*', 'no control characters'],
   ['[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', 'lowercase UUID'],

@@ -1,7 +1,7 @@
 // Appends increasing numbers to the list `ledger` on whichever of two hosts is writable, until a line arrives on stdin.
 // Prints one JSON line for each acknowledged write, with the age of the oldest write that the other host lacks.
 import { setTimeout as sleep } from 'node:timers/promises';
-import Redis from 'ioredis';
+import { Redis } from 'ioredis';
 
 const INTERVAL_MS = 20;
 // A write is never sent twice, so a repeated number is a fault of the server.
