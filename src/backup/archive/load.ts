@@ -84,7 +84,7 @@ export function isUnreadable(error: unknown): error is Error {
   return !isFromStore && (error.code === 'Damaged' || error.code === 'Denied');
 }
 
-async function listChains({ store, cluster, clusterId }: Archive): Promise<ChainId[]> {
+export async function listChains({ store, cluster, clusterId }: Archive): Promise<ChainId[]> {
   const objects = await Array.fromAsync(store.list(`${chainsFolder(cluster)}${clusterId}/`));
   const ids = objects.flatMap(({ name }) => parseChainName(name) ?? []);
   return ids.sort((one, other) => one.number - other.number);
