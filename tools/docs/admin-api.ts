@@ -40,6 +40,18 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'Returns a chunk of a snapshot file as binary data. The query parameters are `offset` and `bytes` (at most 4 MiB).',
   'GET /v1/log':
     'Returns a page of the [change feed](change-feed.md) as binary data. The query parameters are `after` (an index, or `last`) and `bytes` (at most 4 MiB).',
+  'GET /v1/following':
+    'Returns the committed state of a [following shard](following-shard.md) from its primary.',
+  'GET /v1/following/digest':
+    'Returns the `digest` of the keys of a following shard, or null while it is computed.',
+  'POST /v1/following/units':
+    'Applies a unit of replicated changes, which may be as large as `maxUnitBytes` of the state. Responds when it is committed.',
+  'POST /v1/following/stop':
+    'Logs why following has stopped. The shard stays read-only and refuses further units.',
+  'POST /v1/following/demote':
+    'Makes the shard read-only, and begins an epoch with the given positions.',
+  'POST /v1/following/promote':
+    'Makes the shard writable and ends the epoch, even if the epoch has not begun.',
   'PUT /v1/seed':
     'Stores the next chunk of the initial snapshot for a restore, at the query parameter `offset`. Offset 0 restarts the upload.',
   'POST /v1/seed':
@@ -60,6 +72,7 @@ and accepts every caller.`;
 const CALLERS = [
   ['operator', '`holdfast://<clusterId>/operator`', 'All routes'],
   ['backup job', '`holdfast://<clusterId>/courier`', 'The routes that list it below'],
+  ['replicator', '`holdfast://<clusterId>/replicator`', 'The routes that list it below'],
 ];
 
 const ERRORS = [
@@ -91,7 +104,7 @@ export function renderAdminApi(routes = ROUTES): string {
   }
   const rows = all.map(({ name, route }) => [
     code(name),
-    route.allowsBackupJob === true ? 'operator, backup job' : 'operator',
+    `operator${route.allowsBackupJob === true ? ', backup job' : ''}${route.allowsReplicator === true ? ', replicator' : ''}`,
     BODIES[route.body],
     DESCRIPTIONS[name],
   ]);

@@ -69,6 +69,8 @@ class Recorder implements AdminHandler {
   archiveData = (request: unknown) => this.#call('archiveData', request, {});
   recover = (request: unknown) => this.#call('recover', request, {});
   putMigrations = (request: unknown) => this.#call('putMigrations', request, {});
+  maxUnitBytes = 0;
+  following = (request: unknown) => this.#call('following', request, {});
   retire = () => this.#call('retire', null, {});
   slotSizes = () => this.#call('slotSizes', null, { measuredPercentage: 40 });
   putPeers = (peers: unknown) => this.#call('putPeers', peers, {});

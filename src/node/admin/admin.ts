@@ -1,7 +1,7 @@
 /**
- * Serves a member's admin API over HTTPS. The cluster's operator can call every route, and a backup job can call the
- * backup routes. The URI in the client certificate identifies the caller (`holdfast://<clusterId>/operator` or
- * `/courier`); a chain to the cluster's CA is not enough.
+ * Serves a member's admin API over HTTPS. The cluster's operator can call every route, and other programs can call
+ * their own routes. The URI in the client certificate identifies the caller (`holdfast://<clusterId>/operator`,
+ * `/courier` or `/replicator`); a chain to the cluster's CA is not enough.
  *
  * Every response is JSON, except for chunks of snapshot files and pages of the log.
  * An error response is `{error: <CamelCase>, message, …}`.
@@ -14,7 +14,14 @@ import type { TLSSocket } from 'node:tls';
 import { InvariantError } from '#base/invariant.ts';
 import type { AdminHandler } from './handler.ts';
 import { createServer as createHttpServer } from './http.ts';
-import { failure, type ParsedRequest, type Reply, ROUTES, splitPath } from './routes.ts';
+import {
+  failure,
+  type ParsedRequest,
+  type Reply,
+  type Route,
+  ROUTES,
+  splitPath,
+} from './routes.ts';
 
 /** Certificates that can change at run time. `TlsFiles` in `#node/net` implements this interface. */
 export interface AdminTls {
@@ -129,7 +136,7 @@ export class AdminServer {
     const methods = Object.hasOwn(ROUTES, path) ? ROUTES[path] : {};
     const method = request.method ?? '';
     const route = Object.hasOwn(methods, method) ? methods[method] : null;
-    const refusal = this.#identityRefusal(request, route?.allowsBackupJob === true);
+    const refusal = this.#identityRefusal(request, route);
     if (refusal !== null) return refusal;
     if (!Object.hasOwn(ROUTES, path)) return failure(404, 'NotFound', `unknown path ${path}`);
     if (route === null) {
@@ -138,7 +145,8 @@ export class AdminServer {
     }
     const parsed: ParsedRequest = { index, query, json: null, octets: NO_OCTETS };
     if (route.body === 'none') return route.answer(this.#handler, parsed);
-    const maxBytes = this.#options.maxBodyBytes ?? 4 * 1024 * 1024;
+    const unitBytes = route.takesUnit === true ? this.#handler.maxUnitBytes : 0;
+    const maxBytes = Math.max(unitBytes, this.#options.maxBodyBytes ?? 4 * 1024 * 1024);
     const octets = await readBody(request, maxBytes);
     if (octets === null) return failure(413, 'TooLarge', `the body exceeds ${maxBytes} bytes`);
     if (route.body === 'octets') return route.answer(this.#handler, { ...parsed, octets });
@@ -151,7 +159,7 @@ export class AdminServer {
     return route.answer(this.#handler, { ...parsed, json });
   }
 
-  #identityRefusal(request: IncomingMessage, allowsBackupJob: boolean): Reply | null {
+  #identityRefusal(request: IncomingMessage, route: Route | null): Reply | null {
     const { tls, clusterId } = this.#options;
     if (tls === null) return null;
     const certificate = (request.socket as TLSSocket).getPeerX509Certificate();
@@ -160,7 +168,13 @@ export class AdminServer {
     const text = certificate?.subjectAltName ?? '';
     const names = text.includes('"') ? [] : text.split(', ');
     if (names.includes(`URI:${operator}`)) return null;
-    if (allowsBackupJob && names.includes(`URI:holdfast://${clusterId}/courier`)) return null;
+    if (
+      route?.allowsReplicator === true &&
+      names.includes(`URI:holdfast://${clusterId}/replicator`)
+    )
+      return null;
+    if (route?.allowsBackupJob === true && names.includes(`URI:holdfast://${clusterId}/courier`))
+      return null;
     return failure(403, 'WrongIdentity', `the client's certificate is not for ${operator}`);
   }
 }

@@ -5,7 +5,9 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { TokenTrust } from '#node/acl/login.ts';
 import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
+import { MAX_STATE_BYTES, STREAM_NAME, type StreamPosition } from '#node/following/state.ts';
 import type {
+  FollowingRequest,
   BootstrapRecord,
   BootstrapVoter,
   ExternalHint,
@@ -40,6 +42,8 @@ const MAX_PARAMETERS = 100;
 const MAX_ACCESS_STRING = 4096;
 const MAX_TOKEN_SUBJECTS = 1000;
 const MAX_TOKEN_KEYS = 100;
+const ANY_TEXT = /^/;
+const MAX_STOP_MESSAGE = 16_384;
 const LINE = /^[^\n\0]+$/;
 
 export function bootstrapBody(json: unknown): Body<BootstrapRecord> {
@@ -209,6 +213,55 @@ export function archiveDataBody(json: unknown): Body<ArchiveDataRequest> {
   return problems.length > 0 ? { problems } : { value: request };
 }
 
+export function demoteBody(json: unknown): Body<FollowingRequest> {
+  return followingBody(json, (body, epoch) => {
+    const streams = body.object('positions').entries(STREAM_NAME, 'printable ASCII');
+    const positions = Object.fromEntries(
+      streams.map(([name, fields]) => [name, positionOf(fields)]),
+    );
+    return { kind: 'demote', epoch, positions };
+  });
+}
+
+function positionOf(fields: Fields): StreamPosition {
+  return {
+    offset: fields.number('offset', 0, Number.MAX_SAFE_INTEGER),
+    timeMs: fields.number('timeMs', 0, Number.MAX_SAFE_INTEGER),
+    detail: fields.text('detail', ANY_TEXT, 'a string', MAX_STATE_BYTES),
+    ...(fields.has('hasEnded') && fields.flag('hasEnded') ? { hasEnded: true } : {}),
+  };
+}
+
+export function promoteBody(json: unknown): Body<FollowingRequest> {
+  return followingBody(json, (body, epoch) => ({
+    kind: 'promote',
+    epoch,
+    token: body.text('token', ANY_TEXT, 'a short string'),
+  }));
+}
+
+export function stopBody(json: unknown): Body<FollowingRequest> {
+  return followingBody(json, (body, epoch) => {
+    const fields = body.object('reason');
+    const reason = {
+      code: fields.text('code', LINE, 'one line'),
+      message: fields.text('message', ANY_TEXT, 'a short string', MAX_STOP_MESSAGE),
+      isInconsistent: fields.flag('isInconsistent'),
+    };
+    return { kind: 'stop', epoch, reason };
+  });
+}
+
+function followingBody(
+  json: unknown,
+  read: (body: Fields, epoch: number) => FollowingRequest,
+): Body<FollowingRequest> {
+  const problems: string[] = [];
+  const body = new Fields(json, '', problems);
+  const value = read(body, body.number('epoch', 1, Number.MAX_SAFE_INTEGER));
+  return problems.length > 0 ? { problems } : { value };
+}
+
 export function recoverBody(json: unknown): Body<RecoverRequest> {
   const problems: string[] = [];
   const body = new Fields(json, '', problems);
@@ -303,9 +356,18 @@ class Fields {
   }
 
   optionalObject(name: string): Fields | undefined {
-    const value = this.#object[name];
-    if (value === undefined || value === null) return undefined;
-    return new Fields(value, `${this.#path}${name}.`, this.#problems);
+    return this.has(name) ? this.object(name) : undefined;
+  }
+
+  object(name: string): Fields {
+    return new Fields(this.#object[name], `${this.#path}${name}.`, this.#problems);
+  }
+
+  /** Returns all fields, which must be objects whose names match `pattern`. */
+  entries(pattern: RegExp, rule: string): [string, Fields][] {
+    const names = Object.keys(this.#object);
+    if (!names.every((name) => pattern.test(name))) this.#wrong('<name>', rule);
+    return names.map((name) => [name, this.object(name)]);
   }
 
   word<T extends string>(name: string, words: readonly T[]): T {

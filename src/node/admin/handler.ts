@@ -6,6 +6,7 @@
  * conflict with the member's current state, and 503 for a request that can be retried later.
  */
 import type { TokenTrust } from '#node/acl/login.ts';
+import type { DemoteRequest, PromoteRequest, StopRequest } from '#node/following/state.ts';
 import type { MigrationStatus } from '#node/shard/slots/migration.ts';
 
 /** The response of GET /v1/status. Continuously changing numbers are in the metrics instead. */
@@ -60,6 +61,8 @@ export interface MemberStatus {
   readonly hasTokenTrust?: boolean;
   /** The member serves the change feed. Earlier versions omit this field. */
   readonly hasFeed?: boolean;
+  /** Epoch 0 on a log member. Earlier versions omit this field. */
+  readonly following?: { readonly epoch: number; readonly isFollowing: boolean };
   /** The users in the applied settings that the member ignores, with the reason for each. */
   readonly refusedUsers: readonly { readonly name: string; readonly message: string }[];
   /** A majority of the voters was reachable within the last election timeout. */
@@ -291,7 +294,7 @@ export interface InitialSnapshotCheck {
 }
 
 export interface Refusal {
-  readonly status: 400 | 404 | 409 | 503;
+  readonly status: 400 | 404 | 409 | 413 | 503;
   /** A stable CamelCase code, such as `NotPrimary` or `StaleConfig`. */
   readonly error: string;
   readonly message: string;
@@ -314,9 +317,21 @@ export interface SlotSizesProgress {
   readonly measuredPercentage: number;
 }
 
+/** A request under /v1/following. */
+export type FollowingRequest =
+  | { readonly kind: 'state' }
+  | { readonly kind: 'digest' }
+  | { readonly kind: 'unit'; readonly octets: Uint8Array }
+  | ({ readonly kind: 'stop' } & StopRequest)
+  | ({ readonly kind: 'demote' } & DemoteRequest)
+  | ({ readonly kind: 'promote' } & PromoteRequest);
+
 /** Implemented by the shard; called on the command thread. A rejected promise is answered as 500. */
 export interface AdminHandler {
+  /** The size limit of a replicated unit. */
+  readonly maxUnitBytes: number;
   status(): MemberStatus;
+  following(request: FollowingRequest): Promise<Answer<object>>;
   bootstrap(record: BootstrapRecord): Promise<Answer<Record<string, never>>>;
   /** Makes an unformed member join the shard of `record`. The record must not list the member as a voter. */
   join(record: BootstrapRecord): Promise<Answer<Record<string, never>>>;

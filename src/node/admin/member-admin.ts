@@ -3,6 +3,7 @@
  * member, only a disk with a memberId. The server code creates the member through {@link AdminNode.form}.
  */
 import { generationOf } from '#base/generation.ts';
+import { NEVER_FOLLOWED } from '#node/following/state.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { FeedLog } from '#node/shard/ports.ts';
 import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
@@ -11,6 +12,7 @@ import type {
   Answer,
   BootstrapRecord,
   FollowerStatus,
+  FollowingRequest,
   SwitchoverRequest,
   HeldInitialSnapshot,
   LogRequest,
@@ -29,6 +31,7 @@ import type {
   SlotSizesProgress,
   SnapshotFile,
 } from './handler.ts';
+import { answerFollowing } from './following.ts';
 import { readLogPage } from './log-page.ts';
 import { SlotSurvey } from './slot-survey.ts';
 
@@ -110,6 +113,7 @@ export class MemberAdmin implements AdminHandler {
     const node = this.#node;
     const { member, record, damage } = node;
     const raft = member?.raft;
+    const { epoch, isFollowing } = member?.host.following.mode ?? NEVER_FOLLOWED;
     return {
       member: node.name,
       memberId: node.memberId,
@@ -138,6 +142,7 @@ export class MemberAdmin implements AdminHandler {
       settingsRevision: member?.settings?.revision ?? 0,
       hasTokenTrust: member?.settings?.tokenTrust !== undefined,
       hasFeed: true,
+      following: { epoch, isFollowing },
       refusedUsers: member?.refusedUsers ?? [],
       quorum: node.quorum,
       keys: member?.keyspace.size ?? 0,
@@ -152,6 +157,17 @@ export class MemberAdmin implements AdminHandler {
       retired: member?.slotMigration.ledger.retired ?? false,
       seed: node.initialSnapshots?.held ?? null,
     };
+  }
+
+  get maxUnitBytes(): number {
+    return this.#node.member?.host.limits.writeBytes ?? 0;
+  }
+
+  following(request: FollowingRequest): Promise<Answer<object>> {
+    const { member } = this.#node;
+    return member === null
+      ? Promise.resolve({ refusal: NOT_FORMED })
+      : answerFollowing(member, request);
   }
 
   async bootstrap(record: BootstrapRecord): Promise<Answer<Record<string, never>>> {
@@ -266,6 +282,11 @@ export class MemberAdmin implements AdminHandler {
     const { member, shard } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
+    if (to.length > 0 && member.host.following.mode.isFollowing) {
+      return Promise.resolve(
+        refuse('Following', 'the shard follows another database; promote it first'),
+      );
+    }
     if (to.length > 0 && !member.slotMigration.mayBegin) {
       const message = 'a member of this shard runs a version that does not support slot migration';
       return Promise.resolve(refuse('OlderMembers', message));

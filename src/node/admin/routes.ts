@@ -1,6 +1,9 @@
 /** Defines the routes of the admin API: the path, method, body type and authorized callers of each request. */
 import {
   bootstrapBody,
+  demoteBody,
+  promoteBody,
+  stopBody,
   switchoverBody,
   logQuery,
   membershipBody,
@@ -14,7 +17,7 @@ import {
   snapshotsQuery,
 } from './bodies.ts';
 import type { Body } from './bodies.ts';
-import type { AdminHandler, Answer } from './handler.ts';
+import type { AdminHandler, Answer, FollowingRequest } from './handler.ts';
 
 export type Reply =
   | { readonly status: number; readonly body: unknown }
@@ -29,10 +32,13 @@ export interface ParsedRequest {
   readonly octets: Uint8Array;
 }
 
-interface Route {
+export interface Route {
   readonly body: 'none' | 'json' | 'octets';
   /** A backup job may also call this route. */
   readonly allowsBackupJob?: true;
+  readonly allowsReplicator?: true;
+  /** The body is a replicated unit, which may exceed the usual size limit. */
+  readonly takesUnit?: true;
   answer(handler: AdminHandler, question: ParsedRequest): Promise<Reply>;
 }
 
@@ -43,6 +49,7 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
     GET: {
       body: 'none',
       allowsBackupJob: true,
+      allowsReplicator: true,
       answer: async (handler) => ({ status: 200, body: handler.status() }),
     },
   },
@@ -122,10 +129,37 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
         }),
     },
   },
+  '/v1/following': {
+    GET: {
+      body: 'none',
+      allowsReplicator: true,
+      answer: async (handler) => answered(await handler.following({ kind: 'state' })),
+    },
+  },
+  '/v1/following/digest': {
+    GET: {
+      body: 'none',
+      allowsReplicator: true,
+      answer: async (handler) => answered(await handler.following({ kind: 'digest' })),
+    },
+  },
+  '/v1/following/units': {
+    POST: {
+      body: 'octets',
+      allowsReplicator: true,
+      takesUnit: true,
+      answer: async (handler, { octets }) =>
+        answered(await handler.following({ kind: 'unit', octets })),
+    },
+  },
+  '/v1/following/stop': { POST: { ...followingRoute(stopBody), allowsReplicator: true } },
+  '/v1/following/demote': { POST: { ...followingRoute(demoteBody), allowsReplicator: true } },
+  '/v1/following/promote': { POST: followingRoute(promoteBody) },
   '/v1/seed': {
     PUT: {
       body: 'octets',
       allowsBackupJob: true,
+      allowsReplicator: true,
       answer: (handler, { query, octets }) =>
         checked(pieceQuery(query), async ({ offset }) =>
           answered(await handler.putInitialSnapshot(offset, octets)),
@@ -134,6 +168,7 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
     POST: {
       body: 'json',
       allowsBackupJob: true,
+      allowsReplicator: true,
       answer: (handler, { json }) =>
         checked(initialSnapshotBody(json), async ({ sizeBytes }) => {
           const answer = await handler.finishInitialSnapshot(sizeBytes);
@@ -169,6 +204,10 @@ function withJson<T, R extends object>(
     answer: (handler, { json }) =>
       checked(parse(json), async (value) => answered(await act(handler, value))),
   };
+}
+
+function followingRoute(parse: (json: unknown) => Body<FollowingRequest>): Route {
+  return withJson(parse, (handler, request) => handler.following(request));
 }
 
 async function checked<T>(body: Body<T>, act: (value: T) => Promise<Reply>): Promise<Reply> {

@@ -9,7 +9,7 @@ import type { AdmittedKeys } from './admitted-keys.ts';
 import { DATABASE_MAP_TABLE } from './databases.ts';
 import { DigestPass } from './digest/digest-pass.ts';
 import { EffectApplier } from './effects/applier.ts';
-import type { Conflicts } from './effects/conflicts.ts';
+import type { Conflict, Conflicts } from './effects/conflicts.ts';
 import { Savepoint } from './effects/savepoint.ts';
 import type { EncodingLimits } from './encodings.ts';
 import type { KeyEvents } from './key-events.ts';
@@ -111,6 +111,20 @@ export class KeyspaceCore {
   set nowMs(value: number) {
     this.store.nowMs = value;
     this.store.accessTimes.nowSeconds = Math.floor(value / 1000);
+  }
+
+  /** See `Store.expiryCutoffMs`. */
+  get expiryCutoffMs(): number {
+    return this.store.expiryCutoffMs;
+  }
+
+  /** The running unit applies the changes of a followed database. */
+  get isReplicating(): boolean {
+    return this.store.isReplicating;
+  }
+
+  set isReplicating(value: boolean) {
+    this.store.isReplicating = value;
   }
 
   /** Whether effects are recorded; true on a primary. */
@@ -293,6 +307,24 @@ export class KeyspaceCore {
     this.store.accessTimes.noTouch = false;
     this.#applier.apply(bytes, start, end);
     this.store.forget();
+  }
+
+  /** Like {@link apply}, for the effects of another cluster on a primary. `refuse` throws at the first conflict. */
+  applyAndRecord(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    refuse: (conflict: Conflict) => never,
+  ): void {
+    const { conflicts } = this.store;
+    const { listener } = conflicts;
+    conflicts.listener = refuse;
+    try {
+      this.#applier.apply(bytes, start, end);
+    } finally {
+      conflicts.listener = listener;
+      this.store.forget();
+    }
   }
 
   /**

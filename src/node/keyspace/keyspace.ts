@@ -362,15 +362,7 @@ export class Keyspace extends KeyspaceCore {
   setExpiry(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): boolean {
     const record = this.#lookUp(bytes, start, end);
     if (record === 0) return false;
-    const store = this.store;
-    store.beforeChange();
-    if (store.keeping) {
-      store.undo.begin(EFFECT.setExpiry, bytes, start, end);
-      store.undo.float64(store.expiryOf(record));
-      store.undo.end();
-    }
-    store.setExpiry(expiresAtMs);
-    if (store.changedKey()) store.recorder.setExpiry(bytes, start, end, expiresAtMs);
+    this.store.changeExpiry(bytes, start, end, expiresAtMs);
     return true;
   }
 
@@ -520,7 +512,7 @@ export class Keyspace extends KeyspaceCore {
 
   #isExpired(record: number): boolean {
     const expiresAtMs = this.store.expiryOf(record);
-    return expiresAtMs !== 0 && expiresAtMs < this.nowMs;
+    return expiresAtMs !== 0 && expiresAtMs < this.expiryCutoffMs;
   }
 
   /** Handles an expired record that a scan found: a primary deletes it, and a replica leaves it. */

@@ -111,6 +111,8 @@ export class Store implements TypeStore {
   awaitedBatch = 0;
   /** Shard time, in milliseconds since the Unix epoch. */
   nowMs = 0;
+  /** The running unit applies the changes of a followed database. */
+  isReplicating = false;
 
   // The following fields describe the key located last.
   /** 0 if the key does not exist. */
@@ -143,6 +145,11 @@ export class Store implements TypeStore {
     this.prefetcher = new Prefetcher(arena, this.table);
     this.digest = new Digest(this);
     this.snapshotScan = new SnapshotScan(this);
+  }
+
+  /** Keys and fields with an earlier expiry time have expired. Replicated changes see none as expired. */
+  get expiryCutoffMs(): number {
+    return this.isReplicating ? 0 : this.nowMs;
   }
 
   get openBatch(): number {
@@ -389,6 +396,18 @@ export class Store implements TypeStore {
     } else {
       index.heap.change(heapPosition - 1, expiresAtMs);
     }
+  }
+
+  /** Like {@link setExpiry}, with undo data and an effect. The key located last is bytes[start, end). */
+  changeExpiry(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): void {
+    this.beforeChange();
+    if (this.keeping) {
+      this.undo.begin(EFFECT.setExpiry, bytes, start, end);
+      this.undo.float64(this.expiryOf(this.record));
+      this.undo.end();
+    }
+    this.setExpiry(expiresAtMs);
+    if (this.changedKey()) this.recorder.setExpiry(bytes, start, end, expiresAtMs);
   }
 
   /** Like {@link setExpiry}, for a hash with field expiry. */

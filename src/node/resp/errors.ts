@@ -310,6 +310,7 @@ export const ERRORS = {
   lossBound:
     'NOREPLICAS Writes are refused until a majority of members has stored the earlier writes: async-loss-bound-ms was exceeded.',
   readOnlyReplica: "READONLY You can't write against a read only replica.",
+  following: 'READONLY This cluster follows another database; promote it to accept writes.',
   olderMembers:
     'ERR this command is refused until every member of the shard runs this version of Holdfast',
   loading: 'LOADING Redis is loading the dataset in memory',

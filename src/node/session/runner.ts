@@ -230,6 +230,17 @@ export class Runner implements CommandContext {
     this.reply = outerReply;
   }
 
+  /** Runs a command of a followed database as a part of the caller's unit. `entry` may be from another table. */
+  runReplicated(session: Session, entry: CommandEntry, args: Arguments, reply: ReplyWriter): void {
+    invariant(entry.run !== undefined, 'a write command has an implementation');
+    this.#session = session;
+    this.args = args;
+    this.reply = reply;
+    this.keyspace.beginLookUps(false, true);
+    this.#runOnKeys(session, entry, entry.run);
+    this.args = NO_ARGUMENTS;
+  }
+
   /** The newest batch whose data the running unit has read or written. */
   get seenBatch(): number {
     return this.#unit.seenBatch;

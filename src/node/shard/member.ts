@@ -26,6 +26,7 @@ import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 import { electionDelayOf } from './configure.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
+import { FollowingRequests } from './following/requests.ts';
 import { ReturnWatch } from './info/presence.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
@@ -72,6 +73,7 @@ export class Member implements MemberState {
   readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
   readonly host: ServingHost;
+  readonly followingRequests: FollowingRequests;
   readonly role: Role;
   readonly lags: Lags;
   readonly slotMigration: SlotMigration;
@@ -172,6 +174,7 @@ export class Member implements MemberState {
     );
     this.role = new Role(this, options, ports, this.#checkpoints);
     this.host = new ServingHost(this, options, ports);
+    this.followingRequests = new FollowingRequests(this, this.host, () => ports.wake());
   }
 
   /**
@@ -220,7 +223,7 @@ export class Member implements MemberState {
   deletesByItself(nowMs: number): boolean {
     if (this.state !== 'primary' || this.parking || this.host.runner.scripts.paused) return false;
     if (this.slotMigration.migrations.keepsKeys) return false;
-    return !this.host.pause.isOn(nowMs);
+    return !this.host.pause.isOn(nowMs) && !this.host.following.mode.isFollowing;
   }
 
   /** Returns the time until this member must expire the next key or field; Infinity for never. */
@@ -305,6 +308,7 @@ export class Member implements MemberState {
     if (!this.caughtUpOnce) this.#updateCaughtUp();
     if (this.raft.role !== 'leader') this.#proposals.abandon();
     this.role.update();
+    this.followingRequests.poll();
   }
 
   /**
@@ -509,6 +513,7 @@ export class Member implements MemberState {
   get #collects(): boolean {
     const { lossBound, blocked, turnMs } = this.host;
     if (!lossBound?.collects(turnMs, this.keyspace.effects.length)) return false;
+    if (this.followingRequests.hasPending) return false;
     return !this.parking && !blocked.awaitsCopies && !this.raft.hasReaders(turnMs);
   }
 

@@ -107,6 +107,15 @@ export const METRICS = {
     type: 'gauge',
     help: 'Number of client connections that this member proxies to the primary in standalone mode.',
   },
+  following: { type: 'gauge', help: '1 if the shard follows another database and is read-only.' },
+  followingStopped: {
+    type: 'gauge',
+    help: '1 if the shard is read-only and following has stopped permanently.',
+  },
+  followingLagSeconds: {
+    type: 'gauge',
+    help: 'Age of the oldest position in the followed database; 0 if the shard does not follow.',
+  },
   netInputBytesTotal: { type: 'counter', help: 'Bytes read from clients.' },
   netOutputBytesTotal: { type: 'counter', help: 'Bytes written to clients.' },
   netStaticRead: {

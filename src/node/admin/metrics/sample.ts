@@ -119,6 +119,9 @@ function keyspaceMetrics(member: Member | null) {
   const keyspace = member?.keyspace;
   const statistics = keyspace?.statistics;
   return {
+    following: member?.host.following.mode.isFollowing === true ? 1 : 0,
+    followingStopped: member?.host.following.isStopped === true ? 1 : 0,
+    followingLagSeconds: (member?.host.following.lagMs(member.host.clock.wallMs()) ?? 0) / 1000,
     keys: keyspace?.size ?? 0,
     keysWithExpiry: keyspace?.expiringCount ?? 0,
     averageTtlSeconds: (keyspace?.averageTtlMs ?? 0) / 1000,

@@ -34,7 +34,7 @@ export function changeExpiry(context: CommandContext, form: TimeForm, command: s
 export function expireAt(context: CommandContext, expiresAtMs: number): void {
   const { args, keyspace } = context;
   const { bytes } = args;
-  if (expiresAtMs <= keyspace.nowMs) {
+  if (expiresAtMs <= keyspace.expiryCutoffMs) {
     keyspace.delete(bytes, args.start(1), args.end(1));
     raise(context, 'del');
   } else {

@@ -48,7 +48,7 @@ export class LimitedValue implements ValueVisitor {
   addField(field: ByteRange, value: ByteRange): boolean {
     this.#check(field.length + value.length);
     const expiresAtMs = this.#fieldsExpire ? value.view.getFloat64(value.start, true) : 0;
-    if (expiresAtMs !== 0 && expiresAtMs < this.#context.keyspace.nowMs) return true;
+    if (expiresAtMs !== 0 && expiresAtMs < this.#context.keyspace.expiryCutoffMs) return true;
     return this.#value.addField(field, value);
   }
 

@@ -43,7 +43,7 @@ function run(context: CommandContext): void {
   }
   if (keyExists) keyspace.delete(bytes, start, end);
   const expiresAtMs = ttlMs === 0 || options.absolute ? ttlMs : ttlMs + keyspace.nowMs;
-  if (value.hasExpired || (expiresAtMs !== 0 && expiresAtMs <= keyspace.nowMs)) {
+  if (value.hasExpired || (expiresAtMs !== 0 && expiresAtMs <= keyspace.expiryCutoffMs)) {
     keyspace.newValue.discard();
     if (keyExists) raise(context, 'del');
   } else {

@@ -67,7 +67,7 @@ export function expireField(
   const start = args.start(i);
   const end = args.end(i);
   const { hashes } = keyspace;
-  if (expiresAtMs !== 0 && expiresAtMs <= keyspace.nowMs) {
+  if (expiresAtMs !== 0 && expiresAtMs <= keyspace.expiryCutoffMs) {
     hashes.delete(bytes, keyStart, keyEnd, bytes, start, end);
     return 'deleted';
   }

@@ -38,7 +38,7 @@ function run(context: CommandContext): void {
     }
   }
   if (options.hasExpiry && !mayExpireFields(context)) return;
-  const isPast = options.hasExpiry && options.expiresAtMs <= keyspace.nowMs;
+  const isPast = options.hasExpiry && options.expiresAtMs <= keyspace.expiryCutoffMs;
   for (let i = options.first; i < args.count; i += 2) setField(context, i, options, isPast);
   raise(context, 'hset');
   if (isPast) raiseShrunk(context, 'hdel');

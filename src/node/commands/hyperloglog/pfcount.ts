@@ -52,8 +52,8 @@ function countOne(context: CommandContext): void {
   }
   const estimated = estimate(histogram);
   reply.integer(estimated);
-  // A replica must not change the string, which has to match the primary's.
-  if (keyspace.role === 'replica') return;
+  // A replica or following shard must not change the string, which has to match its source's.
+  if (keyspace.role === 'replica' || keyspace.keepsExpired) return;
   countView.setUint32(0, estimated % 2 ** 32, true);
   countView.setUint32(4, Math.floor(estimated / 2 ** 32), true);
   keyspace.overwrite(args.bytes, args.start(1), args.end(1), COUNT_AT, count, 0, count.length);

@@ -9,8 +9,8 @@ import { StreamId } from '#node/data/stream/id.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { parseId, readId } from './id-argument.ts';
 
-const POLICIES = ['KEEPREF', 'DELREF', 'ACKED'] as const;
-type Policy = (typeof POLICIES)[number];
+export const POLICIES = ['KEEPREF', 'DELREF', 'ACKED'] as const;
+export type Policy = (typeof POLICIES)[number];
 
 /** The replies for one ID. */
 export const NO_ENTRY = -1;
@@ -21,6 +21,28 @@ export const STILL_REFERENCED = 2;
 const EFFECT_BYTES = 32;
 /** ACKED and DELREF look up every ID in every group. This limits the lookups of one command. */
 const MAX_LOOKUPS = 4_000_000;
+
+/** Applies a policy to the groups of the open stream. Returns false if the entry must not be deleted. */
+export function releaseEntry(
+  { args, keyspace }: CommandContext,
+  policy: Policy | null,
+  id: StreamId,
+): boolean {
+  const groups = keyspace.streamGroups;
+  const { bytes } = args;
+  if (policy === 'DELREF') {
+    for (let more = groups.first(); more; more = groups.next()) {
+      groups.acknowledge(bytes, args.start(1), args.end(1), id);
+    }
+  } else if (policy === 'ACKED') {
+    for (let more = groups.first(); more; more = groups.next()) {
+      if (groups.lastDeliveredId.compare(id) < 0) return false;
+      const isPending = groups.seekPending(id, false) && groups.pendingId.compare(id) === 0;
+      if (isPending) return false;
+    }
+  }
+  return true;
+}
 
 /** One instance is reused for each command. Argument 1 is the key. */
 export class Deletion {
@@ -74,21 +96,10 @@ export class Deletion {
   }
 
   /** Applies the policy to the selected ID in the open stream, and returns the result. Deselects the current group. */
-  delete({ args, keyspace }: CommandContext): number {
-    const groups = keyspace.streamGroups;
+  delete(context: CommandContext): number {
+    const { args, keyspace } = context;
     const { bytes } = args;
-    if (this.#policy === 'DELREF') {
-      for (let more = groups.first(); more; more = groups.next()) {
-        groups.acknowledge(bytes, args.start(1), args.end(1), this.id);
-      }
-    } else if (this.#policy === 'ACKED') {
-      for (let more = groups.first(); more; more = groups.next()) {
-        if (groups.lastDeliveredId.compare(this.id) < 0) return STILL_REFERENCED;
-        const isPending =
-          groups.seekPending(this.id, false) && groups.pendingId.compare(this.id) === 0;
-        if (isPending) return STILL_REFERENCED;
-      }
-    }
+    if (!releaseEntry(context, this.#policy, this.id)) return STILL_REFERENCED;
     return keyspace.streams.delete(bytes, args.start(1), args.end(1), this.id) ? DELETED : NO_ENTRY;
   }
 

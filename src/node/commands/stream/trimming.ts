@@ -6,6 +6,7 @@ import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { StreamId } from '#node/data/stream/id.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { POLICIES, type Policy, releaseEntry } from './deletion.ts';
 import type { EntryId } from './entry-id.ts';
 import { isCharacter, readId } from './id-argument.ts';
 
@@ -30,6 +31,7 @@ export class Trimming {
   /** NOMKSTREAM */
   keyMustExist = false;
   #limitGiven = false;
+  #policy: Policy = 'KEEPREF';
 
   /**
    * Parses the options starting at argument 2. For XADD, also parses the ID after them into `entryId` and returns its
@@ -42,6 +44,7 @@ export class Trimming {
     this.limit = 0;
     this.keyMustExist = false;
     this.#limitGiven = false;
+    this.#policy = 'KEEPREF';
     let at = 2;
     while (at < args.count) {
       const next = this.#readOption(context, at, entryId !== null);
@@ -57,13 +60,52 @@ export class Trimming {
   }
 
   /** Trims the existing stream in argument 1 and returns the number of entries removed. */
-  run({ args, keyspace }: CommandContext): number {
+  run(context: CommandContext): number {
     if (this.by === 'nothing') return 0;
+    if (this.#policy !== 'KEEPREF') return this.#trimByPolicy(context);
+    const { args, keyspace } = context;
     const limit = this.by === 'length' ? this.#byLength : this.#byId;
     const hasDefault = this.approximate && !this.#limitGiven;
     const most = hasDefault ? defaultLimit(keyspace.limits.streamNodeMaxEntries) : this.limit;
     const { bytes } = args;
     return keyspace.streams.trim(bytes, args.start(1), args.end(1), limit, !this.approximate, most);
+  }
+
+  #trimByPolicy(context: CommandContext): number {
+    const { args, keyspace } = context;
+    const { streams } = keyspace;
+    const key = [args.bytes, args.start(1), args.end(1)] as const;
+    const id = new StreamId();
+    let removed = 0;
+    let isFirst = true;
+    while (keyspace.peek(...key) === 'stream' && streams.seek(id)) {
+      id.copyFrom(streams.id);
+      const isDone =
+        this.by === 'length'
+          ? streams.length <= this.#byLength.maxLength
+          : id.compare(this.#byId.minId) >= 0;
+      if (isDone) break;
+      if (releaseEntry(context, this.#policy, id)) {
+        if (isFirst) streams.removeFirst(...key, 1);
+        else streams.delete(...key, id);
+        removed++;
+      } else {
+        isFirst = false;
+      }
+      if (!id.increment()) break;
+    }
+    return removed;
+  }
+
+  /** Parses an option that only a followed primary may send. Returns the number of its arguments, or 0. */
+  #readReplicatedOption(args: Arguments, at: number): number {
+    // The primary has made the threshold exact, and has dropped duplicate entries.
+    if (args.equalsIgnoreCase(at, 'LIMIT') || args.equalsIgnoreCase(at, 'IDMPAUTO')) return 2;
+    if (args.equalsIgnoreCase(at, 'IDMP')) return 3;
+    const policy = POLICIES.find((name) => args.equalsIgnoreCase(at, name));
+    if (policy === undefined) return 0;
+    this.#policy = policy;
+    return 1;
   }
 
   /**
@@ -72,6 +114,8 @@ export class Trimming {
    */
   #readOption(context: CommandContext, at: number, adding: boolean): number {
     const { args, reply } = context;
+    const consumed = context.keyspace.isReplicating ? this.#readReplicatedOption(args, at) : 0;
+    if (consumed > 0) return at + consumed;
     const hasMore = at + 1 < args.count;
     if (hasMore && args.equalsIgnoreCase(at, 'MAXLEN'))
       return this.#readThreshold(context, at, 'length');

@@ -54,7 +54,8 @@ class ClaimOptions {
       }
     }
     // Use the current time instead of failing, because the client's clock may differ from the shard's.
-    if (this.deliveredAtMs < 0 || this.deliveredAtMs > nowMs) this.deliveredAtMs = nowMs;
+    if (this.deliveredAtMs < 0 || (this.deliveredAtMs > nowMs && !keyspace.isReplicating))
+      this.deliveredAtMs = nowMs;
     return true;
   }
 }

@@ -164,13 +164,12 @@ export class EffectApplier {
       case EFFECT.delete:
       case EFFECT.expired:
         this.#locate();
-        store.removeLocated();
+        if (store.removeLocated())
+          store.recorder.begin(op, this.#bytes, this.#keyStart, this.#keyEnd);
         return;
       case EFFECT.setExpiry:
         this.#locate();
-        store.beforeChange();
-        store.setExpiry(this.#reader.float64());
-        store.changedKey();
+        store.changeExpiry(this.#bytes, this.#keyStart, this.#keyEnd, this.#reader.float64());
         return;
       case EFFECT.rename:
       case EFFECT.copy:

@@ -28,6 +28,7 @@ export interface TypeStore {
   };
   readonly recording: boolean;
   readonly nowMs: number;
+  readonly expiryCutoffMs: number;
 
   // The key located last.
   readonly record: number;

@@ -116,6 +116,14 @@ export class BlockedSessions {
     }
   }
 
+  /** Ends the blocked commands that would write, because the shard has begun to follow another database. */
+  unblockWrites(): void {
+    for (const session of this.#awaited.keys()) {
+      if (session.blockedEntry?.isWrite !== true || session.blockedJob !== null) continue;
+      this.#host.runner.waker.unblock(session, ERRORS.unblockedByRole);
+    }
+  }
+
   /** Redirects each command blocked on keys for whose slot `elsewhere` returns a refusal. */
   redirect(elsewhere: (slot: number, session: Session) => Refusal | null): void {
     for (const [session, awaits] of this.#awaited) {

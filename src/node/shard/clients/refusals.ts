@@ -6,3 +6,4 @@ export const CLUSTER_DOWN: Refusal = { kind: 'error', line: ERRORS.clusterDownNo
 export const STALE: Refusal = { kind: 'error', line: ERRORS.clusterDownStale };
 export const LOSS_BOUND: Refusal = { kind: 'denied', line: ERRORS.lossBound };
 export const READ_ONLY: Refusal = { kind: 'denied', line: ERRORS.readOnlyReplica };
+export const FOLLOWING: Refusal = { kind: 'denied', line: ERRORS.following };

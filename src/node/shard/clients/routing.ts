@@ -10,7 +10,7 @@ import type { LossBound } from '#node/shard/replication/loss-bound.ts';
 import type { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
 import { PARK, type Routes } from '#node/shard/slots/routes.ts';
 import type { Proxying } from './proxying.ts';
-import { CLUSTER_DOWN, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
+import { CLUSTER_DOWN, FOLLOWING, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
 import type { ServingView } from './serving-view.ts';
 
 type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
@@ -18,7 +18,14 @@ type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
 interface RoutingHost
   extends Pick<
     ServingView,
-    'clock' | 'electing' | 'freshReplica' | 'owns' | 'replicaRead' | 'runner' | 'turnMs'
+    | 'clock'
+    | 'electing'
+    | 'following'
+    | 'freshReplica'
+    | 'owns'
+    | 'replicaRead'
+    | 'runner'
+    | 'turnMs'
   > {
   readonly lossBound: LossBound | null;
   readonly migrationWaiters: MigrationWaiters;
@@ -104,6 +111,7 @@ export class Routing {
     }
     if (member.state === 'primary') {
       if (member.parking) return PARK;
+      if (write && host.following.mode.isFollowing) return FOLLOWING;
       return write && host.lossBound !== null
         ? this.#admitAsyncWrite(host.lossBound, session)
         : null;

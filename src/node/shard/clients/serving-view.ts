@@ -12,6 +12,7 @@ import type { Runner } from '#node/session/runner.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
+import type { FollowingView } from '#node/shard/following/view.ts';
 import type { RateSampler } from '#node/shard/info/rates.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import type { Readers } from '#node/shard/replication/readers.ts';
@@ -36,6 +37,7 @@ export interface ServingView
   readonly relays: PubSubRelay;
   readonly clientTracking: ClientTracking;
   readonly blocked: BlockedSessions;
+  readonly following: FollowingView;
   readonly pause: Pause;
   readonly readers: Readers;
   readonly slowCommands: SlowCommands;

@@ -39,6 +39,7 @@ import { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import { Session } from '#node/session/session.ts';
 import { CommandStatistics } from '#node/session/statistics.ts';
 import { commandLimitsOf, memberBudget, settingsOf } from '#node/shard/configure.ts';
+import { FollowingView } from '#node/shard/following/view.ts';
 import { NodeView } from '#node/shard/info/node-view.ts';
 import { RateSampler } from '#node/shard/info/rates.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
@@ -68,6 +69,7 @@ const MANY_REPLY_BYTES = 256 * 1024;
 
 export class ServingHost implements ServingView, Clients {
   readonly keyspace: Keyspace;
+  readonly following: FollowingView;
   readonly clock: Clock;
   limits: ServingView['limits'];
   readonly settings: ServerSettings;
@@ -144,6 +146,7 @@ export class ServingHost implements ServingView, Clients {
     this.#limits = options.limits;
     this.#ports = ports;
     this.keyspace = member.keyspace;
+    this.following = new FollowingView(this.keyspace.following);
     this.clock = ports.clock;
     this.logins = new Logins(ports);
     this.turnMs = ports.clock.monotonicMs();
@@ -213,6 +216,11 @@ export class ServingHost implements ServingView, Clients {
   }
 
   get mayWriteNow(): boolean {
+    return this.mayRecord && !this.following.mode.isFollowing;
+  }
+
+  /** A unit that records effects may run now. */
+  get mayRecord(): boolean {
     return (
       this.keyspace.recording &&
       !this.runner.scripts.paused &&
@@ -304,6 +312,7 @@ export class ServingHost implements ServingView, Clients {
 
   refusalOfWrite(session: Session): string | null {
     if (this.#member.state !== 'primary') return ERRORS.readOnlyReplica;
+    if (this.following.mode.isFollowing) return ERRORS.following;
     if (this.lossBound === null) return null;
     if (this.lossBound.stuck) return ERRORS.lossBound;
     session.acknowledges = true;
@@ -323,8 +332,8 @@ export class ServingHost implements ServingView, Clients {
   }
 
   beginUnit(): void {
-    // A unit that starts during a pause only reads, so it can leave expired keys in place.
-    this.keyspace.keepsExpired = this.pause.isOn(this.turnMs);
+    // During a pause or on a following shard, a client only reads, so its unit can leave expired keys in place.
+    this.keyspace.keepsExpired = this.pause.isOn(this.turnMs) || this.following.mode.isFollowing;
     this.keyspace.beginCommand();
     if (this.#readsByLog && this.#member.state === 'primary') {
       const { batches } = this.#member;

@@ -27,6 +27,7 @@ export type InfoHost = Pick<
   | 'clientTracking'
   | 'clientMemory'
   | 'clock'
+  | 'following'
   | 'rateSampler'
   | 'proxying'
   | 'freshReplica'
@@ -173,6 +174,10 @@ export function infoOf(
       forwarded_connections: host.proxying.count,
       withheld_reply_bytes: host.pendingBytes,
       in_flight_bytes: member.batches.inFlightBytes,
+      following: host.following.mode.isFollowing ? 1 : 0,
+      following_epoch: host.following.mode.epoch,
+      following_stopped: host.following.isStopped ? 1 : 0,
+      following_lag_ms: host.following.lagMs(host.clock.wallMs()),
     },
   };
 }

@@ -36,6 +36,7 @@ interface MigratingMember
     | 'beginUnit'
     | 'diskFull'
     | 'endUnit'
+    | 'following'
     | 'maxmemoryBytes'
     | 'migrationWaiters'
     | 'newestBatch'
@@ -137,6 +138,7 @@ export class SlotMigration implements MigrationHost {
   }
 
   get mayBegin(): boolean {
+    if (this.#member.host.following.mode.isFollowing) return false;
     return this.#member.formatLevel >= LEVEL && this.#member.ownership.logged;
   }
 

@@ -77,10 +77,10 @@ export class Hashes {
 
   /** Number of unexpired fields in the open hash. If any field may have expired, this scans all fields. */
   get size(): number {
-    const { records, nowMs } = this.#store;
+    const { records, expiryCutoffMs } = this.#store;
     if (this.#timed === 0) return this.#hash.size;
     const first = records.timeOf(this.#timed, FIELD_TIME_AT);
-    if (first === 0 || first >= nowMs) return this.#hash.size;
+    if (first === 0 || first >= expiryCutoffMs) return this.#hash.size;
     let size = 0;
     for (let more = this.first(); more; more = this.next()) size++;
     return size;
@@ -131,7 +131,7 @@ export class Hashes {
     const { value } = this;
     this.expiresAtMs = value.view.getFloat64(value.start, true);
     value.start += FIELD_PREFIX_BYTES;
-    return this.expiresAtMs === 0 || this.expiresAtMs >= this.#store.nowMs;
+    return this.expiresAtMs === 0 || this.expiresAtMs >= this.#store.expiryCutoffMs;
   }
 
   /** Sets a field of the key, which must be a hash or absent. Returns true if the field is new. */

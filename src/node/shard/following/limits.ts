@@ -1,0 +1,43 @@
+/** Keeps replicated changes within the member's memory and disk. The checks throw a FollowingRefusal. */
+import { FollowingRefusal } from '#node/following/refusals.ts';
+import { MAX_STATE_BYTES } from '#node/following/state.ts';
+import { bytesOf, type Library } from '#node/keyspace/libraries.ts';
+import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import type { ServingView } from '#node/shard/clients/serving-view.ts';
+
+export function writeTooLarge({ limits }: ServingView): FollowingRefusal {
+  const message = `the unit exceeds ${limits.writeBytes} bytes of log; give the members more memory`;
+  return new FollowingRefusal('TooLarge', message);
+}
+
+function outOfMemory(): FollowingRefusal {
+  return new FollowingRefusal(
+    'OutOfMemory',
+    'the shard has reached maxmemory; give the members more memory',
+  );
+}
+
+/** Checks that a unit may begin. */
+export function checkCapacity(host: ServingView, hasItems: boolean): void {
+  if (host.diskFull)
+    throw new FollowingRefusal('DiskFull', 'the disks of the shard are full; enlarge them');
+  if (!hasItems) return;
+  if (host.outOfMemory) throw outOfMemory();
+  if (host.overloaded || host.search.isBacklogged || host.pauseMode !== null) {
+    throw new FollowingRefusal('Busy', 'the primary is delaying writes; retry');
+  }
+}
+
+/** Checks that the running unit may continue. */
+export function checkGrowth(host: ServingView): void {
+  const { keyspace, limits, maxmemoryBytes } = host;
+  if (keyspace.effects.length > limits.writeBytes) throw writeTooLarge(host);
+  if (maxmemoryBytes === 0) return;
+  if (keyspace.heldBytes > maxHeldBytes(maxmemoryBytes) + limits.overshootBytes)
+    throw outOfMemory();
+}
+
+export function checkStateSize(records: readonly Library[]): void {
+  if (records.reduce((sum, record) => sum + bytesOf(record), 0) <= MAX_STATE_BYTES) return;
+  throw new FollowingRefusal('UnitRefused', `the positions exceed ${MAX_STATE_BYTES} bytes`);
+}
