@@ -75,7 +75,7 @@ export async function withKube(
   }
 }
 
-const EXIT_CODES: Readonly<Record<ManagementErrorCode, number>> = {
+export const EXIT_CODES: Readonly<Record<ManagementErrorCode, number>> = {
   'invalid-argument': EXIT.usage,
   'invalid-spec': EXIT.usage,
   'acl-required': EXIT.usage,

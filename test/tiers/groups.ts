@@ -30,6 +30,7 @@ const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
   'test/conformance/copy.test.ts',
+  'test/crash/follow-{local,redis}.test.ts',
   'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
   'test/wire/{archiver,change-feed}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { ArchiverConfig, ArchiverStatus } from '#backup/catalog/archiver.ts';
 import type { Access } from '#backup/catalog/task.ts';
-import { CompanionProcess } from '#local/companion-process.ts';
+import { CompanionProcess } from './companion-process.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { ARCHIVER_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';

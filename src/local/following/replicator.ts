@@ -1,6 +1,6 @@
 /** Runs the replicator of a local cluster, and restarts it when its source or its epoch changes. */
 import { isDeepStrictEqual } from 'node:util';
-import { CompanionProcess } from '#local/companion-process.ts';
+import { CompanionProcess } from '#local/backups/companion-process.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { REPLICATOR_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';

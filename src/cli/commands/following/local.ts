@@ -1,7 +1,7 @@
 /** The forms of `promote`, `demote` and `status` for local mode, which `--data` selects. */
 import { DATA_FLAG } from '#cli/commands/local.ts';
 import { followLines } from '#cli/format/following.ts';
-import { KUBE_OPTIONS, oneCluster, wantsJson, writeJson } from '#cli/kube.ts';
+import { EXIT_CODES, KUBE_OPTIONS, oneCluster, wantsJson, writeJson } from '#cli/kube.ts';
 import { CommandError, EXIT, type Flags, type ParsedFlags, type Subcommand } from '#cli/subcommand.ts';
 import { isRunning, readFollowRecord } from '#local/following/record.ts';
 import { findClusterFiles, requestStore } from '#local/following/request-store.ts';
@@ -53,8 +53,7 @@ function localForm(command: string, description: string, flags: Flags, run: Run<
           await run(String(options['data']), oneCluster(command, operands), options);
         } catch (error) {
           if (!(error instanceof ManagementError)) throw error;
-          const isUnknown = error.code === 'not-found' || error.code === 'unavailable';
-          throw new CommandError(error.message, isUnknown ? EXIT.unknown : EXIT.failed);
+          throw new CommandError(error.message, EXIT_CODES[error.code]);
         }
       },
     },

@@ -1,10 +1,10 @@
 /** Keeps an archiver or a replicator running, writes its configuration file and finds its HTTP port. */
 import { createReadStream, statSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
-import { writeFile } from './files.ts';
-import { LOOPBACK } from './ports.ts';
-import { EXIT_WITH_PARENT } from './programs.ts';
-import { type ProcessEvent, SupervisedProcess } from './supervisor.ts';
+import { writeFile } from '#local/files.ts';
+import { LOOPBACK } from '#local/ports.ts';
+import { EXIT_WITH_PARENT } from '#local/programs.ts';
+import { type ProcessEvent, SupervisedProcess } from '#local/supervisor.ts';
 
 export interface CompanionOptions {
   /** The name in process events. No member can have it. */

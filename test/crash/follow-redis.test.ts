@@ -1,0 +1,110 @@
+/**
+ * Migrates from real servers under load, while the replicator, the target's primaries and a primary of the source are
+ * killed. Two cells of the matrix run by default, and all six with FOLLOW_FULL=1.
+ */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { urlEndpoint } from '#copy/client/endpoint.ts';
+import { compareEndpoints } from '#copy/compare.ts';
+import type { LocalCluster } from '#local/cluster.ts';
+import { hasServer } from '../conformance/oracles.ts';
+import { startSource, type TestSource, untilReply } from '../conformance/redis-sources.ts';
+import { call, dataFolder, holdfast, IS_FULL, localCluster, PASSWORD, PATIENTLY } from './follow-redis/target.ts';
+import { Writer } from './follow-redis/writer.ts';
+
+const CELLS = [
+  { server: 'redis-server', mode: 'sentinel', isDefault: true },
+  { server: 'redis-server', mode: 'cluster', isDefault: false },
+  { server: 'redis-8.8', mode: 'sentinel', isDefault: false },
+  { server: 'redis-8.8', mode: 'cluster', isDefault: false },
+  { server: 'valkey-9.1', mode: 'sentinel', isDefault: false },
+  { server: 'valkey-9.1', mode: 'cluster', isDefault: true },
+] as const;
+
+/** Hash tags for each source shard. Those of the second, in slots 7365 and 10282, belong to different target shards. */
+const TAGS = [['b', 'f'], ['c', 'c0'], ['a', 'd']];
+
+function specFor({ config: { host, port }, sentinel }: TestSource): object {
+  const redis = { host, port, secretName: 'source', ...(sentinel && { sentinel: { masterName: 'shop' } }) };
+  const shape = sentinel === null ? { numShards: 2 } : { clusterMode: false };
+  return { ...shape, numReplicasPerShard: 1, follow: { redis } };
+}
+
+function primariesOf(target: LocalCluster): Promise<string[]> {
+  const shards = new Set(target.members().map(({ shard }) => shard));
+  return Promise.all([...shards].map((shard) => vi.waitUntil(() => target.primaryOf(shard), PATIENTLY)));
+}
+
+/** Waits until the target has committed writes that every source shard made after this call. */
+async function untilReplicated(target: LocalCluster, writers: readonly Writer[]): Promise<void> {
+  const goals = writers.map(({ rounds }) => rounds + 20);
+  await vi.waitUntil(() => writers.every(({ rounds }, at) => rounds >= goals[at]), PATIENTLY);
+  const sinceMs = Date.now();
+  await vi.waitUntil(async () => {
+    expect(target.following.status?.stopReason).toBeUndefined();
+    const reads = (await primariesOf(target)).map((name) => target.clientOf(name).following());
+    const states = await Promise.all(reads).catch(() => null);
+    return states?.every(({ positions }) => Object.values(positions).every(({ timeMs }) => timeMs > sinceMs));
+  }, { ...PATIENTLY, interval: 100 });
+}
+
+async function killReplicator({ following }: LocalCluster): Promise<void> {
+  process.kill(await vi.waitUntil(() => following.pid, PATIENTLY), 'SIGKILL');
+}
+
+/** Requests the failover, because timeouts short enough for a test also expire on a saturated machine. */
+async function killSourcePrimary({ primaries, replicas, sentinel }: TestSource): Promise<void> {
+  if (sentinel !== null) await untilReply(sentinel, 'SENTINEL REPLICAS shop', /master-link-status\r\n\$2\r\nok/);
+  await primaries[0].stop();
+  if (sentinel === null) await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
+  else await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
+  await untilReply(replicas[0], 'INFO replication', /role:master/);
+}
+
+/** Sends a write that changes no data to the first shard. */
+async function probeWrite(target: LocalCluster): Promise<string> {
+  const [primary] = await primariesOf(target);
+  const [{ ports }] = target.members().filter(({ name }) => name === primary);
+  return await call(ports.client, 'DEL', '{b}:absent');
+}
+
+test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
+  'a migration from $server in $mode mode applies every write once, despite crashes',
+  { timeout: 300_000 },
+  async ({ server, mode }, { skip }) => {
+    skip(!hasServer(server));
+    const source = await startSource({ server, mode, hasReplicas: true, password: PASSWORD });
+    onTestFinished(() => source.stop());
+    const writers = source.primaries.map(({ port }, at) => new Writer(port, TAGS[at]));
+    const directory = dataFolder();
+    const target = localCluster(directory, 'shop', specFor(source));
+    await target.start();
+    await untilReplicated(target, writers);
+    await vi.waitFor(async () => expect(await probeWrite(target)).toMatch(/^-READONLY/), PATIENTLY);
+
+    await killReplicator(target);
+    await untilReplicated(target, writers);
+    for (const name of await primariesOf(target)) expect(target.kill(name, 'SIGKILL')).toBe(true);
+    await untilReplicated(target, writers);
+    await killSourcePrimary(source);
+    expect(await writers[0].stop()).toBeInstanceOf(Error);
+    writers[0] = new Writer(source.replicas[0].port, TAGS[0]);
+    await untilReplicated(target, writers);
+    // In cluster mode, the host in the manifest is now gone.
+    await killReplicator(target);
+    await untilReplicated(target, writers);
+
+    const pausedAtMs = performance.now();
+    for (const error of await Promise.all(writers.map((writer) => writer.stop()))) expect(error).toBeNull();
+    expect(await holdfast(directory, 'promote', 'shop', '--yes')).toBe('shop is promoted and accepts writes\n');
+    await vi.waitFor(async () => expect(await probeWrite(target)).toBe(':0\r\n'), PATIENTLY);
+    const pauseMs = Math.round(performance.now() - pausedAtMs);
+
+    const { keys, examples } = await compareEndpoints(
+      urlEndpoint(`redis://127.0.0.1:${source.replicas[0].port}`, { password: PASSWORD }),
+      urlEndpoint(`redis://127.0.0.1:${target.endpoints[0].port}`),
+    );
+    expect(examples).toEqual([]);
+    expect(keys).toBeGreaterThan(100 * writers.length);
+    console.log(`${server}, ${mode}: ${keys} equal keys; the cutover paused writes for ${pauseMs} ms`);
+  },
+);
