@@ -13,6 +13,7 @@ import { connectionStorms } from './groups/connection-storms.ts';
 import { delays } from './groups/delays.ts';
 import { durable } from './groups/durable.ts';
 import { failover } from './groups/failover.ts';
+import { follow } from './groups/follow.ts';
 import { forwarding } from './groups/forwarding.ts';
 import type { Group, Settings } from './groups/group.ts';
 import { idle } from './groups/idle.ts';
@@ -60,6 +61,7 @@ const GROUPS: readonly Group[] = [
   returning,
   backups,
   archive,
+  follow,
   migration,
   search,
   profile,

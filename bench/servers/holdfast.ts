@@ -32,6 +32,9 @@ export interface HoldfastOptions {
   readonly tls?: boolean;
   /** Switches point-in-time recovery on. The server's processes then include the archiver. */
   readonly isArchived?: true;
+  readonly isStandalone?: true;
+  /** The loopback port of a Redis server that the cluster follows. */
+  readonly followedPort?: number;
   /** Replaces open access. Unlike a manifest, it allows users without TLS. */
   readonly access?: { readonly users: readonly UserSetting[]; readonly tokenTrust: TokenTrust };
   /** Additional member options. */
@@ -146,6 +149,8 @@ export function benchDefinition({
   durability,
   tls = false,
   isArchived,
+  isStandalone,
+  followedPort,
 }: HoldfastOptions): ClusterDefinition {
   const manifest = {
     apiVersion: 'holdfast.dev/v1alpha1',
@@ -157,6 +162,10 @@ export function benchDefinition({
       numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,
       resources: { limits: { memory: MEMORY } },
       storage: { size: STORAGE },
+      ...(isStandalone && { clusterMode: false }),
+      ...(followedPort !== undefined && {
+        follow: { redis: { host: '127.0.0.1', port: followedPort } },
+      }),
       ...(isArchived && { pointInTimeRecovery: { retentionDays: 1 } }),
     },
   };

@@ -14,7 +14,9 @@ const log = pino({ base: null });
 
 function createSource(context: SourceContext): Source {
   const { source } = context.config();
-  return source.kind === 'redis' ? new RedisSource(source, context) : new ArchiveSource(source, context);
+  return source.kind === 'redis'
+    ? new RedisSource(source, context)
+    : new ArchiveSource(source, context);
 }
 
 async function main(path: string | undefined): Promise<void> {
@@ -29,6 +31,9 @@ async function main(path: string | undefined): Promise<void> {
 try {
   await main(process.argv.at(2));
 } catch (error) {
-  log.fatal({ error: error instanceof Error ? error.message : String(error) }, 'the replicator cannot run');
+  log.fatal(
+    { error: error instanceof Error ? error.message : String(error) },
+    'the replicator cannot run',
+  );
   process.exit(2);
 }

@@ -12,6 +12,7 @@ import { parseAllDocuments } from 'yaml';
 import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
 import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
 import { ARCHIVE_SCENARIOS } from './archive-scenarios.ts';
+import { FOLLOWING_SCENARIOS } from './following-scenarios.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
 import type { Scenario, Values } from './scenario.ts';
@@ -395,6 +396,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '2h': [], '1d': [] },
   },
   ...ARCHIVE_SCENARIOS,
+  ...FOLLOWING_SCENARIOS,
   {
     what: 'BackupsFail: fires until a backup succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x90 1x20' },

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ArchiverMetrics } from '#backup/archiver/metrics.ts';
 import { SHARD_STATES, shardStates } from '#monitoring/dashboards/state.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
+import { replicatorMetrics } from '#replicator/runtime/metrics.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { prometheusForTests } from './prometheus.ts';
 
@@ -53,7 +54,7 @@ const boards = readdirSync(folder).map(
 
 const cluster = clusterForTests(JSON.stringify(manifest));
 const operator = createServer((_request, response) => {
-  void Promise.all([operatorMetrics(), archiverMetrics()]).then((texts) =>
+  void Promise.all([operatorMetrics(), archiverMetrics(), idleReplicatorMetrics()]).then((texts) =>
     response.end(texts.join('')),
   );
 });
@@ -178,6 +179,13 @@ async function commands(): Promise<void> {
     await delay(5);
   }
   client.disconnect();
+}
+
+function idleReplicatorMetrics(): Promise<string> {
+  return replicatorMetrics().render(
+    { namespace: CLUSTER.namespace, name: CLUSTER.memorycluster },
+    { lagMs: 0, error: null, stopReason: null, doneBytes: 0, totalBytes: 0 },
+  );
 }
 
 /** Returns the metrics of an archiver that has just started. */

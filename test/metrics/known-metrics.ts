@@ -1,8 +1,9 @@
-/** Lists the Prometheus names of all member, operator, archiver and process metrics, for checking expressions. */
+/** Lists the Prometheus names of the metrics of all programs, for checking expressions. */
 import { ArchiverMetrics } from '#backup/archiver/metrics.ts';
 import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
 import { metricName } from '#node/admin/metrics/registry.ts';
 import { METRICS as OPERATOR_METRICS, METRIC_PREFIX } from '#operator/runtime/metrics.ts';
+import { replicatorMetrics } from '#replicator/runtime/metrics.ts';
 
 const known = new Set<string>();
 
@@ -14,6 +15,7 @@ function add(name: string, type: string): void {
 for (const key of Object.keys(METRICS) as MetricKey[]) add(metricName(key), METRICS[key].type);
 for (const [key, { type }] of Object.entries(OPERATOR_METRICS)) add(METRIC_PREFIX + key, type);
 for (const { name } of new ArchiverMetrics().registry.getMetricsAsArray()) known.add(name);
+for (const { name } of replicatorMetrics().registry.getMetricsAsArray()) known.add(name);
 
 export function isKnownMetric(name: string): boolean {
   return known.has(name) || name === 'process_start_time_seconds';

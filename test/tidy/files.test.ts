@@ -10,6 +10,7 @@ import { renderDashboard } from '#monitoring/dashboards/render.ts';
 import { renderMetrics } from '#node/admin/metrics/registry.ts';
 import { renderOptions } from '#node/config/arguments.ts';
 import { renderMetrics as renderOperatorMetrics } from '#operator/runtime/metrics.ts';
+import { renderReplicatorMetrics } from '#replicator/runtime/generate.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
@@ -36,6 +37,7 @@ test('the operator metrics reference is up to date (npm run generate)', () => {
 
 test('the archiver metrics reference is up to date (npm run generate)', () => {
   expect(read('docs/reference/archiver-metrics.md')).toBe(renderArchiverMetrics());
+  expect(read('docs/reference/replicator-metrics.md')).toBe(renderReplicatorMetrics());
 });
 
 test("docs/ALERTS.md and the chart's alert rules are up to date (npm run generate)", () => {

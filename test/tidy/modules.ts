@@ -265,6 +265,28 @@ export const MODULES: Record<string, Module> = {
       'valibot',
     ],
   },
+  'src/backup/companion': {
+    pure: false,
+    may: ['#backup/catalog', 'node:', 'pino', 'prom-client', 'valibot'],
+  },
+  'src/replicator/protocol': { pure: true, may: ['#backup/catalog'] },
+  'src/replicator/target': {
+    pure: false,
+    may: [
+      '#base',
+      '#admin-client',
+      '#backup',
+      '#node/following',
+      '#node/keyspace',
+      '#replicator/protocol',
+      'pino',
+    ],
+  },
+  'src/replicator/runtime': {
+    pure: false,
+    may: ['#backup', '#replicator/protocol', '#replicator/target', 'node:', 'pino', 'valibot'],
+  },
+  'src/replicator/main.ts': { pure: false, may: ['#backup/companion', '#replicator', 'pino'] },
   'src/backup/convert': {
     pure: true,
     may: [

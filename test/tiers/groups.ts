@@ -32,6 +32,7 @@ const LOAD_TOLERANT = [
   'test/conformance/copy.test.ts',
   'test/crash/follow-{local,redis}.test.ts',
   'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
+  'test/wire/replicator.test.ts',
   'test/wire/{archiver,change-feed}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
   'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',

@@ -159,6 +159,33 @@ groups:
           summary: The archiver of {{ $labels.namespace }}/{{ $labels.memorycluster }} is down
           description: "The cluster is serving, but its writes are not being archived. Check the ArchiveHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastarchiverdown
+      - alert: HoldfastFollowingLags
+        expr: max by (cluster, namespace, memorycluster) (holdfast_replicator_lag_seconds) > 60 unless max by (cluster, namespace, memorycluster) (holdfast_replicator_stopped) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.memorycluster }} is {{ $value | humanizeDuration }} behind its source"
+          description: "Reads return old data, and a forced promotion would lose the newer writes. Check the Following condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastfollowinglags
+      - alert: HoldfastFollowingStopped
+        expr: max by (cluster, namespace, memorycluster) (holdfast_replicator_stopped) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.memorycluster }} has stopped following its source"
+          description: "The cluster keeps its data, but receives no further writes. Check the Following condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastfollowingstopped
+      - alert: HoldfastReplicatorDown
+        expr: (max by (cluster, namespace, memorycluster) (up{container="replicator", memorycluster!=""}) or 0 * max by (cluster, namespace, memorycluster) (holdfast_following_lag_seconds > 0)) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The replicator of {{ $labels.namespace }}/{{ $labels.memorycluster }} is down
+          description: "The cluster receives no writes from its source. Check the Following condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastreplicatordown
       - alert: HoldfastBackupsFail
         expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0
         for: 1h

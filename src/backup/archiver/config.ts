@@ -1,7 +1,12 @@
 /** Reads the archiver's configuration, and detects changes in the certificates and keys that it names. */
 import * as v from 'valibot';
 import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
-import { COMMON_FIELDS, readConfig, storeVersionOf, tlsVersionOf } from '#backup/companion/config-file.ts';
+import {
+  COMMON_FIELDS,
+  readConfig,
+  storeVersionOf,
+  tlsVersionOf,
+} from '#backup/companion/config-file.ts';
 
 export interface LoadedConfig extends ArchiverConfig {
   /** Changes with the certificates for the members. */
@@ -27,8 +32,7 @@ export function loadConfig(path: string): LoadedConfig {
   const { cluster } = config;
   return {
     ...config,
-tlsVersion: tlsVersionOf(cluster),
-archiveVersion: JSON.stringify([cluster.name, cluster.clusterId, storeVersionOf(config)]),
+    tlsVersion: tlsVersionOf(cluster),
+    archiveVersion: JSON.stringify([cluster.name, cluster.clusterId, storeVersionOf(config)]),
   };
 }
-

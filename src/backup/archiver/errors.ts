@@ -50,4 +50,3 @@ export function feedError({
   if (reason !== undefined) return new ChainEnd(reason, message);
   return new ArchiverError(kind === 'too-old' ? 'UpgradeRequired' : 'FeedUnavailable', message);
 }
-

@@ -6,7 +6,6 @@ import { ArchiverMetrics } from './metrics.ts';
 const METRICS_PAGE = join(import.meta.dirname, '../../../docs/reference/archiver-metrics.md');
 
 export function renderArchiverMetrics(): string {
-  const metrics = new ArchiverMetrics().registry.getMetricsAsArray();
   return [
     '# Archiver metrics',
     '',
@@ -15,9 +14,7 @@ export function renderArchiverMetrics(): string {
     'A cluster with [point-in-time recovery](../how-to/point-in-time-recovery.md) has an archiver, which serves `/metrics` on port 9121.',
     'Every series has the labels `namespace` and `memorycluster`.',
     '',
-    '| Metric | Type | Description |',
-    '|---|---|---|',
-    ...metrics.map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help} |`),
+    ...new ArchiverMetrics().describe(),
     '',
   ].join('\n');
 }

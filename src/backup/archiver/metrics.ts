@@ -1,16 +1,11 @@
 /** Exports the archiver's Prometheus metrics. */
-import { Counter, Gauge, Registry } from 'prom-client';
+import { Counter } from 'prom-client';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import { type GaugeDefinitions, StatusMetrics } from '#backup/companion/status-metrics.ts';
 
 type Sample = Pick<ArchiverStatus, 'windows' | 'gaps' | 'lagMs' | 'error'>;
 
-interface GaugeDefinition {
-  readonly help: string;
-  readonly read: (status: Sample) => number;
-}
-
-const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
+const GAUGES: GaugeDefinitions<Sample> = {
   lag_seconds: {
     help: 'Age of the newest archived entry of the shard that is furthest behind.',
     read: ({ lagMs }) => lagMs / 1000,
@@ -44,8 +39,7 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
 
 const PREFIX = 'holdfast_archive_';
 
-export class ArchiverMetrics {
-  readonly registry = new Registry();
+export class ArchiverMetrics extends StatusMetrics<Sample> {
   readonly #ranges = this.#counter(
     'ranges_total',
     'Number of ranges that this process has stored.',
@@ -54,23 +48,14 @@ export class ArchiverMetrics {
     'stored_bytes_total',
     'Bytes of log entries that this process has stored.',
   );
-  readonly #gauges = Object.entries(GAUGES).map(([key, { help, read }]) => ({
-    gauge: new Gauge({ name: PREFIX + key, help, registers: [this.registry] }),
-    read,
-  }));
+
+  constructor() {
+    super(PREFIX, GAUGES);
+  }
 
   countRange(sizeBytes: number): void {
     this.#ranges.inc();
     this.#bytes.inc(sizeBytes);
-  }
-
-  render(
-    { namespace, name }: Pick<ClusterAccess, 'namespace' | 'name'>,
-    status: Sample,
-  ): Promise<string> {
-    this.registry.setDefaultLabels({ namespace, memorycluster: name });
-    for (const { gauge, read } of this.#gauges) gauge.set(read(status));
-    return this.registry.metrics();
   }
 
   #counter(key: string, help: string): Counter {

@@ -6,7 +6,10 @@ import type { Registry } from 'prom-client';
 import type { ClusterAccess } from '#backup/catalog/task.ts';
 
 interface Service<Status> {
-  readonly config: { readonly cluster: ClusterAccess; readonly listen: { readonly host: string; readonly port: number } };
+  readonly config: {
+    readonly cluster: ClusterAccess;
+    readonly listen: { readonly host: string; readonly port: number };
+  };
   /** Further JSON responses, by path. */
   readonly routes?: ReadonlyMap<string, () => Promise<object>>;
   /** Returns null during the start. */
@@ -19,7 +22,10 @@ interface Metrics<Status> {
 }
 
 /** Returns the port once the server is listening. */
-export async function serve<Status>(service: Service<Status>, metrics: Metrics<Status>): Promise<number> {
+export async function serve<Status>(
+  service: Service<Status>,
+  metrics: Metrics<Status>,
+): Promise<number> {
   const server = createServer(({ url = '' }, response) => {
     respond(url.split('?')[0], response, service, metrics).catch(() => response.destroy());
   });

@@ -2,7 +2,9 @@
 import { Gauge, Registry } from 'prom-client';
 import type { ClusterAccess } from '#backup/catalog/task.ts';
 
-export type GaugeDefinitions<Status> = Readonly<Record<string, { readonly help: string; readonly read: (status: Status) => number }>>;
+export type GaugeDefinitions<Status> = Readonly<
+  Record<string, { readonly help: string; readonly read: (status: Status) => number }>
+>;
 
 export class StatusMetrics<Status> {
   readonly registry = new Registry();
@@ -15,7 +17,10 @@ export class StatusMetrics<Status> {
     });
   }
 
-  render({ namespace, name }: Pick<ClusterAccess, 'namespace' | 'name'>, status: Status): Promise<string> {
+  render(
+    { namespace, name }: Pick<ClusterAccess, 'namespace' | 'name'>,
+    status: Status,
+  ): Promise<string> {
     this.registry.setDefaultLabels({ namespace, memorycluster: name });
     for (const update of this.#updates) update(status);
     return this.registry.metrics();
@@ -23,7 +28,9 @@ export class StatusMetrics<Status> {
 
   /** Returns the lines of the table for the reference page. */
   describe(): string[] {
-    const rows = this.registry.getMetricsAsArray().map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help} |`);
+    const rows = this.registry
+      .getMetricsAsArray()
+      .map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help} |`);
     return ['| Metric | Type | Description |', '|---|---|---|', ...rows];
   }
 }

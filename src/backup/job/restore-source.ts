@@ -64,9 +64,12 @@ export type SourceOptions = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
 export async function openContent(store: Store, wanted: SourceOptions): Promise<Content> {
   refuseAofName(store, wanted.manifest);
   if (await isRdbSource(store, wanted.manifest)) {
-const unpacked: RdbFolder = { location: store.location, read: (name) => readUnpacked(store, name) };
-return await openRdb(unpacked, await rdbFiles(store, wanted.manifest), wanted);
-}
+    const unpacked: RdbFolder = {
+      location: store.location,
+      read: (name) => readUnpacked(store, name),
+    };
+    return await openRdb(unpacked, await rdbFiles(store, wanted.manifest), wanted);
+  }
   return await openParts(store, await readManifest(store, wanted.manifest), wanted);
 }
 
@@ -112,7 +115,11 @@ export async function readHead(store: Store, part: Part): Promise<SnapshotHead> 
 }
 
 /** Reads the named RDB files several times. `manifest` describes them in messages. */
-export async function openRdb(store: RdbFolder, names: readonly string[], { manifest, expiry, nowMs }: SourceOptions): Promise<Content> {
+export async function openRdb(
+  store: RdbFolder,
+  names: readonly string[],
+  { manifest, expiry, nowMs }: SourceOptions,
+): Promise<Content> {
   const shifts = expiry === 'shift';
   // The file being read. Parser errors contain only an offset.
   let current = '';

@@ -2,7 +2,12 @@
  * Restores a backup or RDB files into a new cluster whose shards have no bootstrap record yet. It builds an initial
  * snapshot for each shard and uploads it to the members that will be the shard's first voters.
  */
-import type { CheckTask, InitialSnapshotResult, RestoreTask, ShardAccess } from '#backup/catalog/task.ts';
+import type {
+  CheckTask,
+  InitialSnapshotResult,
+  RestoreTask,
+  ShardAccess,
+} from '#backup/catalog/task.ts';
 import { findLaterGlobal } from '#backup/convert/library-globals.ts';
 import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';

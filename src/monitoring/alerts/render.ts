@@ -1,10 +1,16 @@
 /** Renders the alerts as a Prometheus rule file and as a runbook page. */
 import type { Alert } from './alert.ts';
 import { ARCHIVE_ALERTS } from './archive.ts';
+import { FOLLOWING_ALERTS } from './following.ts';
 import { MEMBER_ALERTS } from './members.ts';
 import { OPERATOR_ALERTS } from './operator.ts';
 
-export const ALERTS: readonly Alert[] = [...MEMBER_ALERTS, ...ARCHIVE_ALERTS, ...OPERATOR_ALERTS];
+export const ALERTS: readonly Alert[] = [
+  ...MEMBER_ALERTS,
+  ...ARCHIVE_ALERTS,
+  ...FOLLOWING_ALERTS,
+  ...OPERATOR_ALERTS,
+];
 
 /** The runbook page, which has one section for each alert. */
 const PAGE = 'docs/ALERTS.md';

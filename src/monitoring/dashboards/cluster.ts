@@ -426,6 +426,27 @@ const archive: Row = {
   ],
 };
 
+const following: Row = {
+  title: 'Live migration and standby',
+  panels: [
+    graph(
+      'Lag behind the source',
+      's',
+      { lag: `max(holdfast_replicator_lag_seconds{${CLUSTER}})` },
+      'A forced promotion loses newer writes. This row is empty unless the cluster follows another database.',
+    ),
+    graph(
+      'Replicator faults',
+      'none',
+      {
+        retrying: `max(holdfast_replicator_failing{${CLUSTER}})`,
+        stopped: `max(holdfast_replicator_stopped{${CLUSTER}})`,
+      },
+      'The Following condition of the cluster has the reason.',
+    ),
+  ],
+};
+
 export const CLUSTER_DASHBOARD: Dashboard = {
   uid: 'holdfast-cluster',
   title: 'Holdfast / One cluster',
@@ -464,5 +485,5 @@ export const CLUSTER_DASHBOARD: Dashboard = {
     },
     { title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' },
   ],
-  rows: [now, roles, clients, writes, memory, disks, search, archive],
+  rows: [now, roles, clients, writes, memory, disks, search, archive, following],
 };

@@ -1,6 +1,11 @@
 /** Reads the replicator's configuration. */
 import * as v from 'valibot';
-import { COMMON_FIELDS, readConfig, storeVersionOf, tlsVersionOf } from '#backup/companion/config-file.ts';
+import {
+  COMMON_FIELDS,
+  readConfig,
+  storeVersionOf,
+  tlsVersionOf,
+} from '#backup/companion/config-file.ts';
 import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
 
 export interface LoadedConfig extends ReplicatorConfig {

@@ -5,7 +5,12 @@ import { LastError } from '#backup/companion/last-error.ts';
 import { pause, waitFor } from '#backup/companion/wait.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { Progress } from '#backup/job/progress.ts';
-import type { CutoverResult, ReplicatorStatus, StopReason, StreamStatus } from '#replicator/protocol/status.ts';
+import type {
+  CutoverResult,
+  ReplicatorStatus,
+  StopReason,
+  StreamStatus,
+} from '#replicator/protocol/status.ts';
 import { inspectCopy, uploadCopy } from '#replicator/target/seeding.ts';
 import type { Source, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
@@ -54,7 +59,9 @@ export class Replication {
     while (!signal.aborted && this.#phase !== 'stopped') {
       const attempt = new AbortController();
       try {
-        await this.#attempt(AbortSignal.any([signal, attempt.signal])).finally(() => attempt.abort());
+        await this.#attempt(AbortSignal.any([signal, attempt.signal])).finally(() =>
+          attempt.abort(),
+        );
       } catch (error) {
         await this.#handleFailure(error, signal);
       }
@@ -97,14 +104,23 @@ export class Replication {
     signal.throwIfAborted();
     const { epoch, stage } = this.config;
     this.#phase = stage === 'demote' ? 'demoting' : 'following';
-    const target = new Target({ log: this.#log, config: () => this.config }, signal, this.#splitOffsets);
+    const target = new Target(
+      { log: this.#log, config: () => this.config },
+      signal,
+      this.#splitOffsets,
+    );
     this.#target = target;
     const states = await target.read();
-    if (states.some((state) => state.epoch > epoch || (state.epoch === epoch && !state.isFollowing))) {
+    if (
+      states.some((state) => state.epoch > epoch || (state.epoch === epoch && !state.isFollowing))
+    ) {
       throw new Error('the cluster has been promoted');
     }
-    const reasons = states.flatMap((state) => (state.epoch === epoch ? (state.stopReason ?? []) : []));
-    this.#stopReason = reasons.find((reason) => reason.isInconsistent) ?? this.#stopReason ?? reasons.at(0) ?? null;
+    const reasons = states.flatMap((state) =>
+      state.epoch === epoch ? (state.stopReason ?? []) : [],
+    );
+    this.#stopReason =
+      reasons.find((reason) => reason.isInconsistent) ?? this.#stopReason ?? reasons.at(0) ?? null;
     if (this.#stopReason === null) return await this.#follow(target, signal);
     await target.stop(this.#stopReason);
     this.#error.clear();
@@ -114,7 +130,9 @@ export class Replication {
   async #check(signal: AbortSignal): Promise<void> {
     this.#findings = await this.#source.check(signal);
     this.#error.clear();
-    this.#phase = this.#findings.some(({ severity }) => severity === 'error') ? 'checking' : 'checked';
+    this.#phase = this.#findings.some(({ severity }) => severity === 'error')
+      ? 'checking'
+      : 'checked';
     await this.#waitForChange(CHECK_INTERVAL_MS, signal);
     signal.throwIfAborted();
   }
@@ -140,7 +158,8 @@ export class Replication {
     const progress = new Progress((report) => {
       signal.throwIfAborted();
       this.#error.clear();
-      if (report.type === 'progress') this.#progress = { doneBytes: report.doneBytes, totalBytes: report.totalBytes };
+      if (report.type === 'progress')
+        this.#progress = { doneBytes: report.doneBytes, totalBytes: report.totalBytes };
     });
     const seeds = await uploadCopy(this.config, copy, progress);
     this.#progress.doneBytes = this.#progress.totalBytes;
@@ -149,7 +168,8 @@ export class Replication {
 
   async #follow(target: Target, signal: AbortSignal): Promise<void> {
     if (this.config.stage === 'demote') {
-      if (this.#source.demote === undefined) throw new Error('a demotion requires spec.follow.archive');
+      if (this.#source.demote === undefined)
+        throw new Error('a demotion requires spec.follow.archive');
       await this.#source.demote(target, signal);
     }
     this.#phase = 'following';
@@ -171,7 +191,10 @@ export class Replication {
     // A demotion that fails leaves no following shard to stop.
     if (reason === null || this.#phase === 'demoting') {
       this.#error.set(error);
-      return await this.#waitForChange(Math.min(RETRY_MS * 2 ** this.#copyAttempts, LONGEST_COPY_RETRY_MS), signal);
+      return await this.#waitForChange(
+        Math.min(RETRY_MS * 2 ** this.#copyAttempts, LONGEST_COPY_RETRY_MS),
+        signal,
+      );
     }
     this.#log.error(reason, 'following has stopped');
     this.#stopReason = reason;

@@ -10,9 +10,13 @@ import { StopFollowing } from '#replicator/target/stop.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { Replication } from './replication.ts';
 
-const POLL_MS = 250;
+const POLL_MS = 100;
 const CUTOVER_MS = 1500;
-const UNFINISHED: CutoverResult = { result: 'waiting', code: 'Checking', message: 'the comparison with the source has not finished' };
+const UNFINISHED: CutoverResult = {
+  result: 'waiting',
+  code: 'Checking',
+  message: 'the comparison with the source has not finished',
+};
 
 export class ReplicatorService {
   config: LoadedConfig;
@@ -35,7 +39,10 @@ export class ReplicatorService {
   async run(signal: AbortSignal): Promise<void> {
     for (;;) {
       const current = new AbortController();
-      await Promise.all([this.#replication.run(current.signal), this.#watchConfig(signal).then(() => current.abort())]);
+      await Promise.all([
+        this.#replication.run(current.signal),
+        this.#watchConfig(signal).then(() => current.abort()),
+      ]);
       if (signal.aborted) return;
       this.#replication = this.#create();
     }
@@ -49,13 +56,19 @@ export class ReplicatorService {
   /** A late result is discarded, because the source may have accepted writes since the check began. */
   async cutover(): Promise<CutoverCheck> {
     const { cluster, epoch } = this.#replication.config;
-    const result = await Promise.race([this.#replication.cutover().catch(failedCheck), sleep(CUTOVER_MS, UNFINISHED, { ref: false })]);
+    const result = await Promise.race([
+      this.#replication.cutover().catch(failedCheck),
+      sleep(CUTOVER_MS, UNFINISHED, { ref: false }),
+    ]);
     return { clusterId: cluster.clusterId, epoch, ...result };
   }
 
   /** Resolves when the replication must end. */
   async #watchConfig(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && this.config.sourceVersion === this.#replication.config.sourceVersion) {
+    while (
+      !signal.aborted &&
+      this.config.sourceVersion === this.#replication.config.sourceVersion
+    ) {
       this.#replication.config = this.config;
       await pause(POLL_MS, signal);
       try {
@@ -71,6 +84,7 @@ export class ReplicatorService {
 
 function failedCheck(error: unknown): CutoverResult {
   const message = error instanceof Error ? error.message : String(error);
-  if (error instanceof StopFollowing) return { result: 'refused', code: error.reason.code, message };
+  if (error instanceof StopFollowing)
+    return { result: 'refused', code: error.reason.code, message };
   return { result: 'waiting', code: 'CheckFailed', message };
 }

@@ -20,7 +20,11 @@ export interface InitialCopy {
   readonly positions: Positions;
 }
 
-export async function uploadCopy(config: Omit<ReplicatorConfig, 'source'>, copy: InitialCopy, progress: Progress): Promise<InitialSnapshotResult[]> {
+export async function uploadCopy(
+  config: Omit<ReplicatorConfig, 'source'>,
+  copy: InitialCopy,
+  progress: Progress,
+): Promise<InitialSnapshotResult[]> {
   const { content, positions } = copy;
   if (content.leftOut.length > 0) {
     throw new StopFollowing(
@@ -39,7 +43,9 @@ export async function uploadCopy(config: Omit<ReplicatorConfig, 'source'>, copy:
 /** A shard takes its libraries from the source shard that owns its lowest slot. */
 function librariesFor(shard: ShardAccess, { content, slots }: InitialCopy): LibraryMap {
   const lowest = Math.min(...shard.slots.map(([first]) => first));
-  const file = slots.findIndex((ranges) => ranges.some(([first, last]) => first <= lowest && lowest <= last));
+  const file = slots.findIndex((ranges) =>
+    ranges.some(([first, last]) => first <= lowest && lowest <= last),
+  );
   return file < 0 ? NO_LIBRARIES : content.fileLibraries[file];
 }
 
@@ -47,22 +53,37 @@ function librariesFor(shard: ShardAccess, { content, slots }: InitialCopy): Libr
  * Returns `formed` once any shard is formed, the snapshots if all members hold theirs, and otherwise null. A complete
  * copy must not be replaced, because the controller may have recorded its digests.
  */
-export async function inspectCopy(cluster: ClusterAccess): Promise<'formed' | InitialSnapshotResult[] | null> {
+export async function inspectCopy(
+  cluster: ClusterAccess,
+): Promise<'formed' | InitialSnapshotResult[] | null> {
   const shards = await Promise.all(cluster.shards.map((shard) => statusesOf(cluster, shard)));
-  if (shards.flat().some((result) => result.status === 'fulfilled' && result.value.formed)) return 'formed';
+  if (shards.flat().some((result) => result.status === 'fulfilled' && result.value.formed))
+    return 'formed';
   const copies = shards.map((results, at) => {
+    const { name, members } = cluster.shards[at];
+    const voters = members
+      .map(({ memberId }) => memberId)
+      .toSorted()
+      .join();
     const held = results.map((result) => {
       if (result.status === 'rejected') throw result.reason;
-      return result.value.seed;
+      const { seed } = result.value;
+      return seed?.voters.toSorted().join() === voters ? seed : null;
     });
     const first = held.at(0);
     if (!first || held.some((one) => one?.digest !== first.digest)) return null;
-    return { shard: cluster.shards[at].name, ...first };
+    return { shard: name, digest: first.digest, records: first.records };
   });
   return copies.every((copy) => copy !== null) ? copies : null;
 }
 
-function statusesOf(cluster: ClusterAccess, shard: ShardAccess): Promise<PromiseSettledResult<MemberStatus>[]> {
-  if (shard.members.length === 0) return Promise.reject(new Error(`shard ${shard.name} has no members yet`));
-  return Promise.allSettled(clientsOf(cluster, shard).map((client) => client.status().finally(() => client.close())));
+function statusesOf(
+  cluster: ClusterAccess,
+  shard: ShardAccess,
+): Promise<PromiseSettledResult<MemberStatus>[]> {
+  if (shard.members.length === 0)
+    return Promise.reject(new Error(`shard ${shard.name} has no members yet`));
+  return Promise.allSettled(
+    clientsOf(cluster, shard).map((client) => client.status().finally(() => client.close())),
+  );
 }

@@ -11,14 +11,29 @@ import type { FollowingReport, StreamPosition } from '#node/following/state.ts';
 
 const FIRST_RETRY_MS = 5;
 const LONGEST_RETRY_MS = 250;
-const FINAL: ReadonlySet<string> = new Set<RefusalCode>(['NotFollowing', 'Stopped', 'WrongPosition', 'UnitRefused', 'TooLarge']);
+const FINAL: ReadonlySet<string> = new Set<RefusalCode>([
+  'NotFollowing',
+  'Stopped',
+  'WrongPosition',
+  'UnitRefused',
+  'TooLarge',
+]);
 /** The primary itself asks for a retry, so the other members need not be tried. */
-const TEMPORARY: ReadonlySet<string> = new Set<RefusalCode>(['OutOfMemory', 'DiskFull', 'OlderMembers', 'SlotsMoving']);
+const TEMPORARY: ReadonlySet<string> = new Set<RefusalCode>([
+  'OutOfMemory',
+  'DiskFull',
+  'OlderMembers',
+  'SlotsMoving',
+]);
 
 export interface TargetContext {
   readonly log: Logger;
   /** Returns the current configuration. `tlsVersion` changes with the certificates. */
-  config(): { readonly epoch: number; readonly cluster: ClusterAccess; readonly tlsVersion: string };
+  config(): {
+    readonly epoch: number;
+    readonly cluster: ClusterAccess;
+    readonly tlsVersion: string;
+  };
 }
 
 export class ShardLink {
@@ -64,7 +79,8 @@ export class ShardLink {
     if (report.epoch !== this.#context.config().epoch) return report;
     for (const [stream, position] of Object.entries(report.positions)) {
       // A unit may have committed since the primary sent the report.
-      if (position.offset > (this.positions.get(stream)?.offset ?? -1)) this.positions.set(stream, position);
+      if (position.offset > (this.positions.get(stream)?.offset ?? -1))
+        this.positions.set(stream, position);
     }
     return report;
   }
@@ -77,7 +93,8 @@ export class ShardLink {
     const { cluster, tlsVersion } = this.#context.config();
     const shard = cluster.shards.find(({ name }) => name === this.name);
     const members = shard?.members.filter(({ kind }) => kind === 'data') ?? [];
-    if (shard === undefined || members.length === 0) throw new Error(`shard ${this.name} has no data member yet`);
+    if (shard === undefined || members.length === 0)
+      throw new Error(`shard ${this.name} has no data member yet`);
     const version = JSON.stringify([tlsVersion, members]);
     if (version !== this.#clientsVersion) {
       this.close();

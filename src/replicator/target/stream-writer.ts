@@ -32,10 +32,19 @@ export class StreamWriter {
   #offset = 0;
   #inFlight: Promise<unknown> = Promise.resolve();
 
-  constructor(stream: string, epoch: number, links: readonly ShardLink[], splitOffsets: SplitOffsets) {
+  constructor(
+    stream: string,
+    epoch: number,
+    links: readonly ShardLink[],
+    splitOffsets: SplitOffsets,
+  ) {
     this.#stream = stream;
     this.#epoch = epoch;
-    this.#shards = links.map((link) => ({ link, unit: new UnitWriter(), offset: link.positions.get(stream)?.offset ?? 0 }));
+    this.#shards = links.map((link) => ({
+      link,
+      unit: new UnitWriter(),
+      offset: link.positions.get(stream)?.offset ?? 0,
+    }));
     this.#splitOffsets = splitOffsets;
     this.#splitOffset = splitOffsets.get(stream) ?? -1;
   }
@@ -86,7 +95,10 @@ export class StreamWriter {
     const { link, offset: expectedOffset } = shard;
     if (position.offset < expectedOffset) return;
     const stream = this.#stream;
-    const reached = { ...position, timeMs: Math.max(position.timeMs, link.positions.get(stream)?.timeMs ?? 0) };
+    const reached = {
+      ...position,
+      timeMs: Math.max(position.timeMs, link.positions.get(stream)?.timeMs ?? 0),
+    };
     const bytes = shard.unit.finish({ epoch: this.#epoch, stream, expectedOffset, reached });
     // Release a buffer that a large value has grown.
     if (bytes.length > 4 * UNIT_BYTES) shard.unit = new UnitWriter();

@@ -1,8 +1,14 @@
-/** Gives a source access to the following cluster. Every request waits for the primaries until the signal is aborted. */
+/** Gives a source access to the following cluster. Requests wait for the primaries until the signal is aborted. */
 import type { ShardAccess } from '#backup/catalog/task.ts';
 import { pause } from '#backup/companion/wait.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { combineKeyDigests, type FollowingReport, type Positions, type StopReason, type StreamPosition } from '#node/following/state.ts';
+import {
+  combineKeyDigests,
+  type FollowingReport,
+  type Positions,
+  type StopReason,
+  type StreamPosition,
+} from '#node/following/state.ts';
 import type { Problem } from '#replicator/protocol/status.ts';
 import { ShardLink, type TargetContext } from './shard-link.ts';
 import { type SplitOffsets, StreamWriter } from './stream-writer.ts';
@@ -83,7 +89,9 @@ export class Target {
   /** Logs the reason on all shards, which then refuse further units. */
   async stop(reason: StopReason): Promise<void> {
     const request = { epoch: this.epoch, reason };
-    await Promise.all(this.#links.map((link) => link.call((primary) => primary.stopFollowing(request))));
+    await Promise.all(
+      this.#links.map((link) => link.call((primary) => primary.stopFollowing(request))),
+    );
     await this.read();
   }
 
