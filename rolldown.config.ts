@@ -45,6 +45,7 @@ const PROGRAMS = [
   'node/heartbeat/heartbeat-worker',
   'node/vector-threads/link-worker',
   'operator/main',
+  'replicator/main',
   'local/exit-with-parent',
 ];
 

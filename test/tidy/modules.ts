@@ -365,6 +365,21 @@ export const MODULES: Record<string, Module> = {
     ],
   },
   'src/copy': { pure: false, may: ['#base', '#kube/object.ts', '#management', 'node:'] },
+  'src/replicator/redis': {
+    pure: false,
+    may: [
+      '#base',
+      '#backup',
+      '#copy',
+      '#node/commands',
+      '#node/following',
+      '#node/keyspace/databases.ts',
+      '#node/resp',
+      '#replicator',
+      'node:',
+    ],
+  },
+  'src/replicator/spool': { pure: false, may: ['#base', '#replicator/protocol', 'node:'] },
   'src/gateway': {
     pure: false,
     may: [

@@ -30,6 +30,7 @@ const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
   'test/conformance/copy.test.ts',
+  'test/conformance/follow-*.test.ts',
   'test/crash/follow-{local,redis}.test.ts',
   'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
   'test/wire/replicator.test.ts',

@@ -1,0 +1,191 @@
+/** The rules of the preflight check. Sizes are estimates, so only a large excess is an error. */
+import { CommandIndex } from '#node/commands/command-index.ts';
+import { admittedCommands } from '#node/commands/table.ts';
+import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
+import type { Finding } from '#replicator/protocol/status.ts';
+import { commonSlots, countSlots, type Slots, type SourceShard } from './discovery.ts';
+import type { Info } from './info.ts';
+
+export interface InspectedShard extends SourceShard {
+  readonly info: Info;
+  /** The commands that have succeeded since the statistics were reset. */
+  readonly commands: readonly { readonly name: string; readonly flags: readonly string[] }[];
+  readonly isMovingSlots: boolean;
+  /** '' if the login may replicate. */
+  readonly replicationRefusal: string;
+}
+
+export interface PreflightTarget {
+  readonly clusterMode: boolean;
+  readonly engineVersion: string;
+  readonly maxmemoryBytes: number;
+  readonly cluster: { readonly shards: readonly { readonly slots: Slots }[] };
+}
+
+const MIB = 2 ** 20;
+const MIN_BACKLOG_BYTES = 64 * MIB;
+/** The newest major versions whose RDB files and replication streams are tested. */
+const NEWEST_VERSIONS = { redis_version: 8, valkey_version: 9 };
+/** Modules that Holdfast implements, or that are part of the server. */
+const EXPECTED_MODULES = new Set(['ReJSON', 'json', 'lua', 'vectorset']);
+/** Servers and their tools send these commands; applications do not depend on them. */
+const OPERATIONAL_COMMAND = /^(?:restore-asking|migrate|trimslots|cluster\|.*)$/;
+
+const error = (code: string, message: string): Finding => ({ severity: 'error', code, message });
+const warning = (code: string, message: string): Finding => ({
+  severity: 'warning',
+  code,
+  message,
+});
+const mebibytes = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
+
+export function isSupportedVersion(info: Info): boolean {
+  return Number.parseInt(info.text('redis_version'), 10) >= 7;
+}
+
+/** Returns one finding for each code, so that the list stays short for a large cluster. */
+export function evaluate(
+  shards: readonly InspectedShard[],
+  target: PreflightTarget,
+  spoolBytes: number,
+): Finding[] {
+  const findings = [
+    ...shards.flatMap((shard) => [...checkServer(shard), ...checkLayout(shard, target)]),
+    ...checkCommands(shards, target),
+    ...checkSize(shards, target, spoolBytes),
+  ];
+  return [...Map.groupBy(findings, ({ code }) => code).values()].map(([first]) => first);
+}
+
+function* checkServer({ address, info, replicationRefusal }: InspectedShard): Generator<Finding> {
+  if (!isSupportedVersion(info)) {
+    yield error(
+      'UnsupportedVersion',
+      `${address} is older than Redis 7.0; upgrade it, or use "holdfast copy"`,
+    );
+  }
+  if (
+    Object.entries(NEWEST_VERSIONS).some(
+      ([field, major]) => Number.parseInt(info.text(field), 10) > major,
+    )
+  ) {
+    yield warning(
+      'UntestedVersion',
+      `${address} is newer than the tested versions; an unknown format stops the following`,
+    );
+  }
+  if (replicationRefusal !== '') {
+    yield error(
+      'ReplicationForbidden',
+      `${replicationRefusal}; grant +psync +replconf, or use "holdfast copy" if the service forbids replication`,
+    );
+  }
+  if (info.text('role') !== 'master')
+    yield error('NotPrimary', `${address} is a replica; set host to its primary`);
+  if (info.number('repl_backlog_size') < MIN_BACKLOG_BYTES) {
+    yield warning(
+      'SmallBacklog',
+      `the backlog of ${address} holds only ${mebibytes(info.number('repl_backlog_size'))}; raise repl-backlog-size to cover several minutes of writes, or an interruption stops the following`,
+    );
+  }
+  const modules = info
+    .rows('module')
+    .map(({ name }) => name)
+    .filter((name) => !EXPECTED_MODULES.has(name));
+  if (modules.length > 0) {
+    yield warning(
+      'ModulesLoaded',
+      `${address} has the modules ${modules.join(', ')}; their values and write commands stop the following, and search indexes must be created again`,
+    );
+  }
+}
+
+function* checkLayout(shard: InspectedShard, target: PreflightTarget): Generator<Finding> {
+  const { address, info, slots, commands } = shard;
+  const isCluster = info.number('cluster_enabled') === 1;
+  if (isCluster !== target.clusterMode) {
+    yield error(
+      'ModeMismatch',
+      isCluster
+        ? 'the source is a cluster; create the target with clusterMode: true'
+        : 'the source is standalone, so its commands can span slots; create the target with clusterMode: false, and shard it after the promotion',
+    );
+  }
+  const lastDatabase = isCluster ? 0 : DATABASE_COUNT - 1;
+  const extra = info.rows('db').find(({ suffix }) => Number(suffix) > lastDatabase);
+  if (extra !== undefined) {
+    yield error(
+      'UnsupportedDatabase',
+      `${address} has keys in database ${extra.suffix}, but the target's last database is ${lastDatabase}; move or delete them`,
+    );
+  }
+  if (shard.isMovingSlots)
+    yield error('SlotsMoving', `${address} is moving slots; finish the resharding first`);
+  const isSplit =
+    target.cluster.shards.filter((one) => commonSlots(one.slots, slots).length > 0).length > 1;
+  if (isCluster && isSplit && commands.some(({ name }) => /^(?:eval|fcall)/.test(name))) {
+    yield warning(
+      'CrossSlotScripts',
+      'the source runs scripts, and the target assigns slots differently; check that each script uses the keys of only one slot',
+    );
+  }
+}
+
+function* checkCommands(
+  shards: readonly InspectedShard[],
+  { engineVersion }: PreflightTarget,
+): Generator<Finding> {
+  const newest = new CommandIndex(admittedCommands(false, '7.3'));
+  const available = engineVersion === '7.3' ? newest : new CommandIndex(admittedCommands(false));
+  const missing = shards
+    .flatMap(({ commands }) => commands)
+    .filter(
+      ({ name, flags }) =>
+        available.byName(name) === undefined &&
+        !flags.includes('admin') &&
+        !OPERATIONAL_COMMAND.test(name),
+    );
+  const groups = Map.groupBy(missing, ({ name, flags }) => {
+    if (!flags.includes('write')) return 'UnsupportedReads';
+    if (newest.byName(name) !== undefined) return 'EngineVersionTooOld';
+    return flags.includes('module') ? 'ModulesInUse' : 'UnsupportedWrites';
+  });
+  for (const [code, commands] of groups) {
+    const names = [...new Set(commands.map(({ name }) => name.toUpperCase()))].sort();
+    const fault = `clients of the source have used ${names.join(', ')}, which the target lacks`;
+    if (code === 'UnsupportedReads')
+      yield warning(code, `${fault}; change them before the cutover`);
+    else if (code === 'EngineVersionTooOld')
+      yield error(code, `${fault}; set engineVersion to "7.3"`);
+    else yield error(code, `${fault}; change them, then run CONFIG RESETSTAT on the source`);
+  }
+}
+
+function* checkSize(
+  shards: readonly InspectedShard[],
+  target: PreflightTarget,
+  spoolBytes: number,
+): Generator<Finding> {
+  const shares = target.cluster.shards.map(({ slots }) =>
+    shards.reduce((sum, shard) => {
+      const fraction = countSlots(commonSlots(shard.slots, slots)) / countSlots(shard.slots);
+      return sum + fraction * shard.info.number('used_memory_dataset');
+    }, 0),
+  );
+  const largest = Math.max(...shares);
+  if (largest > 0.8 * target.maxmemoryBytes) {
+    const finding = largest > 1.5 * target.maxmemoryBytes ? error : warning;
+    yield finding(
+      'TargetTooSmall',
+      `a target shard would receive about ${mebibytes(largest)} and has ${mebibytes(target.maxmemoryBytes)} for keys; raise its memory`,
+    );
+  }
+  const total = shares.reduce((sum, bytes) => sum + bytes, 0);
+  if (total > 0.5 * spoolBytes) {
+    const finding = total > 2 * spoolBytes ? error : warning;
+    yield finding(
+      'SpoolTooSmall',
+      `the spool has ${mebibytes(spoolBytes)} for about ${mebibytes(total)} of data and all writes during the initial copy; raise spoolSize`,
+    );
+  }
+}

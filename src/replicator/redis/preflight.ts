@@ -1,0 +1,70 @@
+/** Collects the state of a source for the preflight check, without changing it or starting a snapshot. */
+import type { Connection } from '#copy/client/connection.ts';
+import { orNull, ReplyError } from '#copy/errors.ts';
+import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { Finding } from '#replicator/protocol/status.ts';
+import { discover, type SourceShard } from './discovery.ts';
+import { withConnection } from './endpoint.ts';
+import {
+  evaluate,
+  type InspectedShard,
+  isSupportedVersion,
+  type PreflightTarget,
+} from './findings.ts';
+import { Info } from './info.ts';
+
+export async function preflight(
+  source: RedisSourceConfig,
+  target: PreflightTarget,
+): Promise<Finding[]> {
+  try {
+    const { shards } = await discover(source);
+    const inspecting = shards.map((shard) =>
+      withConnection(source, shard.address, {}, (connection) => inspect(connection, shard)),
+    );
+    return evaluate(await Promise.all(inspecting), target, source.spool.maxBytes);
+  } catch (error) {
+    const { message } = error as Error;
+    const [code, fix] = /NOAUTH|NOPERM|refused AUTH/.test(message)
+      ? [
+          'SourceDenied',
+          'check the login, which needs +info +psync +replconf +command|info +cluster|slots +cluster|nodes',
+        ]
+      : ['SourceUnreachable', 'check the host, port and TLS settings in spec.follow.redis'];
+    return [{ severity: 'error', code, message: `${message}; ${fix}` }];
+  }
+}
+
+async function inspect(connection: Connection, shard: SourceShard): Promise<InspectedShard> {
+  const info = new Info(await connection.call(['INFO', 'everything']));
+  const names = info
+    .rows('cmdstat_')
+    .filter(({ calls, failed_calls }) => calls !== failed_calls)
+    .map(({ suffix }) => suffix.toLowerCase());
+  const specs = await orNull(
+    connection.call<([string, string, string[]] | null)[]>(['COMMAND', 'INFO', ...names]),
+  );
+  const nodes =
+    info.number('cluster_enabled') === 1
+      ? await orNull(connection.call(['CLUSTER', 'NODES']))
+      : null;
+  return {
+    ...shard,
+    info,
+    commands: names.map((name, i) => ({ name, flags: specs?.[i]?.[2] ?? [] })),
+    isMovingSlots: /\[\d+-[<>]-/.test(nodes ?? ''),
+    replicationRefusal: isSupportedVersion(info) ? await probeReplication(connection) : '',
+  };
+}
+
+/** A server parses the offset of PSYNC after it has checked the permission, and before it starts a snapshot. */
+async function probeReplication(connection: Connection): Promise<string> {
+  try {
+    await connection.call(['REPLCONF', 'capa', 'eof']);
+    await orNull(connection.call(['PSYNC', '?', 'preflight']), /not an integer|NOMASTERLINK/);
+    return '';
+  } catch (error) {
+    if (error instanceof ReplyError) return error.message;
+    throw error;
+  }
+}

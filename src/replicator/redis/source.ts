@@ -1,0 +1,171 @@
+/** Follows Redis or Valkey. The receivers outlive each call, because the source cannot wait for the target. */
+import { waitFor } from '#backup/companion/wait.ts';
+import { openRdb } from '#backup/job/restore-source.ts';
+import { invariant } from '#base/invariant.ts';
+import type { StreamPosition } from '#node/following/state.ts';
+import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { CutoverResult, Finding, Problem } from '#replicator/protocol/status.ts';
+import { Spool } from '#replicator/spool/spool.ts';
+import type { SpoolLog } from '#replicator/spool/spool-log.ts';
+import type { InitialCopy } from '#replicator/target/seeding.ts';
+import type { Source, SourceContext } from '#replicator/target/source.ts';
+import { StopFollowing } from '#replicator/target/stop.ts';
+import type { Target } from '#replicator/target/target.ts';
+import { Applier } from './applier.ts';
+import { checkCutover, NOT_CONNECTED } from './cutover.ts';
+import { discover, type SourceShard } from './discovery.ts';
+import { detailOf, positionAt } from './position.ts';
+import { preflight } from './preflight.ts';
+import { Receiver } from './receiver.ts';
+import { ReceiverGroup, type SourceStream } from './receiver-group.ts';
+import { runAll } from './tasks.ts';
+
+export class RedisSource implements Source {
+  readonly #config: RedisSourceConfig;
+  readonly #context: SourceContext;
+  #group: ReceiverGroup | null = null;
+
+  constructor(config: RedisSourceConfig, context: SourceContext) {
+    this.#config = config;
+    this.#context = context;
+  }
+
+  get error(): Problem | null {
+    return this.#group?.problem ?? null;
+  }
+
+  check(): Promise<readonly Finding[]> {
+    return preflight(this.#config, this.#context.config());
+  }
+
+  async seed(signal: AbortSignal): Promise<InitialCopy> {
+    await this.#discardIfBroken();
+    this.#group ??= await this.#startCopy();
+    const group = this.#group;
+    const receivers = group.streams.map(({ receiver }) => receiver);
+    await waitFor(() => {
+      this.#context.onProgress(
+        receivers.reduce((sum, { snapshot }) => sum + snapshot.end, 0),
+        0,
+      );
+      return group.failure !== null || receivers.every(({ origin }) => origin !== null);
+    }, signal);
+    signal.throwIfAborted();
+    if (group.failure !== null) throw group.failure;
+    const names = receivers.map(({ name }) => name);
+    const folder = {
+      location: 'the spool',
+      read: (name: string) => readAll(receivers[names.indexOf(name)].snapshot),
+    };
+    return {
+      content: await openRdb(folder, names, {
+        manifest: 'the source',
+        expiry: 'keep',
+        nowMs: Date.now(),
+      }),
+      slots: group.streams.map(({ slots }) => slots),
+      positions: Object.fromEntries(
+        group.streams.map((stream, i) => [names[i], firstPosition(stream)]),
+      ),
+    };
+  }
+
+  async follow(target: Target, signal: AbortSignal): Promise<void> {
+    await this.#discardIfBroken();
+    this.#group ??= await this.#resume(target);
+    const group = this.#group;
+    for (const { receiver } of group.streams) await receiver.snapshot.reset(0);
+    const isInconsistent = (): boolean =>
+      group.failure instanceof StopFollowing && group.failure.reason.isInconsistent;
+    const options = {
+      clusterMode: this.#context.config().clusterMode,
+      spoolBytes: this.#config.spool.maxBytes,
+      isReceiving: () => group.failure === null,
+    };
+    try {
+      await runAll(
+        signal,
+        group.streams.map((stream) => (inner) => new Applier(stream, target, options).run(inner)),
+      );
+    } catch (error) {
+      if (!isInconsistent()) throw error;
+    }
+    if (group.failure !== null) throw group.failure;
+  }
+
+  async cutover(target: Target): Promise<CutoverResult> {
+    if (this.#group === null) return NOT_CONNECTED;
+    return await checkCutover(this.#group, (stream) => target.positions()[stream].offset);
+  }
+
+  async close(): Promise<void> {
+    await this.#group?.close();
+    this.#group = null;
+  }
+
+  /** Closes the receivers if they cannot continue, and empties damaged logs so that the source sends them again. */
+  async #discardIfBroken(): Promise<void> {
+    if (this.#group === null) return;
+    const { failure, streams } = this.#group;
+    const damaged = streams.filter(
+      ({ receiver }) => receiver.snapshot.isDamaged || receiver.commands.isDamaged,
+    );
+    if (damaged.length > 0 || (failure !== null && !(failure instanceof StopFollowing)))
+      await this.close();
+    for (const { receiver } of damaged) await receiver.discard();
+  }
+
+  async #startCopy(): Promise<ReceiverGroup> {
+    const spool = await Spool.open(this.#config.spool, this.#context.config().cluster.clusterId);
+    const shards =
+      (await spool.readMetadata<SourceShard[]>('shards')) ?? (await discover(this.#config)).shards;
+    await spool.writeMetadata('shards', shards);
+    const streams: SourceStream[] = [];
+    for (const { name, slots } of shards) {
+      const receiver = await Receiver.open(spool, name);
+      if (receiver.snapshot.end === 0) await receiver.discard();
+      streams.push({ slots, receiver });
+    }
+    return new ReceiverGroup(this.#config, spool, streams);
+  }
+
+  async #resume(target: Target): Promise<ReceiverGroup> {
+    const spool = await Spool.open(this.#config.spool, target.clusterId);
+    const states = await target.read();
+    const streams: SourceStream[] = [];
+    for (const [name, { offset, timeMs }] of Object.entries(target.positions())) {
+      // The history of the highest position includes all lower positions.
+      const [highest] = states
+        .map(({ positions }) => positions[name])
+        .sort((a, b) => b.offset - a.offset);
+      const { replicationId, slots } = detailOf(highest);
+      const receiver = await Receiver.open(spool, name);
+      const { origin, commands } = receiver;
+      if (origin === null || offset < commands.start || offset > commands.end) {
+        await receiver.restartAt({ replicationId, offset, timeMs });
+      }
+      receiver.expose(highest.offset);
+      streams.push({ slots, receiver });
+    }
+    return new ReceiverGroup(this.#config, spool, streams);
+  }
+}
+
+/** A primary sends SELECT before its first write after a snapshot. */
+function firstPosition({ receiver: { origin }, slots }: SourceStream): StreamPosition {
+  invariant(origin !== null, 'the RDB file is complete');
+  return positionAt(origin.offset, origin.timeMs, {
+    replicationId: origin.replicationId,
+    database: 0,
+    slots,
+  });
+}
+
+async function* readAll(log: SpoolLog): AsyncGenerator<Uint8Array> {
+  for (let offset = 0; offset < log.end; ) {
+    const chunk = await log.read(offset, log.end);
+    offset += chunk.length;
+    // The RDB parser expects `slice` to copy, which that of a Buffer does not.
+    yield new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+  }
+}
