@@ -98,7 +98,7 @@ export class ContentDigest implements ElementVisitor {
 
   /** Starts a key. Elements that are added afterward belong to it. */
   begin(
-    type: ValueType | typeof LIBRARY | typeof SCRIPT | typeof CATALOG,
+    type: ValueType | typeof LIBRARY | typeof SCRIPT | typeof CATALOG | typeof FOLLOWING_RECORD,
     expiresAtMs: number,
     key: ByteRange,
   ): void {
