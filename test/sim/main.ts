@@ -5,10 +5,11 @@
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { runFollowingSeed } from './following/run.ts';
 import { runMigrationSeed } from './migration/run.ts';
 import { runSeeds } from './pool.ts';
 import { Report } from './report.ts';
-import { runSeed } from './run.ts';
+import { type RunResult, runSeed } from './run.ts';
 
 const PROGRESS_MS = 5000;
 
@@ -19,12 +20,14 @@ const { values } = parseArgs({
     jobs: { type: 'string', default: String(availableParallelism()) },
     moves: { type: 'boolean', default: false },
     search: { type: 'boolean', default: false },
+    following: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     messages: { type: 'boolean', default: false },
   },
 });
 
-const workload = (['search', 'moves'] as const).find((name) => values[name]) ?? 'shard';
+const workload =
+  (['search', 'moves', 'following'] as const).find((name) => values[name]) ?? 'shard';
 const [seeds, first, jobs] = [values.seeds, values.seed, values.jobs].map(Number);
 for (const number of [seeds, first, jobs]) {
   if (!Number.isInteger(number) || number < 0) throw new Error('seeds, seed and jobs are numbers');
@@ -33,12 +36,16 @@ for (const number of [seeds, first, jobs]) {
 if (values.trace || values.messages) trace();
 else await many();
 
+function traceSeed(seed: number): RunResult {
+  const print = (line: string): void => console.log(line);
+  if (workload === 'following') return runFollowingSeed(seed, print);
+  if (workload !== 'shard') return runMigrationSeed(seed, print, workload);
+  return runSeed(seed, values.messages ? 'messages' : 'events', print);
+}
+
 function trace(): void {
-  const level = values.messages ? 'messages' : 'events';
   for (let seed = first; seed < first + seeds; seed++) {
-    const print = (line: string): void => console.log(line);
-    const result =
-      workload === 'shard' ? runSeed(seed, level, print) : runMigrationSeed(seed, print, workload);
+    const result = traceSeed(seed);
     console.log(`seed ${seed}: trace ${result.traceHash}, ${result.events} events`);
     if (result.failure === null) continue;
     process.exitCode = 1;

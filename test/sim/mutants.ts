@@ -2,6 +2,7 @@
  * Mutants (planted bugs): source text changes that the simulator must catch within {@link MAX_SEEDS} seeds. A patch
  * whose text is no longer found throws an error. Rewrite that mutant for the current code.
  */
+import { FOLLOWING_MUTANTS } from './following/mutants.ts';
 import { MIGRATION_MUTANTS } from './migration-mutants.ts';
 import { SEARCH_MUTANTS } from './search-mutants.ts';
 import type { Workload } from './worker.ts';
@@ -448,4 +449,5 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...MIGRATION_MUTANTS,
   ...SEARCH_MUTANTS,
+  ...FOLLOWING_MUTANTS,
 ];

@@ -12,8 +12,8 @@ export interface SeedRange {
   readonly count: number;
 }
 
-/** One shard (run.ts), or slot migrations between several (migration/run.ts) with key commands or with searches. */
-export type Workload = 'shard' | 'moves' | 'search';
+/** One shard (run.ts), slot migrations with key commands or searches (migration/run.ts), or a following shard. */
+export type Workload = 'shard' | 'moves' | 'search' | 'following';
 
 export interface WorkerData {
   /** The name of a mutant, '' for none. */
@@ -25,11 +25,15 @@ const { mutant, workload } = workerData as WorkerData;
 if (mutant !== '') plant(mutant);
 const { runMigrationSeed } = await import('./migration/run.ts');
 const { runSeed } = await import('./run.ts');
+const { runFollowingSeed } = await import('./following/run.ts');
+
+function run(seed: number): RunResult {
+  if (workload === 'following') return runFollowingSeed(seed);
+  return workload === 'shard' ? runSeed(seed) : runMigrationSeed(seed, null, workload);
+}
 
 parentPort?.on('message', ({ first, count }: SeedRange) => {
   for (let seed = first; seed < first + count; seed++) {
-    const result: RunResult =
-      workload === 'shard' ? runSeed(seed) : runMigrationSeed(seed, null, workload);
-    parentPort?.postMessage(result);
+    parentPort?.postMessage(run(seed));
   }
 });

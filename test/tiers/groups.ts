@@ -32,6 +32,7 @@ const LOAD_TOLERANT = [
   'test/conformance/copy.test.ts',
   'test/conformance/follow-*.test.ts',
   'test/crash/follow-{local,redis}.test.ts',
+  'test/conformance/propagation.test.ts',
   'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
   'test/wire/replicator.test.ts',
   'test/wire/{archiver,change-feed}.test.ts',

@@ -485,3 +485,18 @@ test("only this cluster's operator has full access, and certificates reload with
   await expect(askTls(port, { leaf: operator })).rejects.toThrow(/alert|ECONNRESET|hang up/);
   ca = before;
 });
+
+test('requests about following are validated before they reach the member', async () => {
+  const handler = new Recorder();
+  const call = await start(handler);
+  const bodies = {
+    demote: { epoch: 1, positions: { a: { offset: 7, timeMs: 9, detail: '' } } },
+    stop: { epoch: 1, reason: { code: 'Moved', message: 'moved', isInconsistent: true } },
+    promote: { epoch: 1, token: '' },
+  };
+  for (const [kind, body] of Object.entries(bodies)) {
+    expect((await call('POST', `/v1/following/${kind}`, { epoch: 1 })).status).toBe(400);
+    expect((await call('POST', `/v1/following/${kind}`, body)).status).toBe(200);
+    expect(handler.calls.splice(0)).toEqual([['following', { kind, ...body }]]);
+  }
+});

@@ -14,6 +14,7 @@ import { PREFETCH_EVERY, prefetchKeys } from '#node/session/prefetch.ts';
 import { ReplicationSession } from '#node/session/replication-session.ts';
 import { keyBytesInEffects } from '#node/session/transaction.ts';
 import type { ServingHost } from '#node/shard/clients/serving.ts';
+import { withOptionsFirst } from './field-options.ts';
 import { checkGrowth, writeTooLarge } from './limits.ts';
 
 const MINUS = 0x2d;
@@ -59,7 +60,7 @@ export class ReplicatedCommands {
     this.#checkKeys(entry, args);
     if (keyBytesInEffects(entry, args) > host.limits.writeBytes) throw writeTooLarge(host);
     reply.clear();
-    host.runner.runReplicated(this.#session, entry, args, reply);
+    host.runner.runReplicated(this.#session, entry, withOptionsFirst(entry, args), reply);
     if (reply.length > 0 && reply.bytes[0] === MINUS) throw this.#failure(args);
     checkGrowth(host);
   }
