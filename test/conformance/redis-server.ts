@@ -160,7 +160,7 @@ export async function launch(
     };
     try {
       await untilListening(child);
-      return { port, secondPort, stop };
+      return { port: options.port, secondPort, stop };
     } catch (error) {
       await stop();
       const isPortTaken = String(error).includes('Address already in use');

@@ -1,0 +1,151 @@
+/** Runs a replicator in the test's process, between a real source and real members. */
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pino } from 'pino';
+import { expect, onTestFinished } from 'vitest';
+import type { ClusterAccess } from '#backup/catalog/task.ts';
+import { urlEndpoint } from '#copy/client/endpoint.ts';
+import { compareEndpoints } from '#copy/compare.ts';
+import { LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { clusterFiles } from '#local/files.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import type { RedisSourceConfig, ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type { CutoverResult, StopReason } from '#replicator/protocol/status.ts';
+import { RedisSource } from '#replicator/redis/source.ts';
+import { ReplicatorService } from '#replicator/runtime/service.ts';
+import { readOptional } from '#replicator/spool/files.ts';
+import { RedisConnection } from './redis-server.ts';
+import {
+  type SourceNode,
+  type SourceOptions,
+  startSource,
+  type TestSource,
+} from './redis-sources.ts';
+
+const PATIENCE = { timeout: 40_000 };
+
+export async function startTestSource(options: SourceOptions): Promise<TestSource> {
+  const source = await startSource(options);
+  onTestFinished(() => source.stop());
+  return source;
+}
+
+export function run(node: SourceNode, ...commands: string[]): Promise<string[]> {
+  return node.client.pipeline(commands.map((command) => command.split(' ')));
+}
+
+/** The target is in cluster mode if it has several shards. */
+export async function follow(
+  { config }: TestSource,
+  { shards = 1, spoolBytes = config.spool.maxBytes } = {},
+): Promise<Follower> {
+  const directory = await mkdtemp(join(tmpdir(), 'holdfast-follow-'));
+  const follower = new Follower(
+    { ...config, spool: { ...config.spool, maxBytes: spoolBytes } },
+    directory,
+    shards,
+  );
+  onTestFinished(async () => {
+    await follower.stopReplicator();
+    await follower.cluster.stop();
+    await rm(directory, { recursive: true });
+  });
+  await follower.cluster.start();
+  return follower;
+}
+
+export class Follower {
+  readonly cluster: LocalCluster;
+  stopReplicator = (): Promise<void> => Promise.resolve();
+  readonly #source: RedisSourceConfig;
+  readonly #directory: string;
+  #service: ReplicatorService | undefined;
+
+  constructor(source: RedisSourceConfig, directory: string, shards: number) {
+    const manifest = `{apiVersion: holdfast.dev/v1alpha1, kind: MemoryCluster, metadata: {name: shop},
+      spec: {numShards: ${shards}, numReplicasPerShard: 0, clusterMode: ${shards > 1}, tlsEnabled: false, engineVersion: "7.3"}}`;
+    const [definition] = defineClusters(parseManifests('test', manifest));
+    this.#source = source;
+    this.#directory = directory;
+    this.cluster = new LocalCluster({
+      definition,
+      directory,
+      basePort: 0,
+      bringContent: (access) => this.#seed(access),
+    });
+  }
+
+  async restart(meanwhile: () => Promise<void>): Promise<void> {
+    await this.stopReplicator();
+    await meanwhile();
+    this.#startReplicator();
+  }
+
+  async cutover(): Promise<CutoverResult | undefined> {
+    return await this.#service?.cutover();
+  }
+
+  async untilReady(): Promise<void> {
+    await expect
+      .poll(async () => JSON.stringify([await this.cutover(), this.#service?.status()]), PATIENCE)
+      .toMatch(/"result":"(?:ready|refused)"/);
+    expect(this.#service?.status().stopReason).toBeNull();
+  }
+
+  async untilStopped(): Promise<StopReason | null | undefined> {
+    await expect.poll(() => this.#service?.status().phase, PATIENCE).toBe('stopped');
+    return this.#service?.status().stopReason;
+  }
+
+  async expectEqual({ port }: SourceNode): Promise<void> {
+    await this.untilReady();
+    const password = await readOptional(this.#source.login.passwordFile);
+    const source = urlEndpoint(`redis://127.0.0.1:${port}`, { password });
+    const target = urlEndpoint(`redis://127.0.0.1:${this.cluster.endpoints[0].port}`);
+    expect((await compareEndpoints(source, target)).examples).toEqual([]);
+  }
+
+  async get(key: string): Promise<string | null> {
+    for (const { port } of this.cluster.endpoints) {
+      const client = await RedisConnection.open(port);
+      const reply = await client.call('GET', key).finally(() => client.close());
+      if (reply.startsWith('$')) return reply.split('\r\n')[1];
+    }
+    return null;
+  }
+
+  async #seed(access: ClusterAccess): Promise<void> {
+    const config: ReplicatorConfig = {
+      stage: 'seed',
+      epoch: 1,
+      source: this.#source,
+      cluster: { ...access, tlsDir: clusterFiles(this.#directory, 'shop').replicator.tls },
+      clusterMode: access.shards.length > 1,
+      engineVersion: '7.3',
+      maxmemoryBytes: 2 ** 30,
+      listen: { host: '127.0.0.1', port: 0 },
+    };
+    await writeFile(join(this.#directory, 'config.json'), JSON.stringify(config));
+    this.#startReplicator();
+    await expect
+      .poll(() => this.#service?.status(), PATIENCE)
+      .toMatchObject({ phase: 'seeded', error: null, stopReason: null });
+  }
+
+  #startReplicator(): void {
+    const path = join(this.#directory, 'config.json');
+    const stopping = new AbortController();
+    this.#service = new ReplicatorService(
+      path,
+      (context) => new RedisSource(this.#source, context),
+      pino({ enabled: false }),
+    );
+    const running = this.#service.run(stopping.signal);
+    this.stopReplicator = () => {
+      stopping.abort();
+      return running;
+    };
+  }
+}
