@@ -133,13 +133,14 @@ test(`arbitrary effects leave all members identical, with a snapshot that loads 
     expect(one.conflicts).not.toEqual([]);
     const digest = one.driver.keyspace.digest();
     expect(other.driver.keyspace.digest()).toBe(digest);
-    const { libraries, scripts, indexCatalog } = one.driver.keyspace;
+    const { libraries, scripts, indexCatalog, following } = one.driver.keyspace;
     const head = {
       ...HEAD,
       formatLevel: 6,
       libraries: libraries.all,
       scripts: scripts.all,
       indexCatalog: indexCatalog.all,
+      following: following.all,
     };
     expect(load(fileOf(one.driver.keyspace, head)).driver.keyspace.digest()).toBe(digest);
     expect(one.driver.find('bystander')).toEqual(bystander);

@@ -1,4 +1,4 @@
-/** Implements the requests about following on a primary. A method that throws a FollowingRefusal has changed nothing. */
+/** Implements the requests about following on a primary. A refused request has changed nothing. */
 import {
   initialRecords,
   modeRecord,
