@@ -1,0 +1,109 @@
+/** Tests two real clusters that share only a backup location, under load. Each test continues the previous one. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Cluster } from 'ioredis';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { LocalCluster } from '#local/cluster.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { loadManifests } from '#local/manifest/manifest.ts';
+import { ARCHIVED, holdfast, PATIENTLY, writeManifest } from './point-in-time/commands.ts';
+import { clientOf, StandbyLoad } from './standby-load.ts';
+
+const TIMEOUT_MS = 300_000;
+const LIBRARY = "#!lua name=greetings\nredis.register_function('greet', function() return 'hello' end)";
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-standby-'));
+const directory = join(folder, 'data');
+
+function define(name: string, spec: object): ClusterDefinition {
+  const manifest = writeManifest(folder, name, { ...ARCHIVED, numReplicasPerShard: 0, ...spec });
+  return defineClusters(loadManifests([manifest]))[0];
+}
+
+function create(name: string, spec: object): LocalCluster {
+  return new LocalCluster({ definition: define(name, spec), directory, basePort: 0, readyWithinMs: PATIENTLY.timeout });
+}
+
+async function killReplicator({ following }: LocalCluster): Promise<void> {
+  process.kill(await vi.waitUntil(() => following.pid, PATIENTLY), 'SIGKILL');
+}
+
+async function demote(cluster: LocalCluster, standby: LocalCluster): Promise<void> {
+  await holdfast('demote', cluster.name, '--to', standby.name, '--yes', '--data', directory);
+}
+
+async function promote({ name }: LocalCluster, ...options: string[]): Promise<void> {
+  await holdfast('promote', name, ...options, '--yes', '--data', directory);
+}
+
+describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () => {
+  const east = create('east', { numShards: 1 });
+  const west = create('west', { numShards: 2, follow: { archive: { clusterName: 'east' } } });
+  let eastClient: Cluster;
+  let westClient: Cluster;
+  let load: StandbyLoad;
+
+  afterAll(async () => {
+    await Promise.all([east.stop(), west.stop()]);
+    rmSync(folder, { recursive: true, force: true });
+  }, TIMEOUT_MS);
+
+  beforeAll(async () => {
+    await east.start();
+    eastClient = clientOf(east);
+    load = new StandbyLoad(eastClient);
+    await west.start();
+    westClient = clientOf(west);
+    load.clients.push(westClient);
+    return () => {
+      load.stop();
+      for (const client of load.clients) client.disconnect();
+    };
+  }, TIMEOUT_MS);
+
+  test('serves reads and searches, and refuses writes', async () => {
+    await eastClient.function('LOAD', LIBRARY);
+    await eastClient.call('FT.CREATE', 'prices', 'SCHEMA', 'price', 'NUMERIC');
+    await eastClient.hset('item', 'price', 5);
+    await load.untilWritten();
+    await load.untilReadable(westClient);
+    await expect(westClient.set('key', 'value')).rejects.toThrow('READONLY');
+    const search = (): Promise<unknown> => westClient.call('FT.SEARCH', 'prices', '@price:[5 5]');
+    await vi.waitFor(async () => expect(JSON.stringify(await search())).toContain('item'), PATIENTLY);
+  });
+
+  test('follows resharding while its replicator is killed', async () => {
+    for (const numShards of [2, 1]) {
+      await east.follow(define('east', { numShards }));
+      await east.settled();
+      await killReplicator(west);
+      await load.untilWritten();
+    }
+    await load.untilReadable(westClient);
+  });
+
+  test('switches over and back without losing a write', async () => {
+    await demote(east, west);
+    await killReplicator(east);
+    await promote(west);
+    await load.untilWritten();
+    expect(await westClient.fcall('greet', 1, 'a')).toBe('hello');
+    await load.untilReadable(eastClient);
+    await demote(west, east);
+    await promote(east);
+    await load.untilWritten();
+    await load.untilReadable(westClient);
+  });
+
+  test('reports its positions after a forced promotion, which stops the demoted source', async () => {
+    await demote(east, west);
+    await load.untilReadable(westClient);
+    load.stop();
+    await promote(west, '--force');
+    expect(await westClient.set('key', 'value')).toBe('OK');
+    expect(west.following.status).toMatchObject({ epoch: 2, streams: [{ name: '0001' }] });
+    await vi.waitFor(() => expect(east.following.status?.stopReason).toMatchObject({ code: 'ForcedPromotion' }), PATIENTLY);
+    expect(await eastClient.get('key')).toBeNull();
+  });
+});
