@@ -380,6 +380,22 @@ export const MODULES: Record<string, Module> = {
     ],
   },
   'src/replicator/spool': { pure: false, may: ['#base', '#replicator/protocol', 'node:'] },
+  'src/replicator/standby': {
+    pure: false,
+    may: [
+      '#base',
+      '#backup',
+      '#node/cluster/descriptor.ts',
+      '#node/feed',
+      '#node/following',
+      '#node/keyspace',
+      '#node/migration',
+      '#node/raft/entry.ts',
+      '#replicator/protocol',
+      '#replicator/target',
+      'node:',
+    ],
+  },
   'src/gateway': {
     pure: false,
     may: [

@@ -33,7 +33,7 @@ const LOAD_TOLERANT = [
   'test/conformance/follow-*.test.ts',
   'test/crash/follow-{local,redis}.test.ts',
   'test/conformance/propagation.test.ts',
-  'test/crash/{damage,full-disk,point-in-time,recovery}.test.ts',
+  'test/crash/{damage,full-disk,point-in-time,recovery,standby}.test.ts',
   'test/wire/replicator.test.ts',
   'test/wire/{archiver,change-feed}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
