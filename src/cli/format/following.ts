@@ -20,7 +20,8 @@ export function followLines(follow: FollowView, nowMs: number): string[] {
     const age = observedAt === undefined ? '' : `, measured ${ago(observedAt, nowMs)} ago`;
     rows.push(['lag', `${duration(lagSeconds)}${age}`]);
   }
-  if (request?.waitingFor !== undefined) rows.push([request.name, `waiting: ${request.waitingFor}`]);
+  if (request?.waitingFor !== undefined)
+    rows.push([request.name, `waiting: ${request.waitingFor}`]);
   if (promotion !== undefined)
     rows.push(['promotion', `${promotion.time}${promotion.forced ? ', forced' : ''}`]);
   rows.push(...follow.findings.map(({ severity, message }) => [severity, message]));

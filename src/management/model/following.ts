@@ -2,7 +2,8 @@
 import type { FollowPhase, FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 
-export type FollowView = FollowStatus & Required<Pick<FollowStatus, 'source' | 'findings' | 'streams'>>;
+export type FollowView = FollowStatus &
+  Required<Pick<FollowStatus, 'source' | 'findings' | 'streams'>>;
 
 export const PHASE_DESCRIPTIONS: Readonly<Record<FollowPhase, string>> = {
   checking: 'running the preflight check',

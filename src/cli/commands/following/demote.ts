@@ -49,7 +49,10 @@ async function runDemote(kube: Clusters, name: string, options: ParsedFlags): Pr
     ...(id !== undefined && { clusterId: String(id) }),
   });
   const next = `promote its standby ${standby.clusterName}`;
-  await confirm(`${name} will become read-only. No cluster accepts writes until you ${next}.`, options);
+  await confirm(
+    `${name} will become read-only. No cluster accepts writes until you ${next}.`,
+    options,
+  );
   const follow = await requestAndWait(kube, () => requestDemotion(kube, cluster, standby));
   if (asJson) writeJson(follow);
   else process.stdout.write(`${name} is demoted and read-only; now ${next}\n`);

@@ -2,7 +2,13 @@
 import { DATA_FLAG } from '#cli/commands/local.ts';
 import { followLines } from '#cli/format/following.ts';
 import { EXIT_CODES, KUBE_OPTIONS, oneCluster, wantsJson, writeJson } from '#cli/kube.ts';
-import { CommandError, EXIT, type Flags, type ParsedFlags, type Subcommand } from '#cli/subcommand.ts';
+import {
+  CommandError,
+  EXIT,
+  type Flags,
+  type ParsedFlags,
+  type Subcommand,
+} from '#cli/subcommand.ts';
 import { isRunning, readFollowRecord } from '#local/following/record.ts';
 import { findClusterFiles, requestStore } from '#local/following/request-store.ts';
 import { ManagementError } from '#management/errors.ts';
@@ -14,9 +20,15 @@ type Run<Target> = (target: Target, name: string, options: ParsedFlags) => Promi
 
 const HEALTHY_REASONS = ['Replicating', 'Demoted', 'Promoted'];
 
-export function localRoleChange(command: 'promote' | 'demote', flags: Flags, run: Run<Clusters>): LocalForm {
+export function localRoleChange(
+  command: 'promote' | 'demote',
+  flags: Flags,
+  run: Run<Clusters>,
+): LocalForm {
   const description = `With \`--data\`, ${command} a cluster that \`holdfast local\` is running.`;
-  return localForm(command, description, flags, (directory, name, options) => run(requestStore(directory, name), name, options));
+  return localForm(command, description, flags, (directory, name, options) =>
+    run(requestStore(directory, name), name, options),
+  );
 }
 
 export const localStatus: LocalForm = localForm(
@@ -30,7 +42,8 @@ function printStatus(directory: string, name: string, options: ParsedFlags): voi
   const record = readFollowRecord(findClusterFiles(directory, name));
   const { status, condition } = record;
   const follow = status && followView({ metadata: {}, status: { follow: status } });
-  if (!follow || condition === null) throw new CommandError(`${name} does not follow another database`, EXIT.unknown);
+  if (!follow || condition === null)
+    throw new CommandError(`${name} does not follow another database`, EXIT.unknown);
   const running = isRunning(record);
   const healthy = running && HEALTHY_REASONS.includes(condition.reason);
   const headline = `${name}: ${running ? condition.message : 'not running; this is its last state'}`;
@@ -39,7 +52,12 @@ function printStatus(directory: string, name: string, options: ParsedFlags): voi
   if (!healthy) process.exitCode = EXIT.failed;
 }
 
-function localForm(command: string, description: string, flags: Flags, run: Run<string>): LocalForm {
+function localForm(
+  command: string,
+  description: string,
+  flags: Flags,
+  run: Run<string>,
+): LocalForm {
   const data = { ...DATA_FLAG, fallback: 'use Kubernetes' };
   return {
     minOperands: Number.POSITIVE_INFINITY,

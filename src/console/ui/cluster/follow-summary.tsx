@@ -42,7 +42,9 @@ function propertiesOf(follow: FollowView): Record<string, ReactNode> {
       Lag: lagSeconds === undefined ? 'Unknown' : duration(lagSeconds),
       ...(observedAt !== undefined && { Updated: <Age time={observedAt} /> }),
     }),
-    ...(request?.waitingFor !== undefined && { [`Waiting to ${request.name}`]: request.waitingFor }),
+    ...(request?.waitingFor !== undefined && {
+      [`Waiting to ${request.name}`]: request.waitingFor,
+    }),
     ...(promotion && { [promotion.forced ? 'Forced promotion' : 'Promotion']: promotion.time }),
   };
 }

@@ -11,7 +11,11 @@ import type { TabProps } from './tab.ts';
 export function OverviewTab({ id, cluster }: TabProps): ReactNode {
   const following = cluster.follow && <FollowSummary follow={cluster.follow} />;
   if (cluster.shards.length === 0) {
-    return following ?? <Empty title="No members yet">The shards appear here when their members start.</Empty>;
+    return (
+      following ?? (
+        <Empty title="No members yet">The shards appear here when their members start.</Empty>
+      )
+    );
   }
   return (
     <>

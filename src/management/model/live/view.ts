@@ -43,7 +43,10 @@ const LOCAL_REMEDIES: ReadonlyMap<string, string> = new Map([
   ['StartFailed', 'Fix the error in the message. The start is retried automatically.'],
   ['Invalid', 'Fix the error in the message.'],
   ['ArchiverUnavailable', 'Fix the error in the message. The archiver is restarted automatically.'],
-  ['ReplicatorUnavailable', 'Fix the error in the message. The replicator is restarted automatically.'],
+  [
+    'ReplicatorUnavailable',
+    'Fix the error in the message. The replicator is restarted automatically.',
+  ],
   ['DiskSlow', 'Check what else uses the disk or the CPUs of this machine.'],
   ['DiskNearlyFull', 'Free some space on the disk of the data folder.'],
   [

@@ -94,7 +94,10 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
     expression: '100 * rate(holdfast_throttled_seconds_total[1m])',
     note: 'The percentage of time in which writes were throttled, not the number of delayed writes.',
   },
-  none(['MultiRegionClusterReplicationLag'], 'For a standby, use `holdfast_following_lag_seconds`.'),
+  none(
+    ['MultiRegionClusterReplicationLag'],
+    'For a standby, use `holdfast_following_lag_seconds`.',
+  ),
   latency(
     'SuccessfulReadRequestLatency',
     'holdfast_command_duration_by_access_seconds_bucket{access="read"}',
