@@ -26,6 +26,7 @@ function refused({
   size = '20Gi',
   reclaimPolicy = 'Retain',
   isProvisioned = true,
+  annotation = 'storage-provisioner',
   maintenanceWindow = '',
 } = {}): Observed {
   const base = serving({ spec: { storage: { size: '10Gi' } } });
@@ -36,7 +37,7 @@ function refused({
   const applyErrors = small.map(
     (name) => ({ reason: 'Refused', object: `PersistentVolumeClaim/${name}-1`, message }) as const,
   );
-  const origin = isProvisioned ? { 'volume.kubernetes.io/storage-provisioner': 'local' } : {};
+  const origin = isProvisioned ? { [`volume.kubernetes.io/${annotation}`]: 'local' } : {};
   return withChangedClaims({ ...base, cluster, object, applyErrors }, ({ metadata, ...claim }) => ({
     ...claim,
     metadata: { ...metadata, annotations: { ...metadata.annotations, ...origin } },
@@ -67,6 +68,10 @@ test('claims are retired one at a time, log members first and the primary last',
     `mark-retired ${REPLICA}-1`,
   ]);
   expect(claimActions(refused({ small: [PRIMARY] }))).toEqual([`mark-retired ${PRIMARY}-1`]);
+});
+
+test('a claim that was provisioned before Kubernetes named its provisioner is replaced too', () => {
+  expect(claimActions(refused({ annotation: 'selected-node' }))).toEqual([`mark-retired ${LOG}-1`]);
 });
 
 test('the replacement is reported as Reconciling, not as Stalled', () => {

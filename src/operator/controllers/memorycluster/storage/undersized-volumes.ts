@@ -33,8 +33,14 @@ import { allClaimsOf, clusterIdOf } from './adoption.ts';
 
 /** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */
 const CANNOT_EXPAND = 'must support resize';
-/** This annotation marks dynamically provisioned volumes. A manually created volume may have no replacement. */
-const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
+/**
+ * Either annotation marks a dynamically provisioned volume; a manually created one may have no replacement. A claim
+ * lacks the first if its provisioner acted on the second before the volume controller did.
+ */
+const PROVISIONED = [
+  'volume.kubernetes.io/storage-provisioner',
+  'volume.kubernetes.io/selected-node',
+];
 const OUTGROWN = 'outgrown';
 const REBUILT = 'rebuilt';
 
@@ -60,7 +66,8 @@ export function outgrownVolumes(view: ClusterView): readonly Volume[] {
   const spared = shards.filter(({ length }) => length >= MIN_VOTERS).flat();
   return spared.flatMap((member) => {
     const claim = claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
-    if (claim?.metadata.annotations?.[PROVISIONER] === undefined || !refused.has(claim)) return [];
+    if (claim === undefined || !refused.has(claim)) return [];
+    if (!PROVISIONED.some((name) => claim.metadata.annotations?.[name] !== undefined)) return [];
     const [bytes = Infinity] = capacityOf(claim);
     return bytes < (parseQuantity(volumeSizeOf(view, member)) ?? 0) ? [{ member, claim }] : [];
   });
