@@ -76,6 +76,15 @@ test('connect uses no login for an open cluster and returns the exit code of red
   expect(read('recorded')).toBe('-p 6379 -c --tls --cacert /tls/client/ca.crt get greeting\n\n');
 });
 
+test('connect runs in the primary after a failover', async () => {
+  kube.putCluster();
+  const pod = kube.putPod('shop-0001-002');
+  const labels = { ...pod.metadata.labels, 'holdfast.dev/role': 'primary' };
+  kube.server.put('/api/v1/namespaces/app/pods', { ...pod, metadata: { ...pod.metadata, labels } });
+  await kube.run(connect, ['shop', 'flushall']);
+  expect(read('calls')).toContain('exec -i shop-0001-002-0');
+});
+
 test('connect warns if the cluster requires a client certificate', async () => {
   kube.putCluster({ spec: { tls: { clientAuth: 'Required' } } });
   expect((await kube.run(connect, ['shop', 'ping'])).stderr).toContain('tls.clientAuth: Required');

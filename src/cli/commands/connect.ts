@@ -84,7 +84,10 @@ function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: ParsedFlags)
   ];
 }
 
-/** Prefers a ready pod. An older primary with a full disk is not ready, but still lets clients delete keys. */
+/**
+ * Prefers a ready primary, because a replica cannot redirect a write without keys, such as FLUSHALL. An older primary
+ * with a full disk is not ready, but still lets clients delete keys.
+ */
 async function servingPod(kube: Kube, cluster: string): Promise<string> {
   const hidden: string[] = [];
   const pods = await listMemberPods(kube, kube.namespace, cluster, hidden);
@@ -92,7 +95,9 @@ async function servingPod(kube: Kube, cluster: string): Promise<string> {
   const data = [...pods.values()].filter(
     ({ metadata }) => metadata.labels?.[LABELS.component] === 'data',
   );
-  const found = data.find((pod) => podView(pod).ready) ?? data.find(mayRespond);
+  const ready = data.filter((pod) => podView(pod).ready);
+  const primary = ready.find(({ metadata }) => metadata.labels?.[LABELS.role] === 'primary');
+  const found = primary ?? ready.at(0) ?? data.find(mayRespond);
   if (found !== undefined) return found.metadata.name;
   throw new CommandError(
     `no member of ${cluster} is running; for details, run ${programName()} status ${cluster}`,

@@ -97,7 +97,7 @@ export class Kubernetes {
       'holdfast.dev/member': member,
     };
     const metadata = { name: `${member}-0`, namespace: 'app', labels };
-    this.server.put(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, spec, status });
+    return this.server.put(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, spec, status });
   }
 
   /** Like {@link run}, for a command line without quotes. */
