@@ -40,8 +40,12 @@ export class Change {
     const found = await eventually(`${this.#what} is applied`, 480_000, async () => {
       const status = await this.#status();
       if (status === undefined || isAtRest(status)) return status;
-      const { shards, pendingUpdates, conditions } = status;
-      throw new Error(JSON.stringify({ shards, pendingUpdates, conditions }));
+      const { shards, pendingUpdates } = status;
+      const conditions = status.conditions.map(({ reason, message }) => `${reason}: ${message}`);
+      throw new Error(JSON.stringify({ pendingUpdates, conditions, shards }));
+    }).catch(async (error: Error) => {
+      const pods = await this.#namespace.kubectl('get', 'pods', '--no-headers');
+      throw new Error(`${pods}${error.message}`, { cause: error });
     });
     const tookMs = Math.round(performance.now() - this.#startedMs);
     console.log(`e2e: ${this.#what} is applied after ${tookMs} ms`);

@@ -11,6 +11,9 @@ const OTHER_TIERS = [
   'npm run e2e          the operator on Kubernetes',
 ];
 
+/** A CI service may keep only the end of the log, so the summary repeats this much of each error. */
+const ERROR_CHARACTERS = 2500;
+
 export class TierReporter implements Reporter {
   #isQuickTier = false;
   #isFilteredByName = false;
@@ -44,11 +47,22 @@ function resultOf(module: TestModule): FileResult {
     durationMs: collectDuration + duration,
     passed: [...module.children.allTests('passed')].length,
     failed: [
-      ...errors.map(({ message }) => `outside a test: ${message.split('\n')[0]}`),
-      ...[...module.children.allTests('failed')].map(nameOf),
+      ...errors.map(({ message }) => `outside a test: ${oneLine(message)}`),
+      ...[...module.children.allTests('failed')].map(failureOf),
     ],
     skipped: [...module.children.allTests('skipped')].map(nameOf),
   };
+}
+
+function failureOf(test: TestCase): string {
+  const { message = '', stacks = [] } = test.result().errors?.[0] ?? {};
+  const frame = stacks.find(({ file }) => file === test.module.moduleId);
+  const line = frame === undefined ? '' : ` (line ${frame.line})`;
+  return `${test.fullName}${line}: ${oneLine(message)}`;
+}
+
+function oneLine(message: string): string {
+  return message.replaceAll(/\s+/g, ' ').slice(0, ERROR_CHARACTERS);
 }
 
 function nameOf(test: TestCase): string {

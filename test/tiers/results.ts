@@ -4,7 +4,7 @@ export interface FileResult {
   readonly path: string;
   readonly durationMs: number;
   readonly passed: number;
-  /** The names of the failed tests, and the errors that occurred outside a test. */
+  /** The failed tests with their errors, and the errors that occurred outside a test. */
   readonly failed: readonly string[];
   /** The names of the skipped tests. */
   readonly skipped: readonly string[];
