@@ -178,6 +178,22 @@ test('a repeated unit succeeds without effect, and an overlapping one fails', as
   expect(await values()).toEqual(['3', '1']);
 });
 
+test('a failed source is reported and retried from the committed position', async () => {
+  let attempts = 0;
+  await runUntil(
+    { streams: [{ offset: 55 }], error: { message: 'connection lost' } },
+    {
+      follow: async (target) => {
+        const writer = target.open('main');
+        if (attempts++ === 0) add(writer, 55, 0, 'INCR', 'b');
+        else await writer.commit(at(55));
+        throw new Error('connection lost');
+      },
+    },
+  );
+  expect(await values()).toEqual(['3', '1']);
+});
+
 test('a refused unit stops following, and the reason and the data survive the replicator', async () => {
   const stopped = { phase: 'stopped', stopReason: { code: 'UnitRefused' } };
   await runUntil(stopped, {
@@ -188,7 +204,7 @@ test('a refused unit stops following, and the reason and the data survive the re
       return writer.commit(at(70));
     },
   });
-  const restarted = await runUntil({ ...stopped, streams: [{ offset: 50 }] });
+  const restarted = await runUntil({ ...stopped, streams: [{ offset: 55 }] });
   expect(await restarted.cutover()).toMatchObject({ result: 'refused' });
   expect(await values()).toEqual(['3', '1']);
 });
