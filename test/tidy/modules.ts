@@ -291,6 +291,7 @@ export const MODULES: Record<string, Module> = {
     pure: true,
     may: [
       '#base',
+      '#node/following',
       '#node/keyspace',
       '#node/snapshot',
       '#node/rdb',
