@@ -1,6 +1,6 @@
 /** Follows real Redis and Valkey servers with a real replicator and real members. */
 import { rm } from 'node:fs/promises';
-import { expect, test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import { admittedCommands } from '#node/commands/table.ts';
 import { Receiver } from '#replicator/redis/receiver.ts';
 import { Spool } from '#replicator/spool/spool.ts';
@@ -131,7 +131,8 @@ test('a Sentinel failover discards the spooled writes that the new primary lacks
   await run(replica, 'CONFIG SET masterauth wrong', 'CLIENT KILL TYPE master');
   await run(primary, 'INCRBY a 100', 'WAIT 1 0');
   await primary.stop();
-  await untilReply(sentinel ?? expect.unreachable(), 'SENTINEL FAILOVER shop', /^\+OK/);
+  assert(sentinel !== null);
+  await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
   // Sentinel disconnects all clients when it promotes the replica.
   await replica.client.ended;
   await run(

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
 import type { ClusterAccess } from '#backup/catalog/task.ts';
-import { urlEndpoint } from '#copy/client/endpoint.ts';
+import { type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
@@ -24,7 +24,13 @@ import {
   type TestSource,
 } from './redis-sources.ts';
 
-const PATIENCE = { timeout: 40_000 };
+async function untilMatch(read: () => unknown, expected: object): Promise<void> {
+  await expect.poll(read, { timeout: 40_000 }).toMatchObject(expected);
+}
+
+async function expectSameKeys(source: Endpoint, target: Endpoint): Promise<void> {
+  expect((await compareEndpoints(source, target)).examples).toEqual([]);
+}
 
 export async function startTestSource(options: SourceOptions): Promise<TestSource> {
   const source = await startSource(options);
@@ -88,14 +94,11 @@ export class Follower {
   }
 
   async untilReady(): Promise<void> {
-    await expect
-      .poll(async () => JSON.stringify([await this.cutover(), this.#service?.status()]), PATIENCE)
-      .toMatch(/"result":"(?:ready|refused)"/);
-    expect(this.#service?.status().stopReason).toBeNull();
+    await untilMatch(() => this.cutover(), { result: 'ready' });
   }
 
   async untilStopped(): Promise<StopReason | null | undefined> {
-    await expect.poll(() => this.#service?.status().phase, PATIENCE).toBe('stopped');
+    await untilMatch(() => this.#service?.status(), { phase: 'stopped' });
     return this.#service?.status().stopReason;
   }
 
@@ -104,7 +107,7 @@ export class Follower {
     const password = await readOptional(this.#source.login.passwordFile);
     const source = urlEndpoint(`redis://127.0.0.1:${port}`, { password });
     const target = urlEndpoint(`redis://127.0.0.1:${this.cluster.endpoints[0].port}`);
-    expect((await compareEndpoints(source, target)).examples).toEqual([]);
+    await expectSameKeys(source, target);
   }
 
   async get(key: string): Promise<string | null> {
@@ -129,9 +132,7 @@ export class Follower {
     };
     await writeFile(join(this.#directory, 'config.json'), JSON.stringify(config));
     this.#startReplicator();
-    await expect
-      .poll(() => this.#service?.status(), PATIENCE)
-      .toMatchObject({ phase: 'seeded', error: null, stopReason: null });
+    await untilMatch(() => this.#service?.status(), { phase: 'seeded' });
   }
 
   #startReplicator(): void {

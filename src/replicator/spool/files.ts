@@ -15,14 +15,21 @@ export async function readOptional(path: string): Promise<string> {
 /** Returns fewer bytes at the end of the file. */
 export async function readRange(path: string, position: number, length: number): Promise<Buffer> {
   const file = await open(path);
-  const reading = file.read(Buffer.allocUnsafe(length), 0, length, position);
-  const { buffer, bytesRead } = await reading.finally(() => file.close());
-  return buffer.subarray(0, bytesRead);
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, position);
+    return buffer.subarray(0, bytesRead);
+  } finally {
+    await file.close();
+  }
 }
 
 export async function syncPath(path: string): Promise<void> {
   const file = await open(path);
-  await file.sync().finally(() => file.close());
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 /** After a crash, the file has either its old or its new content. */
