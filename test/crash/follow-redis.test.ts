@@ -55,9 +55,9 @@ async function killReplicator({ following }: LocalCluster): Promise<void> {
 async function killSourcePrimary({ primaries, replicas, sentinel }: TestSource): Promise<void> {
   if (sentinel !== null) await untilReply(sentinel, 'SENTINEL REPLICAS shop', /master-link-status\r\n\$2\r\nok/);
   await primaries[0].stop();
-  if (sentinel === null) await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
-  else await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
-  await untilReply(replicas[0], 'INFO replication', /role:master/);
+  if (sentinel === null) return await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
+  await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
+  await untilReply(sentinel, 'SENTINEL GET-MASTER-ADDR-BY-NAME shop', new RegExp(String(replicas[0].port)));
 }
 
 /** Sends a write that changes no data to the first shard. */

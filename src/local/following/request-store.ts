@@ -1,4 +1,4 @@
-/** Presents the record and the request of a local cluster as a MemoryCluster, for the code of `promote` and `demote`. */
+/** Presents the record and the request of a local cluster as a MemoryCluster, for `promote` and `demote`. */
 import { existsSync } from 'node:fs';
 import { API_VERSION } from '#api/kinds.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
