@@ -58,7 +58,13 @@ export async function ensureCertificates(
     [files.backupJobTls, 'holdfast backup job', backupJobUri(clusterId)],
     [files.replicator.tls, 'holdfast replicator', replicatorUri(clusterId)],
   ]) {
-    await ensureLeaf(directory, 'tls', { ca: peerCa, commonName, uris: [uri], usages: ['client'], nowMs });
+    await ensureLeaf(directory, 'tls', {
+      ca: peerCa,
+      commonName,
+      uris: [uri],
+      usages: ['client'],
+      nowMs,
+    });
     writeIfChanged(join(directory, 'ca.crt'), peerCa.certificate);
   }
   for (const name of request.members) {

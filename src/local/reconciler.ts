@@ -230,7 +230,8 @@ export class Reconciler {
     changing.push(...migrations);
     const isResharding = migrations.length > 0 || shards.some(({ record }) => record === undefined);
     await following.reconcile({ definition, state: state.now, shards, isResharding });
-    if (isSeeding(following.status) && following.condition !== null) missing.unshift(following.condition.message);
+    if (isSeeding(following.status) && following.condition !== null)
+      missing.unshift(following.condition.message);
     if (memberList.refusal !== null && refused === '') changing.push(memberList.refusal.message);
     return { missing, changing };
   }
@@ -269,9 +270,7 @@ export class Reconciler {
         slots: slots ?? ALL_SLOTS,
         ...(grants === undefined ? {} : { grants }),
         adoptClusterId: definition.spec.storage.adoptClusterId,
-        ...(needsInitialSnapshot
-          ? { seed: initialSnapshots.get(name) ?? null }
-          : {}),
+        ...(needsInitialSnapshot ? { seed: initialSnapshots.get(name) ?? null } : {}),
         remedies: {
           removeDisks: `delete ${files.member(`${definition.name}-${name}-*`).data}`,
           beginEmpty: `stop the cluster and delete ${files.identity(name)}`,
@@ -444,8 +443,12 @@ export class Reconciler {
 }
 
 /** Returns no digest until every shard has its initial snapshot, so that no shard is formed from a partial restore. */
-function uploadedSnapshots(shards: readonly Pick<ShardView, 'name' | 'members'>[]): ReadonlyMap<string, string | null> {
-  const digests = shards.map(({ name, members }) => [name, commonInitialSnapshot(members)] as const);
+function uploadedSnapshots(
+  shards: readonly Pick<ShardView, 'name' | 'members'>[],
+): ReadonlyMap<string, string | null> {
+  const digests = shards.map(
+    ({ name, members }) => [name, commonInitialSnapshot(members)] as const,
+  );
   return new Map(digests.every(([, digest]) => digest !== null) ? digests : []);
 }
 

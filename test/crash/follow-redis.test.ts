@@ -8,7 +8,15 @@ import { compareEndpoints } from '#copy/compare.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { hasServer } from '../conformance/oracles.ts';
 import { startSource, type TestSource, untilReply } from '../conformance/redis-sources.ts';
-import { call, dataFolder, holdfast, IS_FULL, localCluster, PASSWORD, PATIENTLY } from './follow-redis/target.ts';
+import {
+  call,
+  dataFolder,
+  holdfast,
+  IS_FULL,
+  localCluster,
+  PASSWORD,
+  PATIENTLY,
+} from './follow-redis/target.ts';
 import { Writer } from './follow-redis/writer.ts';
 
 const CELLS = [
@@ -21,17 +29,28 @@ const CELLS = [
 ] as const;
 
 /** Hash tags for each source shard. Those of the second, in slots 7365 and 10282, belong to different target shards. */
-const TAGS = [['b', 'f'], ['c', 'c0'], ['a', 'd']];
+const TAGS = [
+  ['b', 'f'],
+  ['c', 'c0'],
+  ['a', 'd'],
+];
 
 function specFor({ config: { host, port }, sentinel }: TestSource): object {
-  const redis = { host, port, secretName: 'source', ...(sentinel && { sentinel: { masterName: 'shop' } }) };
+  const redis = {
+    host,
+    port,
+    secretName: 'source',
+    ...(sentinel && { sentinel: { masterName: 'shop' } }),
+  };
   const shape = sentinel === null ? { numShards: 2 } : { clusterMode: false };
   return { ...shape, numReplicasPerShard: 1, follow: { redis } };
 }
 
 function primariesOf(target: LocalCluster): Promise<string[]> {
   const shards = new Set(target.members().map(({ shard }) => shard));
-  return Promise.all([...shards].map((shard) => vi.waitUntil(() => target.primaryOf(shard), PATIENTLY)));
+  return Promise.all(
+    [...shards].map((shard) => vi.waitUntil(() => target.primaryOf(shard), PATIENTLY)),
+  );
 }
 
 /** Waits until the target has committed writes that every source shard made after this call. */
@@ -39,12 +58,17 @@ async function untilReplicated(target: LocalCluster, writers: readonly Writer[])
   const goals = writers.map(({ rounds }) => rounds + 20);
   await vi.waitUntil(() => writers.every(({ rounds }, at) => rounds >= goals[at]), PATIENTLY);
   const sinceMs = Date.now();
-  await vi.waitUntil(async () => {
-    expect(target.following.status?.stopReason).toBeUndefined();
-    const reads = (await primariesOf(target)).map((name) => target.clientOf(name).following());
-    const states = await Promise.all(reads).catch(() => null);
-    return states?.every(({ positions }) => Object.values(positions).every(({ timeMs }) => timeMs > sinceMs));
-  }, { ...PATIENTLY, interval: 100 });
+  await vi.waitUntil(
+    async () => {
+      expect(target.following.status?.stopReason).toBeUndefined();
+      const reads = (await primariesOf(target)).map((name) => target.clientOf(name).following());
+      const states = await Promise.all(reads).catch(() => null);
+      return states?.every(({ positions }) =>
+        Object.values(positions).every(({ timeMs }) => timeMs > sinceMs),
+      );
+    },
+    { ...PATIENTLY, interval: 100 },
+  );
 }
 
 async function killReplicator({ following }: LocalCluster): Promise<void> {
@@ -53,11 +77,16 @@ async function killReplicator({ following }: LocalCluster): Promise<void> {
 
 /** Requests the failover, because timeouts short enough for a test also expire on a saturated machine. */
 async function killSourcePrimary({ primaries, replicas, sentinel }: TestSource): Promise<void> {
-  if (sentinel !== null) await untilReply(sentinel, 'SENTINEL REPLICAS shop', /master-link-status\r\n\$2\r\nok/);
+  if (sentinel !== null)
+    await untilReply(sentinel, 'SENTINEL REPLICAS shop', /master-link-status\r\n\$2\r\nok/);
   await primaries[0].stop();
   if (sentinel === null) return await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
   await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
-  await untilReply(sentinel, 'SENTINEL GET-MASTER-ADDR-BY-NAME shop', new RegExp(String(replicas[0].port)));
+  await untilReply(
+    sentinel,
+    'SENTINEL GET-MASTER-ADDR-BY-NAME shop',
+    new RegExp(String(replicas[0].port)),
+  );
 }
 
 /** Sends a write that changes no data to the first shard. */
@@ -94,8 +123,11 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
     await untilReplicated(target, writers);
 
     const pausedAtMs = performance.now();
-    for (const error of await Promise.all(writers.map((writer) => writer.stop()))) expect(error).toBeNull();
-    expect(await holdfast(directory, 'promote', 'shop', '--yes')).toBe('shop is promoted and accepts writes\n');
+    for (const error of await Promise.all(writers.map((writer) => writer.stop())))
+      expect(error).toBeNull();
+    expect(await holdfast(directory, 'promote', 'shop', '--yes')).toBe(
+      'shop is promoted and accepts writes\n',
+    );
     await vi.waitFor(async () => expect(await probeWrite(target)).toBe(':0\r\n'), PATIENTLY);
     const pauseMs = Math.round(performance.now() - pausedAtMs);
 
@@ -105,6 +137,8 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
     );
     expect(examples).toEqual([]);
     expect(keys).toBeGreaterThan(100 * writers.length);
-    console.log(`${server}, ${mode}: ${keys} equal keys; the cutover paused writes for ${pauseMs} ms`);
+    console.log(
+      `${server}, ${mode}: ${keys} equal keys; the cutover paused writes for ${pauseMs} ms`,
+    );
   },
 );

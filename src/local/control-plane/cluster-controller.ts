@@ -233,7 +233,10 @@ export class ClusterController {
 }
 
 /** True if the start must be repeated with `wanted`, which may correct an error of the preflight check. */
-function changesInitialCopy({ cluster, definition }: ClusterRun, wanted: ClusterDefinition): boolean {
+function changesInitialCopy(
+  { cluster, definition }: ClusterRun,
+  wanted: ClusterDefinition,
+): boolean {
   if (!isSeeding(cluster?.following.status)) return false;
   return (
     needsRestart(definition, wanted) ||

@@ -80,7 +80,12 @@ export async function removeFolder(files: ClusterFiles, cluster: string): Promis
   removeNamed(files.archiver.home, ['config.json', 'archiver.log', 'key', 'ca.crt']);
   removeSource(files);
   removeNamed(files.replicator.tls, ['tls.crt', 'tls.key', 'ca.crt']);
-  removeNamed(files.replicator.home, ['config.json', 'replicator.log', 'status.json', 'request.json']);
+  removeNamed(files.replicator.home, [
+    'config.json',
+    'replicator.log',
+    'status.json',
+    'request.json',
+  ]);
   for (const path of [files.caForClients, files.encryptionKey, files.recovery, files.state]) {
     removeFile(path);
   }

@@ -47,7 +47,8 @@ async function run(
 ): Promise<Progress> {
   // Local mode has no maintenance window, so no change is ever deferred.
   if (name === 'apply-now') return { result: 'Done' };
-  if (name === 'promote' || name === 'demote') return refused(`in local mode, run "holdfast ${name}" with --data`);
+  if (name === 'promote' || name === 'demote')
+    return refused(`in local mode, run "holdfast ${name}" with --data`);
   try {
     if (name === 'failover') return await failover(argument, cluster);
     if (name === 'restart') return await restart(argument, cluster, begun);

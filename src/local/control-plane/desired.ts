@@ -97,8 +97,12 @@ export function desiredOf(
     ...(hasGroup ? [] : ['parameterGroupName']),
     ...inactiveParameters(given.parameters),
   ];
-  const archiveLocation = resolveOrKeep(running?.archiveLocation, refusals, (problem) => resolveArchiveLocation(spec, secrets, problem));
-  const source = resolveOrKeep(running?.source, refusals, (problem) => resolveSource(spec, secrets, problem));
+  const archiveLocation = resolveOrKeep(running?.archiveLocation, refusals, (problem) =>
+    resolveArchiveLocation(spec, secrets, problem),
+  );
+  const source = resolveOrKeep(running?.source, refusals, (problem) =>
+    resolveSource(spec, secrets, problem),
+  );
   const identity = { name: metadata.name, namespace: NAMESPACE };
   const version = group && {
     name: group.metadata.name,
@@ -123,7 +127,11 @@ export function desiredOf(
 }
 
 /** Returns the applied value if `resolve` reports a problem. */
-function resolveOrKeep<T>(applied: T | undefined, refusals: Refusal[], resolve: (problem: (text: string) => void) => T): T | null {
+function resolveOrKeep<T>(
+  applied: T | undefined,
+  refusals: Refusal[],
+  resolve: (problem: (text: string) => void) => T,
+): T | null {
   const problems = new Set<string>();
   const resolved = resolve((text) => problems.add(text));
   for (const message of problems) refusals.push({ reason: 'Invalid', message });

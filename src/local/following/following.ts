@@ -20,13 +20,25 @@ import type { ClusterState } from '#local/state.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
 import { lastCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
 import { type FollowCondition, needsIntervention } from '#operator/topology/following/condition.ts';
-import { type FollowInputs, followingPause, isUnpromoted, NOTHING_OBSERVED, type ObservedFollowing } from '#operator/topology/following/inputs.ts';
+import {
+  type FollowInputs,
+  followingPause,
+  isUnpromoted,
+  NOTHING_OBSERVED,
+  type ObservedFollowing,
+} from '#operator/topology/following/inputs.ts';
 import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
 import { needsCutover } from '#operator/topology/following/requests.ts';
 import { isSeeding, seedDigests, startsByFollowing } from '#operator/topology/following/seeding.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { followMessages } from './messages.ts';
-import { type FollowRecord, type FollowRequest, NO_RECORD, readFollowRecord, readRequest } from './record.ts';
+import {
+  type FollowRecord,
+  type FollowRequest,
+  NO_RECORD,
+  readFollowRecord,
+  readRequest,
+} from './record.ts';
 import { Replicator } from './replicator.ts';
 import { removeSource } from './source.ts';
 import { namedStandby, withStandby } from './standby.ts';
@@ -109,7 +121,8 @@ export class Following {
     const isRecorded = !this.#isStopped && this.#record.pid === process.pid;
     this.#isStopped = true;
     await this.#replicator.close();
-    if (isRecorded && existsSync(this.#options.files.replicator.record)) this.#store({ ...this.#record, pid: null });
+    if (isRecorded && existsSync(this.#options.files.replicator.record))
+      this.#store({ ...this.#record, pid: null });
   }
 
   /** Returns the digests to form the shards from, or null if they do not begin with a copy of the source. */
@@ -117,7 +130,9 @@ export class Following {
     unformed: readonly Pick<ShardView, 'name' | 'members'>[],
     isAnyFormed: boolean,
   ): ReadonlyMap<string, string | null> | null {
-    return isSeeding(this.status) ? seedDigests(unformed, this.#observed.replicator, isAnyFormed) : null;
+    return isSeeding(this.status)
+      ? seedDigests(unformed, this.#observed.replicator, isAnyFormed)
+      : null;
   }
 
   async reconcile(cluster: FollowedCluster): Promise<void> {
@@ -141,7 +156,10 @@ export class Following {
   #mayFollow(shards: readonly ShardView[]): boolean {
     const known = this.status?.epoch ?? 0;
     const states = shards.flatMap(({ primary }) => primary?.status.following ?? []);
-    return isUnpromoted(this.status) || states.some(({ epoch, isFollowing }) => isFollowing || epoch > known);
+    return (
+      isUnpromoted(this.status) ||
+      states.some(({ epoch, isFollowing }) => isFollowing || epoch > known)
+    );
   }
 
   #pendingRequest(): FollowRequest | null {
@@ -158,9 +176,13 @@ export class Following {
     if (!this.#isStopped) this.#poll?.refresh();
   }
 
-  async #observe(shards: readonly ShardView[], request: FollowRequest | null): Promise<ObservedFollowing> {
+  async #observe(
+    shards: readonly ShardView[],
+    request: FollowRequest | null,
+  ): Promise<ObservedFollowing> {
     const reads = shards.map(async ({ name, primary }) => {
-      const state = primary && (await this.#options.client(primary.name).following().catch(retryLater));
+      const state =
+        primary && (await this.#options.client(primary.name).following().catch(retryLater));
       return state ? [[name, state] as const] : [];
     });
     const [reported, states] = await Promise.all([
@@ -170,12 +192,23 @@ export class Following {
     return { ...reported, states: new Map(states.flat()) };
   }
 
-  #plan({ definition, shards, isResharding }: FollowedCluster, request: FollowRequest | null): FollowPlan {
+  #plan(
+    { definition, shards, isResharding }: FollowedCluster,
+    request: FollowRequest | null,
+  ): FollowPlan {
     const { spec, source } = definition;
     const now = new Date().toISOString();
     const archive = this.#options.archiving.health()?.condition;
-    const conditions = mergeConditions<typeof CLUSTER_CONDITIONS>([], archive ? [archive] : [], 1, now);
-    const problem = source === null ? 'the replicator cannot start: check the Secrets of spec.follow' : this.#observed.problem;
+    const conditions = mergeConditions<typeof CLUSTER_CONDITIONS>(
+      [],
+      archive ? [archive] : [],
+      1,
+      now,
+    );
+    const problem =
+      source === null
+        ? 'the replicator cannot start: check the Secrets of spec.follow'
+        : this.#observed.problem;
     return planFollowing({
       spec: { ...spec, backups: archiveLocationOf(spec), paused: false, suspend: false },
       previous: { conditions, ...(this.status && { follow: this.status }) },
@@ -197,10 +230,17 @@ export class Following {
     for (const message of followMessages(before, record)) onEvent({ type: 'follow', message });
   }
 
-  async #perform({ definition, shards: views, state }: FollowedCluster, plan: FollowPlan): Promise<void> {
+  async #perform(
+    { definition, shards: views, state }: FollowedCluster,
+    plan: FollowPlan,
+  ): Promise<void> {
     const { files, client } = this.#options;
     const { name, namespace, spec, source } = definition;
-    await Promise.all(plan.promotions.map(({ member, ...promotion }) => client(member).promote(promotion).catch(retryLater)));
+    await Promise.all(
+      plan.promotions.map(({ member, ...promotion }) =>
+        client(member).promote(promotion).catch(retryLater),
+      ),
+    );
     // Stopping the replicator now would lengthen the cutover.
     if (plan.status?.phase === 'promoting') return;
     const known = this.#targetShards.describe(views, state);
@@ -208,10 +248,19 @@ export class Following {
       await this.#replicator.stop();
       if (!plan.keepsSpool) removeSource(files);
     } else if (known !== null) {
-      const shards = plan.replicator.stage === 'check' ? known.map((shard) => ({ ...shard, members: [] })) : known;
+      const shards =
+        plan.replicator.stage === 'check'
+          ? known.map((shard) => ({ ...shard, members: [] }))
+          : known;
       await this.#replicator.run(source, {
         ...plan.replicator,
-        cluster: { name, namespace, clusterId: state.clusterId, shards, tlsDir: files.replicator.tls },
+        cluster: {
+          name,
+          namespace,
+          clusterId: state.clusterId,
+          shards,
+          tlsDir: files.replicator.tls,
+        },
         clusterMode: spec.clusterMode,
         engineVersion: spec.engineVersion,
         maxmemoryBytes: keyMemoryBytes(definition),

@@ -15,10 +15,12 @@ function linesOf({ status, condition }: Reported): (readonly [key: string, line:
   if (condition === null) return [];
   const { findings = [], progressPercentage = 0 } = status ?? {};
   const { reason, message } = condition;
-  const lines = (reason === 'Promoted' ? [] : findings).map(
-    (finding): [string, string] => [finding.code, `preflight ${finding.severity}: ${finding.message}`],
-  );
-  const summary = reason === 'PreflightFailed' ? 'the preflight check has failed and is repeated' : message;
+  const lines = (reason === 'Promoted' ? [] : findings).map((finding): [string, string] => [
+    finding.code,
+    `preflight ${finding.severity}: ${finding.message}`,
+  ]);
+  const summary =
+    reason === 'PreflightFailed' ? 'the preflight check has failed and is repeated' : message;
   lines.push([reason, `${summary} [${reason}]`]);
   const step = Math.floor(progressPercentage / PROGRESS_STEP);
   if (step > 0) lines.push([String(step), `${progressPercentage}% of the source is copied`]);

@@ -32,7 +32,14 @@ export interface FollowRequest extends FollowCommand {
 }
 
 /** The record of a cluster that has had neither a source nor an archive. */
-export const NO_RECORD: FollowRecord = { pid: null, spec: {}, standby: null, status: undefined, condition: null, commands: [] };
+export const NO_RECORD: FollowRecord = {
+  pid: null,
+  spec: {},
+  standby: null,
+  status: undefined,
+  condition: null,
+  commands: [],
+};
 
 export function readFollowRecord(files: ClusterFiles): FollowRecord {
   return (readJson(files.replicator.record) as FollowRecord | null) ?? NO_RECORD;

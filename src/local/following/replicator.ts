@@ -4,7 +4,10 @@ import { CompanionProcess } from '#local/backups/companion-process.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { REPLICATOR_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
-import { requestCutover, requestReplicatorStatus } from '#operator/controllers/memorycluster/following/requests.ts';
+import {
+  requestCutover,
+  requestReplicatorStatus,
+} from '#operator/controllers/memorycluster/following/requests.ts';
 import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
 import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
 import { grantSource, type ResolvedSource } from './source.ts';
@@ -33,9 +36,13 @@ export class Replicator {
     return this.#running?.process.pid ?? null;
   }
 
-  async run(resolved: ResolvedSource, config: Omit<ReplicatorConfig, 'source' | 'listen'>): Promise<void> {
+  async run(
+    resolved: ResolvedSource,
+    config: Omit<ReplicatorConfig, 'source' | 'listen'>,
+  ): Promise<void> {
     const { epoch } = config;
-    if (this.#running?.epoch !== epoch || !isDeepStrictEqual(this.#running.resolved, resolved)) await this.stop();
+    if (this.#running?.epoch !== epoch || !isDeepStrictEqual(this.#running.resolved, resolved))
+      await this.stop();
     if (this.#isClosed) return;
     this.#running ??= this.#prepare(resolved, epoch);
     this.#running.process.run({ ...config, source: this.#running.source });
@@ -50,7 +57,9 @@ export class Replicator {
     ]);
     if (replicator !== null) this.#lastSeenAtMs = performance.now();
     const isSilent = performance.now() - this.#lastSeenAtMs > SILENCE_MS;
-    const problem = isSilent ? `the replicator does not respond: see ${this.#files.replicator.log}` : '';
+    const problem = isSilent
+      ? `the replicator does not respond: see ${this.#files.replicator.log}`
+      : '';
     return { replicator, cutover, problem };
   }
 

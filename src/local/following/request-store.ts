@@ -6,7 +6,13 @@ import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { type ClusterFiles, clusterFiles, removeFile, writeFile } from '#local/files.ts';
 import { ManagementError } from '#management/errors.ts';
 import type { Clusters } from '#management/kube.ts';
-import { type FollowRequest, isRunning, NO_RECORD, readFollowRecord, readRequest } from './record.ts';
+import {
+  type FollowRequest,
+  isRunning,
+  NO_RECORD,
+  readFollowRecord,
+  readRequest,
+} from './record.ts';
 import type { ClusterReference } from './source.ts';
 
 const TYPE = { apiVersion: API_VERSION, kind: 'MemoryCluster' };
@@ -15,7 +21,10 @@ const TYPE = { apiVersion: API_VERSION, kind: 'MemoryCluster' };
 export function findClusterFiles(directory: string, name: string): ClusterFiles {
   const files = clusterFiles(directory, name);
   if (existsSync(files.state)) return files;
-  throw new ManagementError('not-found', `cluster ${name} not found in ${directory}: check the name and --data`);
+  throw new ManagementError(
+    'not-found',
+    `cluster ${name} not found in ${directory}: check the name and --data`,
+  );
 }
 
 /** Returns a store that contains only the named cluster. */
@@ -38,9 +47,15 @@ function readObject(files: ClusterFiles, name: string): KubeObject {
   const request = readRequest(files);
   const record = readFollowRecord(files);
   if (record !== NO_RECORD && !isRunning(record)) {
-    throw new ManagementError('unavailable', `${name} is not running: start "holdfast local" and repeat the command`);
+    throw new ManagementError(
+      'unavailable',
+      `${name} is not running: start "holdfast local" and repeat the command`,
+    );
   }
-  const annotations = request === null ? {} : { [`holdfast.dev/${request.name}`]: `${request.argument}@${request.token}` };
+  const annotations =
+    request === null
+      ? {}
+      : { [`holdfast.dev/${request.name}`]: `${request.argument}@${request.token}` };
   const { spec, status: follow, commands } = record;
   return { ...TYPE, metadata: { name, annotations }, spec, status: { follow, commands } };
 }
@@ -59,7 +74,11 @@ function requestOf(cluster: string, patch: object): FollowRequest | null {
 function standbyOf(name: string, patch: object): ClusterReference | null {
   const archive = fieldAt(patch, 'spec', 'follow', 'archive') as ClusterReference | undefined;
   if (archive === undefined) return null;
-  const parsed = parseManifest('MemoryCluster', { ...TYPE, metadata: { name }, spec: { follow: { archive } } }, { mayExist: true });
+  const parsed = parseManifest(
+    'MemoryCluster',
+    { ...TYPE, metadata: { name }, spec: { follow: { archive } } },
+    { mayExist: true },
+  );
   if (!parsed.ok) throw new ManagementError('invalid-argument', describeErrors(parsed.errors));
   return archive;
 }

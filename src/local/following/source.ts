@@ -4,13 +4,32 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { archiveLocation, type RedisSource } from '#api/follow/spec.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { archiveLocationOf, grantAccess, type ResolvedLocation, resolveLocation } from '#local/backups/location.ts';
-import { type ClusterFiles, createFile, removeIfEmpty, removeNamed, writeFile } from '#local/files.ts';
+import {
+  archiveLocationOf,
+  grantAccess,
+  type ResolvedLocation,
+  resolveLocation,
+} from '#local/backups/location.ts';
+import {
+  type ClusterFiles,
+  createFile,
+  removeIfEmpty,
+  removeNamed,
+  writeFile,
+} from '#local/files.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import { redisConfig, spoolBytes } from '#operator/resources/replicator.ts';
 import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
 
-const SECRET_KEYS = ['username', 'password', 'ca.crt', 'tls.crt', 'tls.key', 'sentinel-username', 'sentinel-password'];
+const SECRET_KEYS = [
+  'username',
+  'password',
+  'ca.crt',
+  'tls.crt',
+  'tls.key',
+  'sentinel-username',
+  'sentinel-password',
+];
 const SPOOL_FILE = /\.(?:spool|json)(?:\.tmp)?$/;
 
 export interface ClusterReference {
@@ -39,7 +58,9 @@ export function resolveSource(
 ): ResolvedSource | null {
   const { redis, archive } = spec.follow ?? {};
   if (redis !== undefined) {
-    const secret = readSecret(redis.secretName, secrets, (text) => problem(`follow.redis.secretName: ${text}`));
+    const secret = readSecret(redis.secretName, secrets, (text) =>
+      problem(`follow.redis.secretName: ${text}`),
+    );
     return { kind: 'redis', redis, secret, spoolBytes: spoolBytes(spec, redis) };
   }
   if (archive === undefined) return null;
@@ -49,12 +70,17 @@ export function resolveSource(
   return { kind: 'archive', clusterName, clusterId, location };
 }
 
-function readSecret(name: string, secrets: Manifests['secrets'], problem: (text: string) => void): Record<string, string> {
+function readSecret(
+  name: string,
+  secrets: Manifests['secrets'],
+  problem: (text: string) => void,
+): Record<string, string> {
   if (name === '') return {};
   const secret = secrets.get(name);
   const entries = [...(secret?.data ?? [])].filter(([key]) => SECRET_KEYS.includes(key));
   if (secret === undefined) problem(`Secret ${name} is not in the manifests [SecretNotFound]`);
-  else if (entries.length === 0) problem(`Secret ${name} has none of the keys ${SECRET_KEYS.join(', ')} [SecretInvalid]`);
+  else if (entries.length === 0)
+    problem(`Secret ${name} has none of the keys ${SECRET_KEYS.join(', ')} [SecretInvalid]`);
   return Object.fromEntries(entries.map(([key, bytes]) => [key, new TextDecoder().decode(bytes)]));
 }
 
@@ -67,7 +93,8 @@ export function grantSource(source: ResolvedSource, files: ClusterFiles): Source
     const { access, env } = grantAccess(location, dirname(files.root), secret);
     return { source: { ...cluster, ...access }, env };
   }
-  for (const [key, value] of Object.entries(source.secret)) writeFile(join(secret, key), value, 0o600);
+  for (const [key, value] of Object.entries(source.secret))
+    writeFile(join(secret, key), value, 0o600);
   createFile(spoolKey, `spool ${randomBytes(32).toString('hex')}\n`, 0o600);
   const spoolConfig = { dir: spool, maxBytes: source.spoolBytes, keyFile: spoolKey };
   return { source: redisConfig(source.redis, secret, spoolConfig), env: {} };

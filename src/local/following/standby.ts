@@ -15,7 +15,10 @@ export function namedStandby(
   return isDeepStrictEqual(standby?.overrides, overrides) ? standby : null;
 }
 
-export function withStandby(definition: ClusterDefinition, standby: NamedStandby | null): ClusterDefinition {
+export function withStandby(
+  definition: ClusterDefinition,
+  standby: NamedStandby | null,
+): ClusterDefinition {
   const { spec, source, archiveLocation } = definition;
   const location = source?.kind === 'archive' ? source.location : archiveLocation;
   if (standby === null || location === null) return definition;

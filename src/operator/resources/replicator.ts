@@ -123,7 +123,10 @@ function redisStorage({ secretName }: RedisSource, claimName: string): LocationP
   return { volumes, mounts, environment: [] };
 }
 
-export function spoolBytes({ storage, numShards }: MemoryClusterSpec, { spoolSize }: RedisSource): number {
+export function spoolBytes(
+  { storage, numShards }: MemoryClusterSpec,
+  { spoolSize }: RedisSource,
+): number {
   const bytes = parseQuantity(spoolSize ?? storage.size) ?? 0;
   return spoolSize === undefined ? bytes * numShards : bytes;
 }

@@ -15,7 +15,12 @@ import { RedisConnection } from '../../conformance/redis-server.ts';
 export const IS_FULL = process.env['FOLLOW_FULL'] === '1';
 export const PATIENTLY = { timeout: 60_000, interval: 25 };
 export const PASSWORD = 'password-of-the-source';
-export const SECRET = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'source' }, stringData: { password: PASSWORD, 'sentinel-password': PASSWORD } };
+export const SECRET = {
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: { name: 'source' },
+  stringData: { password: PASSWORD, 'sentinel-password': PASSWORD },
+};
 
 export function dataFolder(): string {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-follow-'));
@@ -25,7 +30,12 @@ export function dataFolder(): string {
 
 export function clusterObject(name: string, spec: object) {
   const defaults = { aclName: 'open-access', tlsEnabled: false, numReplicasPerShard: 0 };
-  return { apiVersion: API_VERSION, kind: 'MemoryCluster', metadata: { name }, spec: { ...defaults, ...spec } };
+  return {
+    apiVersion: API_VERSION,
+    kind: 'MemoryCluster',
+    metadata: { name },
+    spec: { ...defaults, ...spec },
+  };
 }
 
 /** The cluster is not started. If the test fails, its events and the end of the replicator's log are printed. */

@@ -17,7 +17,12 @@ export class Writer {
 
   /** @param tags hash tags of slots that the primary owns. */
   constructor(port: number, tags: readonly string[]) {
-    this.#client = new Redis({ host: '127.0.0.1', port, password: PASSWORD, retryStrategy: () => null });
+    this.#client = new Redis({
+      host: '127.0.0.1',
+      port,
+      password: PASSWORD,
+      retryStrategy: () => null,
+    });
     // A connection error also fails the round.
     this.#client.on('error', () => undefined);
     this.#ended = this.#run(tags).catch((error: unknown) => error);
