@@ -21,7 +21,9 @@ export function clientOf({ endpoints }: LocalCluster): Cluster {
 }
 
 function readLists(client: Cluster): Promise<string[][]> {
-  return Promise.all(Array.from({ length: WRITERS }, (_, writer) => client.lrange(`list:{${writer}}`, 0, -1)));
+  return Promise.all(
+    Array.from({ length: WRITERS }, (_, writer) => client.lrange(`list:{${writer}}`, 0, -1)),
+  );
 }
 
 export class StandbyLoad {
@@ -39,13 +41,18 @@ export class StandbyLoad {
   /** Waits for a few more steps of every writer. */
   async untilWritten(): Promise<void> {
     const goals = this.#acknowledged.map((steps) => steps + 3);
-    await vi.waitUntil(() => goals.every((goal, writer) => this.#acknowledged[writer] >= goal), PATIENTLY);
+    await vi.waitUntil(
+      () => goals.every((goal, writer) => this.#acknowledged[writer] >= goal),
+      PATIENTLY,
+    );
     expect(this.#violations).toEqual([]);
   }
 
   /** Waits until the cluster has every step that is now acknowledged, once and in order. */
   async untilReadable(client: Cluster): Promise<void> {
-    const expected = this.#acknowledged.map((length) => Array.from({ length }, (_, at) => `${at + 1}`));
+    const expected = this.#acknowledged.map((length) =>
+      Array.from({ length }, (_, at) => `${at + 1}`),
+    );
     await vi.waitFor(async () => {
       const lists = await readLists(client);
       expect(lists.map((list, writer) => list.slice(0, expected[writer].length))).toEqual(expected);
@@ -61,8 +68,14 @@ export class StandbyLoad {
       const step = this.#acknowledged[writer] + 1;
       const keys = ['list', 'stream', `brief:${step}`].map((name) => `${name}:{${writer}}`);
       try {
-        const length = await this.clients[failures % this.clients.length].eval(STEP, keys.length, ...keys, step);
-        if (length !== step) this.#violations.push(`${keys[0]} has ${String(length)} steps instead of ${step}`);
+        const length = await this.clients[failures % this.clients.length].eval(
+          STEP,
+          keys.length,
+          ...keys,
+          step,
+        );
+        if (length !== step)
+          this.#violations.push(`${keys[0]} has ${String(length)} steps instead of ${step}`);
         this.#acknowledged[writer] = step;
       } catch {
         failures++;

@@ -11,7 +11,8 @@ import { ARCHIVED, holdfast, PATIENTLY, writeManifest } from './point-in-time/co
 import { clientOf, StandbyLoad } from './standby-load.ts';
 
 const TIMEOUT_MS = 300_000;
-const LIBRARY = "#!lua name=greetings\nredis.register_function('greet', function() return 'hello' end)";
+const LIBRARY =
+  "#!lua name=greetings\nredis.register_function('greet', function() return 'hello' end)";
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-standby-'));
 const directory = join(folder, 'data');
@@ -22,7 +23,12 @@ function define(name: string, spec: object): ClusterDefinition {
 }
 
 function create(name: string, spec: object): LocalCluster {
-  return new LocalCluster({ definition: define(name, spec), directory, basePort: 0, readyWithinMs: PATIENTLY.timeout });
+  return new LocalCluster({
+    definition: define(name, spec),
+    directory,
+    basePort: 0,
+    readyWithinMs: PATIENTLY.timeout,
+  });
 }
 
 async function killReplicator({ following }: LocalCluster): Promise<void> {
@@ -70,7 +76,10 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
     await load.untilReadable(westClient);
     await expect(westClient.set('key', 'value')).rejects.toThrow('READONLY');
     const search = (): Promise<unknown> => westClient.call('FT.SEARCH', 'prices', '@price:[5 5]');
-    await vi.waitFor(async () => expect(JSON.stringify(await search())).toContain('item'), PATIENTLY);
+    await vi.waitFor(
+      async () => expect(JSON.stringify(await search())).toContain('item'),
+      PATIENTLY,
+    );
   });
 
   test('follows resharding while its replicator is killed', async () => {
@@ -103,7 +112,10 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
     await promote(west, '--force');
     expect(await westClient.set('key', 'value')).toBe('OK');
     expect(west.following.status).toMatchObject({ epoch: 2, streams: [{ name: '0001' }] });
-    await vi.waitFor(() => expect(east.following.status?.stopReason).toMatchObject({ code: 'ForcedPromotion' }), PATIENTLY);
+    await vi.waitFor(
+      () => expect(east.following.status?.stopReason).toMatchObject({ code: 'ForcedPromotion' }),
+      PATIENTLY,
+    );
     expect(await eastClient.get('key')).toBeNull();
   });
 });

@@ -70,7 +70,8 @@ export class ChainReader {
     const nowMs = performance.now();
     if (nowMs < this.#searchAtMs) return null;
     const range = await this.#search();
-    this.#searchAtMs = nowMs + Math.min(MAX_STALL_MS, Math.max(this.#stallMs, nowMs - this.#readAtMs));
+    this.#searchAtMs =
+      nowMs + Math.min(MAX_STALL_MS, Math.max(this.#stallMs, nowMs - this.#readAtMs));
     return range;
   }
 

@@ -104,7 +104,9 @@ export class ChainStream {
   async #untilReleased(imported: ImportRecord): Promise<void> {
     const { isReleased, stallMs, signal } = this.#options;
     const { from, first, last } = imported;
-    const message = `source shard ${this.committed.chain.shard} waits until the archive of shard ${from} releases slots ${first} to ${last}: check the source's archiver`;
+    const message =
+      `source shard ${this.committed.chain.shard} waits until the archive of shard ${from} ` +
+      `releases slots ${first} to ${last}: check the source's archiver`;
     const reportAtMs = performance.now() + stallMs;
     while (!isReleased(imported)) {
       if (performance.now() > reportAtMs) this.problem = { code: 'AwaitingRelease', message };

@@ -27,8 +27,13 @@ export class CutoverChecker {
     const current = this.#offered();
     if ('result' in current || current.token !== token) return await this.check();
     if (digest === offered.digest) return { result: 'ready', token };
-    const fix = 'cancel the switchover with a forced promotion of the source, and replace this standby';
-    return { result: 'refused', code: 'DigestMismatch', message: `the keys differ from those of the source: ${fix}` };
+    const fix =
+      'cancel the switchover with a forced promotion of the source, and replace this standby';
+    return {
+      result: 'refused',
+      code: 'DigestMismatch',
+      message: `the keys differ from those of the source: ${fix}`,
+    };
   }
 
   async #digestAt(token: string): Promise<string> {
@@ -44,15 +49,25 @@ export class CutoverChecker {
   #offered(): Switchover | Waiting {
     const { positions, isAtTail, problem } = this.#progress;
     if (problem !== null) return { result: 'waiting', ...problem };
-    const offers = positions.filter(({ shard }) => shard.slots.length > 0).map(({ offered }) => offered);
+    const offers = positions
+      .filter(({ shard }) => shard.slots.length > 0)
+      .map(({ offered }) => offered);
     const first = offers.find((offer) => offer !== null);
     if (first !== undefined && first.successorId !== this.#target.clusterId) {
-      return waiting('OtherSuccessor', `the source was demoted in favor of the cluster with ID ${first.successorId}`);
+      return waiting(
+        'OtherSuccessor',
+        `the source was demoted in favor of the cluster with ID ${first.successorId}`,
+      );
     }
     if (first?.successorEpoch !== this.#target.epoch) {
-      return waiting('NotDemoted', 'the archive shows no demotion of the source: demote it first, or force the promotion');
+      return waiting(
+        'NotDemoted',
+        'the archive shows no demotion of the source: demote it first, or force the promotion',
+      );
     }
-    const isReached = offers.every((offer) => offer?.token === first.token && offer.digest !== null);
+    const isReached = offers.every(
+      (offer) => offer?.token === first.token && offer.digest !== null,
+    );
     if (isReached && isAtTail) return first;
     return waiting('Behind', 'the standby has not reached the token in all shards of the source');
   }

@@ -44,7 +44,9 @@ export class EffectRouter {
     effect.readBytes();
     const newTable = tableOf(effect.bytes, effect.valueStart, effect.valueEnd);
     if (this.#owners[newTable] === owner) return owner;
-    const fault = `the source renamed or copied a key from slot ${table} to slot ${newTable}, which belong to different shards here`;
+    const fault =
+      `the source renamed or copied a key from slot ${table} to slot ${newTable}, ` +
+      `which belong to different shards here`;
     throw cannotResume('CrossShard', fault);
   }
 
@@ -54,7 +56,8 @@ export class EffectRouter {
       return;
     }
     for (const { first, last } of owned) {
-      for (let slot = first; slot <= last; slot++) this.#writer.drop(this.#owners[slot], slot, slot);
+      for (let slot = first; slot <= last; slot++)
+        this.#writer.drop(this.#owners[slot], slot, slot);
     }
   }
 

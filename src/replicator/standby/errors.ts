@@ -8,7 +8,10 @@ export function archiveFault(code: string, message: string): Error {
 }
 
 export function cannotResume(code: string, fault: string): StopFollowing {
-  return new StopFollowing(code, `${fault}: replace this cluster with a new standby, or promote it by force`);
+  return new StopFollowing(
+    code,
+    `${fault}: replace this cluster with a new standby, or promote it by force`,
+  );
 }
 
 /** Describes an error for the status. Rethrows it if it ends following. */

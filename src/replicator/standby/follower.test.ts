@@ -17,7 +17,11 @@ import { ownsAll } from '#node/migration/spans.ts';
 import { findArchive, newestCoverage } from './locate.ts';
 import { SimulatedStandby, SOON } from './testing/simulated-standby.ts';
 
-const THIRDS: SlotRange[] = [[0, 5000], [5001, 11000], [11001, 16383]];
+const THIRDS: SlotRange[] = [
+  [0, 5000],
+  [5001, 11000],
+  [11001, 16383],
+];
 const KEYS = 'abcdefghijklmnop'.split('');
 const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
@@ -25,10 +29,17 @@ const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 function append(shard: RecordedShard, parts = 1): void {
   const owns = (slot: number): boolean => ownsAll(shard.tracker.slots, slot, slot);
   const keys = KEYS.filter((key) => owns(slotOfKey(fromLatin1(key), 0, 1)));
-  shard.write(1, (driver) => keys.map((key) => driver.push(key, false, `${shard.name}@${shard.tracker.index}`)), parts);
+  shard.write(
+    1,
+    (driver) => keys.map((key) => driver.push(key, false, `${shard.name}@${shard.tracker.index}`)),
+    parts,
+  );
 }
 
-async function seeded(from: readonly SlotRange[], to = THIRDS): Promise<[RecordedCluster, SimulatedStandby, ...RecordedShard[]]> {
+async function seeded(
+  from: readonly SlotRange[],
+  to = THIRDS,
+): Promise<[RecordedCluster, SimulatedStandby, ...RecordedShard[]]> {
   const source = await RecordedCluster.create();
   for (const [at, slots] of from.entries()) append(await source.addShard(`000${at + 1}`, slots));
   await source.takeBase(1);
@@ -55,7 +66,8 @@ test('a flush drops only the slots that its shard owned at that point', async ()
 
 test('a standalone standby gets the keys and flushes of all databases', async () => {
   const [source, standby, shard] = await seeded([ALL], [ALL]);
-  const setIn = (database: number) => (driver: Driver) => driver.set(`${latin1(prefixOf(database))}key`, 'value');
+  const setIn = (database: number) => (driver: Driver) =>
+    driver.set(`${latin1(prefixOf(database))}key`, 'value');
   shard.write(3, setIn(1));
   shard.write(3, ({ keyspace }) => keyspace.flushAll());
   shard.write(3, setIn(2));
@@ -165,7 +177,10 @@ test('a rename across target shards stops following', async () => {
   expect(await standby.follow().ended).toMatchObject({ code: 'CrossShard' });
 });
 
-test.for([['Compacted', 'ArchiveGap'], ['Recovered', 'ArchiveForked']] as const)(
+test.for([
+  ['Compacted', 'ArchiveGap'],
+  ['Recovered', 'ArchiveForked'],
+] as const)(
   'a chain that ends as %s is applied, and then stops following',
   async ([reason, code]) => {
     const [source, standby, shard] = await seeded([ALL]);
@@ -180,7 +195,10 @@ test.for([['Compacted', 'ArchiveGap'], ['Recovered', 'ArchiveForked']] as const)
 test('a position from another history stops following', async () => {
   const [, standby] = await seeded([ALL]);
   const position = standby.positions['0001'];
-  standby.positions['0001'] = { ...position, detail: position.detail.replace('"checksum":null', '"checksum":1') };
+  standby.positions['0001'] = {
+    ...position,
+    detail: position.detail.replace('"checksum":null', '"checksum":1'),
+  };
   expect(await standby.follow().ended).toMatchObject({ code: 'ArchiveForked' });
 });
 
@@ -210,7 +228,9 @@ test('a stream waits before a format level that the target has not logged', asyn
   const [source, standby, { chain, tracker }] = await seeded([ALL]);
   const tail = chain.tail ?? expect.fail('no range is stored');
   const entry = { index: tracker.index + 1, term: 1, kind: 0xe0, payload: new Uint8Array(0) };
-  await source.archive.createRange({ ...tail, after: tail.last, last: positionOf(entry) }, [encodeFrames([entry])]);
+  await source.archive.createRange({ ...tail, after: tail.last, last: positionOf(entry) }, [
+    encodeFrames([entry]),
+  ]);
   const { follower } = standby.follow();
   await vi.waitUntil(() => follower.problem?.code === 'FormatLevel', SOON);
   expect(standby.positions['0001'].offset).toBe(tracker.index);

@@ -21,11 +21,18 @@ export class Follower {
   readonly #runs: Promise<void>[] = [];
   #listingProblem: Problem | null = null;
 
-  constructor(archive: Archive, target: StandbyTarget, stopping: AbortSignal, timing = DEFAULT_TIMING) {
+  constructor(
+    archive: Archive,
+    target: StandbyTarget,
+    stopping: AbortSignal,
+    timing = DEFAULT_TIMING,
+  ) {
     const signal = AbortSignal.any([stopping, this.#failure.signal]);
     setMaxListeners(0, signal);
     const isReleased: StreamOptions['isReleased'] = (imported) =>
-      this.positions.some(({ chain, shard }) => chain.shard === imported.from && hasReleased(shard, imported));
+      this.positions.some(
+        ({ chain, shard }) => chain.shard === imported.from && hasReleased(shard, imported),
+      );
     this.#options = { ...timing, archive, target, signal, isReleased };
   }
 
@@ -36,7 +43,9 @@ export class Follower {
 
   /** A fault that is being retried. A wait for a RELEASE is usually the result of another stream's fault. */
   get problem(): Problem | null {
-    const problems = [this.#listingProblem, ...this.#streams.map(({ problem }) => problem)].filter((one) => one !== null);
+    const problems = [this.#listingProblem, ...this.#streams.map(({ problem }) => problem)].filter(
+      (one) => one !== null,
+    );
     return problems.find(({ code }) => code !== 'AwaitingRelease') ?? problems.at(0) ?? null;
   }
 
@@ -68,7 +77,8 @@ export class Follower {
 
   async #addStreams(): Promise<void> {
     try {
-      for (const added of await findNewChains(this.#options.archive, this.positions)) this.#start(added);
+      for (const added of await findNewChains(this.#options.archive, this.positions))
+        this.#start(added);
       this.#listingProblem = null;
     } catch (error) {
       this.#listingProblem = retryable(error);
@@ -78,5 +88,9 @@ export class Follower {
 
 function coverAllSlots(streams: readonly ChainStream[]): boolean {
   const slots = streams.flatMap(({ committed }) => committed.shard.slots);
-  return ownsAll(slots.toSorted((one, other) => one.first - other.first), 0, SLOT_COUNT - 1);
+  return ownsAll(
+    slots.toSorted((one, other) => one.first - other.first),
+    0,
+    SLOT_COUNT - 1,
+  );
 }

@@ -15,17 +15,27 @@ import { stateOf } from './source-shard.ts';
 export type SourceName = Pick<ArchiveSourceConfig, 'clusterName' | 'clusterId'>;
 
 /** The target may have the same name and location as its source. */
-export async function findArchive(store: Store, source: SourceName, targetId: string): Promise<Archive> {
+export async function findArchive(
+  store: Store,
+  source: SourceName,
+  targetId: string,
+): Promise<Archive> {
   const cluster = source.clusterName;
   const all = source.clusterId === '' ? await listClusterIds(store, cluster) : [source.clusterId];
   const ids = all.filter((id) => id !== targetId);
   if (ids.length === 1) return new Archive(store, { cluster, clusterId: ids[0] });
   if (ids.length === 0) {
     const fix = "check spec.follow.archive and that cluster's spec.pointInTimeRecovery";
-    throw archiveFault('NoArchive', `${store.location} has no log archive of another cluster named ${cluster}: ${fix}`);
+    throw archiveFault(
+      'NoArchive',
+      `${store.location} has no log archive of another cluster named ${cluster}: ${fix}`,
+    );
   }
   const fix = `set spec.follow.archive.clusterId to one of ${ids.join(', ')}`;
-  throw archiveFault('Ambiguous', `${store.location} has archives of several clusters named ${cluster}: ${fix}`);
+  throw archiveFault(
+    'Ambiguous',
+    `${store.location} has archives of several clusters named ${cluster}: ${fix}`,
+  );
 }
 
 /** Returns the newest base with its chains. Rejects if a gap or a fork follows it. */
@@ -40,11 +50,19 @@ export async function newestCoverage(archive: Archive): Promise<Coverage> {
   const broken = chains.find(isAfterGap);
   if (broken === undefined) return coverage;
   const fault = `the archive of source shard ${broken.shard} has a gap after the newest base backup`;
-  throw archiveFault('ArchiveGap', `${fault}: wait until the source's archiver has taken the next one`);
+  throw archiveFault(
+    'ArchiveGap',
+    `${fault}: wait until the source's archiver has taken the next one`,
+  );
 }
 
 /** Returns the position before the first entry of a shard. */
-export function originOf({ clusterId }: Archive, epoch: number, { shard, number }: ChainId, timeMs: number): ArchivePosition {
+export function originOf(
+  { clusterId }: Archive,
+  epoch: number,
+  { shard, number }: ChainId,
+  timeMs: number,
+): ArchivePosition {
   return {
     clusterId,
     epoch,
@@ -60,7 +78,11 @@ export function originOf({ clusterId }: Archive, epoch: number, { shard, number 
   };
 }
 
-export async function basePositions(archive: Archive, { manifest, binding }: Base, epoch: number): Promise<ArchivePosition[]> {
+export async function basePositions(
+  archive: Archive,
+  { manifest, binding }: Base,
+  epoch: number,
+): Promise<ArchivePosition[]> {
   const removed = Object.fromEntries(
     Object.entries(binding.highest).filter(([shard]) => !(shard in binding.chains)),
   );

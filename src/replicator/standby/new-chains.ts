@@ -8,14 +8,20 @@ import { originOf } from './locate.ts';
 import type { ArchivePosition } from './position.ts';
 
 /** Returns their first positions. A reused name is returned only after its previous stream has ended. */
-export async function findNewChains(archive: Archive, known: readonly ArchivePosition[]): Promise<ArchivePosition[]> {
+export async function findNewChains(
+  archive: Archive,
+  known: readonly ArchivePosition[],
+): Promise<ArchivePosition[]> {
   const positions = [...known];
   for (const id of await listChains(archive)) {
     if (positions.some((position) => excludes(position, id))) continue;
     const start = await archive.readChainStart(id);
     if (!(await beginsShard(archive, start))) continue;
     if (start.after.index > 0) {
-      throw cannotResume('ArchiveGap', `the archive lacks the first entries of source shard ${id.shard}`);
+      throw cannotResume(
+        'ArchiveGap',
+        `the archive lacks the first entries of source shard ${id.shard}`,
+      );
     }
     positions.push(originOf(archive, known[0].epoch, id, start.absentUntilMs));
   }
@@ -31,5 +37,8 @@ function excludes({ chain, shard, removed }: ArchivePosition, id: ChainId): bool
 async function beginsShard(archive: Archive, start: ChainStart): Promise<boolean> {
   if (start.reason !== 'New') return false;
   const previous = { shard: start.shard, number: start.number - 1 };
-  return (await archive.readChainStart(previous).catch(ifMissing(null)))?.incarnation !== start.incarnation;
+  return (
+    (await archive.readChainStart(previous).catch(ifMissing(null)))?.incarnation !==
+    start.incarnation
+  );
 }

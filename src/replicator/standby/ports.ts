@@ -4,6 +4,7 @@ import type { Target } from '#replicator/target/target.ts';
 
 export type EffectsWriter = Pick<StreamWriter, 'isFull' | 'begin' | 'effects' | 'drop' | 'commit'>;
 
-export interface StandbyTarget extends Pick<Target, 'clusterId' | 'epoch' | 'shards' | 'formatLevel' | 'digest'> {
+export interface StandbyTarget
+  extends Pick<Target, 'clusterId' | 'epoch' | 'shards' | 'formatLevel' | 'digest'> {
   open(stream: string): EffectsWriter;
 }

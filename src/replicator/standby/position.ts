@@ -40,7 +40,12 @@ export function streamName({ shard, number }: ChainId): string {
 }
 
 export function encodePosition({ index, timeMs, ...detail }: ArchivePosition): StreamPosition {
-  return { offset: index, timeMs, detail: JSON.stringify(detail), hasEnded: detail.shard.isRetired };
+  return {
+    offset: index,
+    timeMs,
+    detail: JSON.stringify(detail),
+    hasEnded: detail.shard.isRetired,
+  };
 }
 
 export function encodePositions(positions: readonly ArchivePosition[]): Positions {

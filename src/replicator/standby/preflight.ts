@@ -17,14 +17,24 @@ export interface CheckedCopy extends InitialCopy {
   readonly warnings: readonly Finding[];
 }
 
-export async function openNewestBase(archive: Archive, config: ReplicatorConfig): Promise<CheckedCopy> {
+export async function openNewestBase(
+  archive: Archive,
+  config: ReplicatorConfig,
+): Promise<CheckedCopy> {
   const coverage = await newestCoverage(archive);
   const { base } = coverage;
   const { clusterMode } = base.manifest.cluster;
   if (clusterMode !== config.clusterMode) {
-    throw archiveFault('ClusterMode', `the source has clusterMode: ${clusterMode}, so its standby needs the same`);
+    throw archiveFault(
+      'ClusterMode',
+      `the source has clusterMode: ${clusterMode}, so its standby needs the same`,
+    );
   }
-  const content = await openContent(archive.store, { manifest: base.object, expiry: 'keep', nowMs: Date.now() });
+  const content = await openContent(archive.store, {
+    manifest: base.object,
+    expiry: 'keep',
+    nowMs: Date.now(),
+  });
   refuseUnfit(config, config.cluster.shards, content);
   if (config.engineVersion !== '7.3') refuseLaterLibraries(content);
   return {
@@ -39,7 +49,9 @@ function warningsOf({ base, fromMs, toMs }: Coverage, config: ReplicatorConfig):
   const warnings: Finding[] = [];
   const { engineVersion } = base.manifest.cluster;
   if (engineVersion !== config.engineVersion) {
-    const message = `the source has engineVersion "${engineVersion}": set the same, so that clients keep working after a promotion`;
+    const message =
+      `the source has engineVersion "${engineVersion}": ` +
+      `set the same, so that clients keep working after a promotion`;
     warnings.push({ severity: 'warning', code: 'EngineVersion', message });
   }
   const endMs = Math.max(fromMs, toMs);

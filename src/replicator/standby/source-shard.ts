@@ -36,7 +36,10 @@ export function stateOf({ formatLevel, slots, ledger }: ShardTracker): ShardStat
 }
 
 /** A reused shard name repeats migration numbers, so the epoch of the slots identifies the export. */
-export function hasReleased({ released }: ShardState, { first, last, epoch }: ImportRecord): boolean {
+export function hasReleased(
+  { released }: ShardState,
+  { first, last, epoch }: ImportRecord,
+): boolean {
   const atEpoch = released.filter((range) => range.epoch === epoch);
   return ownsAll(atEpoch, first, last);
 }

@@ -15,7 +15,11 @@ import { type CheckedCopy, openNewestBase } from './preflight.ts';
 import { successorPositions } from './successor.ts';
 import { withTokenDigest } from './token.ts';
 
-const STARTING: CutoverResult = { result: 'waiting', code: 'NotFollowing', message: 'the replicator has not read the archive yet' };
+const STARTING: CutoverResult = {
+  result: 'waiting',
+  code: 'NotFollowing',
+  message: 'the replicator has not read the archive yet',
+};
 
 export class ArchiveSource implements Source {
   readonly #config: ArchiveSourceConfig;
@@ -52,7 +56,10 @@ export class ArchiveSource implements Source {
   /** After an interruption, the remaining shards get the positions of the demoted ones. */
   async demote(target: Target): Promise<void> {
     const demoted = (await target.read()).find(({ epoch }) => epoch === target.epoch);
-    await target.demote(demoted?.positions ?? encodePositions(await successorPositions(await this.#findArchive(), target)));
+    await target.demote(
+      demoted?.positions ??
+        encodePositions(await successorPositions(await this.#findArchive(), target)),
+    );
   }
 
   /** The positions determine the source's ID, so a later cluster with the same name is never followed. */
@@ -61,9 +68,15 @@ export class ArchiveSource implements Source {
     const positions = decodePositions(target.positions());
     const clusterId = positions.at(0)?.clusterId;
     if (clusterId === undefined || !['', clusterId].includes(this.#config.clusterId)) {
-      throw archiveFault('OtherSource', 'the cluster has no position in this archive: restore the previous spec.follow');
+      throw archiveFault(
+        'OtherSource',
+        'the cluster has no position in this archive: restore the previous spec.follow',
+      );
     }
-    const archive = new Archive(await this.#openStore(), { cluster: this.#config.clusterName, clusterId });
+    const archive = new Archive(await this.#openStore(), {
+      cluster: this.#config.clusterName,
+      clusterId,
+    });
     const follower = new Follower(archive, target, signal);
     const first = await withTokenDigest(positions, target);
     this.#running = { follower, cutover: new CutoverChecker(follower, target) };
@@ -87,6 +100,10 @@ export class ArchiveSource implements Source {
   }
 
   async #findArchive(): Promise<Archive> {
-    return await findArchive(await this.#openStore(), this.#config, this.#context.config().cluster.clusterId);
+    return await findArchive(
+      await this.#openStore(),
+      this.#config,
+      this.#context.config().cluster.clusterId,
+    );
   }
 }

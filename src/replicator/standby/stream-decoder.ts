@@ -73,7 +73,8 @@ export class StreamDecoder {
   #passPromotion(epoch: number, token: string): void {
     if (this.#awaited === null || epoch < this.#awaited.successorEpoch) return;
     if (token !== this.#awaited.token) {
-      const fault = 'the standby was promoted without the token of this switchover, so this cluster may have writes that the standby lacks';
+      const fault =
+        'the standby was promoted without the token of this switchover, so it may lack writes of this cluster';
       throw cannotResume('ForcedPromotion', fault);
     }
     this.#awaited = null;

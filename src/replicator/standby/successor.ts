@@ -1,7 +1,14 @@
 /** Verifies in a standby's archive that it follows this cluster, and finds the positions from which to follow it. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { readHead } from '#backup/job/restore-source.ts';
-import { type Base, type Chain, isClosed, isSameChain, lastPositionOf, type Range } from '#backup/timeline/chain.ts';
+import {
+  type Base,
+  type Chain,
+  isClosed,
+  isSameChain,
+  lastPositionOf,
+  type Range,
+} from '#backup/timeline/chain.ts';
 import { isBoundTo } from '#backup/timeline/windows.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
 import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#node/feed/payload.ts';
@@ -29,11 +36,16 @@ interface LastChange {
 type Demoted = Pick<StandbyTarget, 'clusterId' | 'epoch'>;
 
 /** An archived entry follows each of these positions, so the streams commit the token as soon as they start. */
-export async function successorPositions(archive: Archive, demoted: Demoted): Promise<ArchivePosition[]> {
+export async function successorPositions(
+  archive: Archive,
+  demoted: Demoted,
+): Promise<ArchivePosition[]> {
   const { base, chains } = await newestCoverage(archive);
   const inBase = await basePositions(archive, base, demoted.epoch);
   const positionIn = async (chain: Chain): Promise<ArchivePosition> => {
-    const start = inBase.find((one) => isSameChain(one.chain, chain)) ?? originOf(archive, demoted.epoch, chain, 0);
+    const start =
+      inBase.find((one) => isSameChain(one.chain, chain)) ??
+      originOf(archive, demoted.epoch, chain, 0);
     if (isClosed(chain)) return await skipTo(archive, chain, start, lastPositionOf(chain).index);
     const last = await findLastChange(archive, chain);
     if (last === null) throw notFollowing(chain, 'has not recently followed any cluster');
@@ -61,14 +73,20 @@ function verifiedEpoch(chain: Chain, change: StateChange, { clusterId }: Demoted
   const position = decodePosition(change.position);
   if (position?.clusterId !== clusterId) throw notFollowing(chain, 'follows another source');
   if (Date.now() - position.timeMs > MAX_AGE_MS) {
-    throw notFollowing(chain, `has only the writes before ${new Date(position.timeMs).toISOString()}`);
+    throw notFollowing(
+      chain,
+      `has only the writes before ${new Date(position.timeMs).toISOString()}`,
+    );
   }
   return position.epoch;
 }
 
 function notFollowing({ shard }: Chain, fault: string): Error {
   const fix = "check the standby's status, its archiver, and spec.follow.archive of both clusters";
-  return archiveFault('StandbyNotFollowing', `according to its archive, shard ${shard} of the standby ${fault}: ${fix}`);
+  return archiveFault(
+    'StandbyNotFollowing',
+    `according to its archive, shard ${shard} of the standby ${fault}: ${fix}`,
+  );
 }
 
 async function findLastChange(archive: Archive, chain: Chain): Promise<LastChange | null> {
@@ -84,7 +102,9 @@ async function findLastChange(archive: Archive, chain: Chain): Promise<LastChang
 async function* newestRanges(archive: Archive, { tail }: Chain): AsyncGenerator<number> {
   if (tail === null) return;
   yield tail.after.index + 1;
-  const earlier = (await archive.listRanges(tail.chain)).filter((first) => first <= tail.after.index);
+  const earlier = (await archive.listRanges(tail.chain)).filter(
+    (first) => first <= tail.after.index,
+  );
   yield* earlier.slice(-MAX_SEARCHED_RANGES).toReversed();
 }
 
@@ -97,7 +117,10 @@ function lastChangeIn({ header, entries }: Range): LastChange | null {
     for (effect.open(bytes, start, end); effect.next(); ) {
       const change = readStateChange(effect);
       if (change === null) continue;
-      last = { change, before: { index, rangeIndex: header.after.index + 1, timeMs: tracker.shardTimeMs } };
+      last = {
+        change,
+        before: { index, rangeIndex: header.after.index + 1, timeMs: tracker.shardTimeMs },
+      };
     }
   };
   const tracker = new ShardTracker({ sink: { effects, skipped: () => undefined } });
@@ -111,11 +134,17 @@ function lastChangeIn({ header, entries }: Range): LastChange | null {
 }
 
 /** Derives the shard's slots at `index` from the range headers. */
-async function skipTo(archive: Archive, chain: Chain, start: ArchivePosition, index: number): Promise<ArchivePosition> {
+async function skipTo(
+  archive: Archive,
+  chain: Chain,
+  start: ArchivePosition,
+  index: number,
+): Promise<ArchivePosition> {
   const shard = new SourceShard(start.shard, start.index);
   for await (const { migrations } of archive.headers(chain, start.index + 1)) {
     for (const migration of migrations) {
-      if (start.index < migration.index && migration.index <= index) shard.applyMigration(migration.entry);
+      if (start.index < migration.index && migration.index <= index)
+        shard.applyMigration(migration.entry);
     }
   }
   return { ...start, index, shard: shard.state };

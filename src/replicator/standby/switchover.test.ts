@@ -7,7 +7,12 @@ import { NEVER_FOLLOWED } from '#node/following/state.ts';
 import type { Library } from '#node/keyspace/libraries.ts';
 import { CutoverChecker } from './cutover.ts';
 import { originOf } from './locate.ts';
-import { type ArchivePosition, encodePosition, encodePositions, type Switchover } from './position.ts';
+import {
+  type ArchivePosition,
+  encodePosition,
+  encodePositions,
+  type Switchover,
+} from './position.ts';
 import { successorPositions } from './successor.ts';
 import { contentOf, SimulatedStandby, SOON } from './testing/simulated-standby.ts';
 import { withTokenDigest } from './token.ts';
@@ -32,8 +37,13 @@ function promotion(token: string): Library {
   return modeRecord({ ...NEVER_FOLLOWED, epoch: 1, token });
 }
 
-async function log(other: RecordedCluster, record: Library, shards: RecordedShard[] = other.active): Promise<void> {
-  for (const shard of shards) shard.write(Date.now(), ({ keyspace }) => keyspace.following.put(record));
+async function log(
+  other: RecordedCluster,
+  record: Library,
+  shards: RecordedShard[] = other.active,
+): Promise<void> {
+  for (const shard of shards)
+    shard.write(Date.now(), ({ keyspace }) => keyspace.following.put(record));
   await other.store(Date.now());
 }
 
@@ -113,7 +123,9 @@ describe('the demoted cluster', () => {
   test('needs a live standby that follows it', async () => {
     const [other, own] = await createPair();
     const stopReason = { code: 'ArchiveGap', message: '', isInconsistent: false };
-    await expect(successorPositions(other.archive, own)).rejects.toThrow('has not recently followed');
+    await expect(successorPositions(other.archive, own)).rejects.toThrow(
+      'has not recently followed',
+    );
     for (const [record, fault] of [
       [position(other, { clusterId: 'third' }), 'follows another source'],
       [position(other, { timeMs: 1 }), 'has only the writes before 1970'],

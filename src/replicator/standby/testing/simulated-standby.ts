@@ -60,8 +60,13 @@ export class SimulatedStandby implements StandbyTarget {
   /** Follows until the test ends. `ended` resolves with the stop reason or the error. */
   follow(stallMs = 10): { follower: Follower; ended: Promise<unknown> } {
     const stopping = new AbortController();
-    const follower = new Follower(this.#source.archive, this, stopping.signal, { pollMs: 2, stallMs });
-    const ended = follower.run(decodePositions(this.positions)).catch((error: unknown) => error instanceof StopFollowing ? error.reason : error);
+    const follower = new Follower(this.#source.archive, this, stopping.signal, {
+      pollMs: 2,
+      stallMs,
+    });
+    const ended = follower
+      .run(decodePositions(this.positions))
+      .catch((error: unknown) => (error instanceof StopFollowing ? error.reason : error));
     onTestFinished(async () => {
       stopping.abort();
       await ended;
@@ -84,7 +89,9 @@ export class SimulatedStandby implements StandbyTarget {
 
   async expectSameKeys(): Promise<void> {
     await this.untilCaughtUp();
-    expect(contentOf(this.drivers)).toEqual(contentOf(this.#source.shards.map(({ driver }) => driver)));
+    expect(contentOf(this.drivers)).toEqual(
+      contentOf(this.#source.shards.map(({ driver }) => driver)),
+    );
   }
 
   open(stream: string): EffectsWriter {
@@ -94,7 +101,8 @@ export class SimulatedStandby implements StandbyTarget {
       begin: () => undefined,
       effects: (shard, bytes, start, end) => pending[shard].raw(bytes, start, end),
       drop: (shard, first, last) => {
-        for (let slot = first; slot <= last; slot++) new EffectWriter(pending[shard]).dropSlot(slot);
+        for (let slot = first; slot <= last; slot++)
+          new EffectWriter(pending[shard]).dropSlot(slot);
       },
       commit: (position) => {
         if (this.commitsLeft-- <= 0) return Promise.reject(new Error('crashed'));
