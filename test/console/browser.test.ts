@@ -172,6 +172,8 @@ test('a cluster that stopped following shows its source, and the writes that it 
   const kube = new Kubernetes();
   await kube.start();
   onTestFinished(() => kube.stop());
+  kube.refuse = ({ path }) =>
+    path.endsWith('accessreviews') ? { status: 201, body: { status: { allowed: true } } } : null;
   kube.putCluster({}, (status) => ({
     ...status,
     follow: {
