@@ -177,6 +177,11 @@ export class LocalCluster {
     return this.#state?.now.clusterId ?? '';
   }
 
+  /** True once {@link stop} was called, which also resolves a pending {@link start}. */
+  get isStopping(): boolean {
+    return this.#stopping;
+  }
+
   /** Null before the first reconcile, and while reconciles fail. */
   get observation(): Observation | null {
     return this.#observation;

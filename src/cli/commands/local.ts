@@ -309,6 +309,7 @@ async function startCluster(
   }
   for (const oddity of definition.warnings) console.log(`${definition.name}: ${oddity}`);
   await cluster.start();
+  if (cluster.isStopping) return;
   console.log(`${definition.name}: ready after ${seconds(performance.now() - startedAtMs)}`);
   for (const line of await connectionLines(cluster)) console.log(`  ${line}`);
   for (const snapshot of definition.snapshots) {

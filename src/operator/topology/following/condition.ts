@@ -58,13 +58,15 @@ function faultOf(inputs: FollowInputs, status: FollowStatus): Evaluation | null 
   if (errors.length > 0)
     return ['PreflightFailed', errors.map(({ message }) => message).join('; ')];
   const error = replicatorOf(observed, status)?.error ?? null;
-  return error === null ? null : ['ReplicationFailing', error.message];
+  // Shards that were just formed have no primary until their first election.
+  const isElecting = status.phase === 'copying' && error?.code === 'NotPrimary';
+  return error === null || isElecting ? null : ['ReplicationFailing', error.message];
 }
 
 function progressOf({ phase, source = 'the source', lagSeconds = 0 }: FollowStatus): Evaluation {
   switch (phase) {
     case 'checking':
-      return ['CheckingSource', `${source} is being checked before the members are created`];
+      return ['CheckingSource', `${source} is being checked before its data is copied`];
     case 'copying':
       return ['CopyingSource', `the data of ${source} is being copied`];
     case 'demoting':
