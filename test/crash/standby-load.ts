@@ -1,7 +1,8 @@
 /** Appends numbered steps to lists in whichever cluster accepts writes, and detects lost or repeated steps. */
+import { deepStrictEqual } from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
-import { expect, vi } from 'vitest';
+import { vi } from 'vitest';
 import type { LocalCluster } from '#local/cluster.ts';
 import { PATIENTLY } from './point-in-time/commands.ts';
 
@@ -45,7 +46,7 @@ export class StandbyLoad {
       () => goals.every((goal, writer) => this.#acknowledged[writer] >= goal),
       PATIENTLY,
     );
-    expect(this.#violations).toEqual([]);
+    deepStrictEqual(this.#violations, []);
   }
 
   /** Waits until the cluster has every step that is now acknowledged, once and in order. */
@@ -55,7 +56,10 @@ export class StandbyLoad {
     );
     await vi.waitFor(async () => {
       const lists = await readLists(client);
-      expect(lists.map((list, writer) => list.slice(0, expected[writer].length))).toEqual(expected);
+      deepStrictEqual(
+        lists.map((list, writer) => list.slice(0, expected[writer].length)),
+        expected,
+      );
     }, PATIENTLY);
   }
 

@@ -29,13 +29,9 @@ const ALERT_RULES = 'test/metrics/alerts.test.ts';
 const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
-  'test/conformance/copy.test.ts',
-  'test/conformance/follow-*.test.ts',
-  'test/crash/follow-{local,redis}.test.ts',
-  'test/conformance/propagation.test.ts',
-  'test/crash/{damage,full-disk,point-in-time,recovery,standby}.test.ts',
-  'test/wire/replicator.test.ts',
-  'test/wire/{archiver,change-feed}.test.ts',
+  'test/conformance/{copy,follow-*,propagation}.test.ts',
+  'test/crash/{damage,follow-*,full-disk,point-in-time,recovery,standby}.test.ts',
+  'test/wire/{archiver,change-feed,replicator}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
   'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',
 ];

@@ -117,7 +117,9 @@ export class ChainStream {
 
   async #untilLogged(level: number): Promise<void> {
     const { target, pollMs, signal } = this.#options;
-    while (level > FORMAT_LEVEL || level > (await target.formatLevel())) {
+    const isReadable = async (): Promise<boolean> =>
+      level <= FORMAT_LEVEL && level <= (await target.formatLevel());
+    while (!(await isReadable())) {
       const message = `the source uses format level ${level}: upgrade this cluster to the source's version`;
       this.problem = { code: 'FormatLevel', message };
       await sleep(pollMs, undefined, { signal });

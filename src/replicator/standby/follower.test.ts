@@ -226,7 +226,8 @@ test('a missing or damaged range is reported and never skipped', async () => {
 
 test('a stream waits before a format level that the target has not logged', async () => {
   const [source, standby, { chain, tracker }] = await seeded([ALL]);
-  const tail = chain.tail ?? expect.fail('no range is stored');
+  const { tail } = chain;
+  if (tail === null) throw new Error('no range is stored');
   const entry = { index: tracker.index + 1, term: 1, kind: 0xe0, payload: new Uint8Array(0) };
   await source.archive.createRange({ ...tail, after: tail.last, last: positionOf(entry) }, [
     encodeFrames([entry]),

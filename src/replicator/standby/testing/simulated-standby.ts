@@ -1,4 +1,5 @@
 /** A standby without members for tests: real keyspaces behind the target port, which follow a recorded archive. */
+import { deepStrictEqual } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
@@ -89,7 +90,8 @@ export class SimulatedStandby implements StandbyTarget {
 
   async expectSameKeys(): Promise<void> {
     await this.untilCaughtUp();
-    expect(contentOf(this.drivers)).toEqual(
+    deepStrictEqual(
+      contentOf(this.drivers),
       contentOf(this.#source.shards.map(({ driver }) => driver)),
     );
   }
