@@ -44,7 +44,7 @@ export class Changes {
         },
       );
       this.#subscribers.set(address, connection);
-      if (reply === null) this.#warn(`the source forbids PSUBSCRIBE; ${CONSEQUENCE}`);
+      if (reply === null) this.#warn(`the source forbids PSUBSCRIBE __key*@*__:*; ${CONSEQUENCE}`);
       void this.#listen(address, connection);
     }
   }

@@ -12,6 +12,7 @@ import { CATEGORY, type KindDefinition, KINDS } from '#api/kinds.ts';
 import {
   archiverName,
   clientServiceName,
+  companionName,
   LABELS,
   memberServiceName,
   PATHS,
@@ -129,6 +130,7 @@ const OTHER_KINDS = [
 const MEMBERS = ['shop-0001-001', 'shop-0001-002'];
 const TARGETS = [
   `deployment/${archiverName('shop')}`,
+  `deployment/${companionName('shop', 'replicator')}`,
   `svc/${clientServiceName('shop')}`,
   `svc/${primaryServiceName('shop')}`,
   ...MEMBERS.flatMap((member) => [

@@ -194,6 +194,27 @@ test('a failed source is reported and retried from the committed position', asyn
   expect(await values()).toEqual(['3', '1']);
 });
 
+test('a key of another shard is refused', async () => {
+  const writer = await openWriter(1);
+  add(writer, 56, 0, 'RENAME', 'b', 'a');
+  await expect(writer.commit(at(56))).rejects.toThrow('a key belongs to another target shard');
+  expect(await values()).toEqual(['3', '1']);
+});
+
+test('a unit that is too large is sent again in single transactions before it stops following', async () => {
+  const config = loadConfig(configFile);
+  const target = new Target({ log, config: () => config }, finished.signal);
+  const send = async (): Promise<void> => {
+    await target.read();
+    const writer = target.open('main');
+    add(writer, 56, 0, 'SET', 'b', 'x'.repeat(48 << 20));
+    await writer.commit(at(56));
+  };
+  await expect(send()).rejects.toMatchObject({ name: 'NodeClientError', code: 'TooLarge' });
+  await expect(send()).rejects.toThrow('create a new cluster with more memory');
+  expect(await values()).toEqual(['3', '1']);
+}, 120_000);
+
 test('a refused unit stops following, and the reason and the data survive the replicator', async () => {
   const stopped = { phase: 'stopped', stopReason: { code: 'UnitRefused' } };
   await runUntil(stopped, {

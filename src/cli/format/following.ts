@@ -30,6 +30,7 @@ export function followLines(follow: FollowView, nowMs: number): string[] {
 
 export function lossLines(follow: FollowView): string[] {
   const rows = follow.streams.map(({ name, offset, time }) => [name, String(offset), time]);
-  const table = columns([['STREAM', 'POSITION', 'COMPLETE UNTIL'], ...rows]);
+  const until = follow.stopReason?.inconsistent === true ? 'READ UNTIL' : 'COMPLETE UNTIL';
+  const table = columns([['STREAM', 'POSITION', until], ...rows]);
   return [...describeLoss(follow), ...(rows.length === 0 ? [] : table)];
 }

@@ -68,7 +68,7 @@ export class ShardLink {
         if (!(error instanceof NodeClientError) || FINAL.has(error.code)) throw error;
         if (!TEMPORARY.has(error.code)) this.#primary = member + 1;
         const hidesCause = error.code === 'NotPrimary' && this.error.value !== null;
-        if (delayMs === LONGEST_RETRY_MS && !hidesCause) this.error.set(error);
+        if (delayMs === LONGEST_RETRY_MS && !hidesCause) this.#report(error);
       }
       await pause(delayMs, this.#signal);
     }
@@ -87,6 +87,11 @@ export class ShardLink {
 
   close(): void {
     for (const client of this.#clients) client.close();
+  }
+
+  #report({ code, message, details }: NodeClientError): void {
+    const cause = typeof details['message'] === 'string' ? details['message'] : message;
+    this.error.set(new NodeClientError(code, `cannot write to shard ${this.name}: ${cause}`));
   }
 
   #currentClients(): readonly NodeClient[] {

@@ -11,6 +11,12 @@ import { StopFollowing } from './stop.ts';
 /** A primary runs a unit without interruption, so larger units delay its readers. */
 const UNIT_BYTES = 256 * 1024;
 
+const REMEDIES = {
+  TooLarge:
+    'a command, script or transaction of the source is too large, so create a new cluster with more memory',
+  UnitRefused: 'following cannot resume, so fix the cause in a new cluster',
+};
+
 /** For each stream, the offset up to which changes are sent singly, because together they were too large. */
 export type SplitOffsets = Map<string, number>;
 
@@ -122,7 +128,7 @@ export class StreamWriter {
       this.#splitOffsets.set(this.#stream, offset);
     } else if (code === 'TooLarge' || code === 'UnitRefused') {
       const what = `shard ${link.name} refused stream ${this.#stream} before offset ${offset}`;
-      throw new StopFollowing(code, `${what}: ${String(details['message'])}`);
+      throw new StopFollowing(code, `${what}: ${String(details['message'])}; ${REMEDIES[code]}`);
     }
     throw error;
   }

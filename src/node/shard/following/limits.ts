@@ -6,7 +6,7 @@ import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 
 export function writeTooLarge({ limits }: ServingView): FollowingRefusal {
-  const message = `the unit exceeds ${limits.writeBytes} bytes of log; give the members more memory`;
+  const message = `the unit exceeds ${limits.writeBytes} bytes of log`;
   return new FollowingRefusal('TooLarge', message);
 }
 
