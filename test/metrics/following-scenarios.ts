@@ -8,6 +8,16 @@ export const FOLLOWING_SCENARIOS: readonly Scenario[] = [
     fires: { '4m': [], '9m': ['HoldfastFollowingLags'], '13m': [] },
   },
   {
+    what: 'FollowingLags: stays silent at a steady minute of lag, and during a short outage',
+    series: { 'replicator_lag_seconds {}': '60x9 120+60x3 5x10' },
+    fires: { '9m': [], '13m': [], '16m': [] },
+  },
+  {
+    what: 'FollowingStopped: stays silent while the replicator retries',
+    series: { 'replicator_lag_seconds {}': '5+60x15', 'replicator_stopped {}': '0x15' },
+    fires: { '12m': ['HoldfastFollowingLags'] },
+  },
+  {
     what: 'FollowingStopped: replaces the lag alert',
     series: { 'replicator_lag_seconds {}': '5+60x15', 'replicator_stopped {}': '0x2 1x13' },
     fires: { '2m': [], '12m': ['HoldfastFollowingStopped'] },
