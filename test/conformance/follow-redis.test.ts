@@ -118,7 +118,12 @@ test.skipIf(!hasServer('redis-8.8'))(
 );
 
 test('a Sentinel failover discards the spooled writes that the new primary lacks', async () => {
-  const source = await startTestSource({ mode: 'sentinel', hasReplicas: true, password: 'secret' });
+  const source = await startTestSource({
+    mode: 'sentinel',
+    hasReplicas: true,
+    hasTls: true,
+    password: 'secret',
+  });
   const {
     primaries: [primary],
     replicas: [replica],
@@ -145,7 +150,7 @@ test('a Sentinel failover discards the spooled writes that the new primary lacks
 });
 
 test('a cluster is followed through a flush and the loss of the configured node, until it reshards', async () => {
-  const source = await startTestSource({ mode: 'cluster', hasReplicas: true });
+  const source = await startTestSource({ mode: 'cluster', hasReplicas: true, hasTls: true });
   const {
     primaries: [first, second, third],
     replicas: [replica],

@@ -134,20 +134,20 @@ function untilListening(child: ChildProcessWithoutNullStreams): Promise<void> {
 /** Starts the process. A free port can be taken before the server binds it, so this retries with other ports. */
 export async function launch(
   name: ServerName,
-  extra: (secondPort: number) => Options,
+  extra: (secondPort: number, thirdPort: number) => Options,
   first: readonly string[],
-): Promise<RedisServer & { readonly secondPort: number }> {
+): Promise<RedisServer & { readonly secondPort: number; readonly thirdPort: number }> {
   const program = oracleProgram(name);
   for (let attempt = 1; ; attempt++) {
     const directory = await mkdtemp(join(tmpdir(), 'holdfast-redis-'));
-    const [port, secondPort] = await Promise.all([freePort(), freePort()]);
+    const [port, secondPort, thirdPort] = await Promise.all([freePort(), freePort(), freePort()]);
     const options = {
       port,
       bind: '127.0.0.1',
       dir: directory,
       save: '',
       'enable-debug-command': 'yes',
-      ...extra(secondPort),
+      ...extra(secondPort, thirdPort),
     };
     const list = Object.entries(options).flatMap(([key, value]) => [`--${key}`, String(value)]);
     // SORT ALPHA compares by the locale.
@@ -160,7 +160,7 @@ export async function launch(
     };
     try {
       await untilListening(child);
-      return { port: options.port, secondPort, stop };
+      return { port: options.port, secondPort, thirdPort, stop };
     } catch (error) {
       await stop();
       const isPortTaken = String(error).includes('Address already in use');

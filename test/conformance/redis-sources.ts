@@ -13,7 +13,7 @@ export interface SourceOptions {
   readonly mode?: 'standalone' | 'sentinel' | 'cluster';
   /** Gives each primary one replica. */
   readonly hasReplicas?: boolean;
-  /** Only for a standalone source. It then requires a client certificate. */
+  /** The nodes also use TLS among themselves, and require a client certificate. */
   readonly hasTls?: boolean;
   readonly password?: string;
   readonly options?: Readonly<Record<string, string | number>>;
@@ -21,8 +21,10 @@ export interface SourceOptions {
 
 export interface SourceNode {
   readonly port: number;
-  /** The port of the cluster bus or of TLS. */
+  /** The port of the cluster bus. */
   readonly secondPort: number;
+  /** The port for replicas and the replicator. It differs from `port` with TLS. */
+  readonly sourcePort: number;
   /** Already authenticated. */
   readonly client: RedisConnection;
   /** Kills the server. */
@@ -64,7 +66,7 @@ export async function startSource(options: SourceOptions = {}): Promise<TestSour
       started.push(await startNode(options, dir));
     const [primaries, replicas] = [started.slice(0, shards), started.slice(shards)];
     if (options.mode === 'cluster') await formCluster(primaries, replicas);
-    else await replicas[0]?.client.call('REPLICAOF', HOST, String(primaries[0].port));
+    else await replicas[0]?.client.call('REPLICAOF', HOST, String(primaries[0].sourcePort));
     for (const node of replicas) await untilReply(node, 'INFO', /master_link_status:up/);
     const sentinel =
       options.mode === 'sentinel' ? await startSentinel(options, dir, primaries[0]) : null;
@@ -94,7 +96,7 @@ function configOf(
   return {
     kind: 'redis',
     host: HOST,
-    port: hasTls ? node.secondPort : node.port,
+    port: node.sourcePort,
     login,
     sentinel: mode === 'sentinel' ? { masterName: 'shop', login } : null,
     tls: hasTls ? { caFile, certFile, keyFile, serverName: '' } : null,
@@ -104,21 +106,27 @@ function configOf(
 
 async function startNode(source: SourceOptions, dir: string): Promise<SourceNode> {
   const { server = 'redis-server', password = '' } = source;
-  const options = (secondPort: number): Record<string, string | number> => ({
+  const options = (secondPort: number, tlsPort: number): Record<string, string | number> => ({
     requirepass: password,
     masterauth: password,
     'repl-diskless-sync-delay': 0,
     'repl-backlog-size': '64mb',
     ...(source.mode === 'cluster' && { 'cluster-enabled': 'yes', 'cluster-port': secondPort }),
-    ...(source.hasTls && {
-      'tls-port': secondPort,
-      'tls-cert-file': join(dir, 'tls.crt'),
-      'tls-key-file': join(dir, 'tls.key'),
-      'tls-ca-cert-file': join(dir, 'ca.crt'),
-    }),
+    ...(source.hasTls && tlsOptions(dir, tlsPort)),
     ...source.options,
   });
-  return await withClient(await launch(server, options, []), password);
+  return await withClient(await launch(server, options, []), source);
+}
+
+function tlsOptions(dir: string, port: number): Record<string, string | number> {
+  return {
+    'tls-port': port,
+    'tls-cert-file': join(dir, 'tls.crt'),
+    'tls-key-file': join(dir, 'tls.key'),
+    'tls-ca-cert-file': join(dir, 'ca.crt'),
+    'tls-replication': 'yes',
+    'tls-cluster': 'yes',
+  };
 }
 
 async function startSentinel(
@@ -129,17 +137,21 @@ async function startSentinel(
   const { server = 'redis-server', password = '' } = source;
   const file = join(dir, 'sentinel.conf');
   const login = password === '' ? '' : `sentinel auth-pass shop ${password}\n`;
-  await writeFile(file, `sentinel monitor shop ${HOST} ${primary.port} 1\n${login}`);
-  return await withClient(
-    await launch(server, () => ({ requirepass: password }), [file, '--sentinel']),
-    password,
-  );
+  await writeFile(file, `sentinel monitor shop ${HOST} ${primary.sourcePort} 1\n${login}`);
+  const options = (_: number, tlsPort: number): Record<string, string | number> => ({
+    requirepass: password,
+    ...(source.hasTls && tlsOptions(dir, tlsPort)),
+  });
+  return await withClient(await launch(server, options, [file, '--sentinel']), source);
 }
 
-async function withClient(node: Omit<SourceNode, 'client'>, password: string): Promise<SourceNode> {
+async function withClient(
+  node: Awaited<ReturnType<typeof launch>>,
+  { hasTls, password = '' }: SourceOptions,
+): Promise<SourceNode> {
   const client = await RedisConnection.open(node.port);
   if (password !== '') await client.call('AUTH', password);
-  return { ...node, client };
+  return { ...node, sourcePort: hasTls ? node.thirdPort : node.port, client };
 }
 
 async function formCluster(primaries: SourceNode[], replicas: SourceNode[]): Promise<void> {
@@ -148,8 +160,8 @@ async function formCluster(primaries: SourceNode[], replicas: SourceNode[]): Pro
     await client.call('CLUSTER', 'SET-CONFIG-EPOCH', String(i + 1));
     if (i < primaries.length)
       await client.call('CLUSTER', 'ADDSLOTSRANGE', ...SLOT_RANGES[i].split(' '));
-    for (const { port, secondPort } of nodes.slice(0, i)) {
-      await client.call('CLUSTER', 'MEET', HOST, String(port), String(secondPort));
+    for (const { sourcePort, secondPort } of nodes.slice(0, i)) {
+      await client.call('CLUSTER', 'MEET', HOST, String(sourcePort), String(secondPort));
     }
   }
   for (const [i, replica] of replicas.entries()) {
