@@ -18,6 +18,8 @@ import { Workers } from './workers.ts';
 const IDLE_MS = 50;
 const REFRESH_INTERVAL_MS = 10_000;
 const MAX_WARNINGS = 100;
+const EXTRA_KEYS_WARNING =
+  'the target keeps data that the source does not have; if an earlier copy wrote it, empty the target and copy again';
 
 export interface CopyOptions {
   readonly stateFile: string;
@@ -115,6 +117,7 @@ class Copy {
     await this.#changes.flush();
     const lateWrites = this.#changes.writeCount - writesBefore;
     const unexpected = this.#options.replace ? 0 : comparison.extra;
+    if (comparison.extra > unexpected) this.#options.onWarning(EXTRA_KEYS_WARNING);
     const isComplete = comparison.missing + comparison.different + unexpected + lateWrites === 0;
     if (isComplete) this.#journal.remove();
     return { ...comparison, lateWrites, isComplete };

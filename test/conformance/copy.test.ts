@@ -250,12 +250,15 @@ test('a live copy through Sentinel survives lost connections and a flush, and ke
     await run(source, 'CLIENT KILL USER app; FLUSHALL; MSET a 1 b 2; MOVE b 5');
   };
   const from = urlEndpoint(`redis://app@127.0.0.1:${sentinel.port}?master=shop`, { password });
-  expect(await copy({ replace: true, untilWritesStop }, from)).toMatchObject({
+  const warnings: string[] = [];
+  const onWarning = (message: string) => void warnings.push(message);
+  expect(await copy({ replace: true, untilWritesStop, onWarning }, from)).toMatchObject({
     isComplete: true,
     keys: 2,
     extra: 1,
   });
   expect((await target.admin.keys('*')).sort()).toEqual(['a', 'unrelated']);
+  expect(warnings.at(-1)).toContain('keeps data that the source does not have');
 });
 
 test('an interrupted copy resumes its scan and catches up', async () => {
