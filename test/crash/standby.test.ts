@@ -6,6 +6,7 @@ import type { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { LocalCluster } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { ARCHIVED, holdfast, PATIENTLY, writeManifest } from './point-in-time/commands.ts';
 import { clientOf, StandbyLoad } from './standby-load.ts';
@@ -103,6 +104,34 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
     await promote(east);
     await load.untilWritten();
     await load.untilReadable(westClient);
+  });
+
+  test('is not promoted after a cancellation that has not reached the archive', async () => {
+    await demote(east, west);
+    const demotedAt = new Date().toISOString();
+    await vi.waitUntil(
+      () => west.following.status?.streams?.every(({ time }) => time > demotedAt),
+      PATIENTLY,
+    );
+    const archiver = await vi.waitUntil(() => east.archiving.pid, PATIENTLY);
+    const state = (): string | undefined =>
+      west.following.status?.request?.waitingFor ?? west.following.status?.phase;
+    let promotion: Promise<unknown>;
+    process.kill(archiver, 'SIGSTOP');
+    try {
+      await promote(east, '--force');
+      promotion = promote(west).catch((error: unknown) => error);
+      await expect.poll(state, PATIENTLY).toMatch(/still read-only|^promoted/);
+      expect(state()).not.toBe('promoted');
+    } finally {
+      process.kill(archiver, 'SIGCONT');
+    }
+    await expect.poll(state, PATIENTLY).toContain('no demotion');
+    rmSync(clusterFiles(directory, 'west').replicator.request);
+    expect(await promotion).toBeInstanceOf(Error);
+    await load.untilWritten();
+    await load.untilReadable(westClient);
+    await vi.waitUntil(() => east.archiving.health()?.condition.status === 'True', PATIENTLY);
   });
 
   test('reports its positions after a forced promotion, which stops the demoted source', async () => {

@@ -3,6 +3,7 @@
  * of its health, and decides which steps wait for the archive.
  */
 import { isDeepStrictEqual } from 'node:util';
+import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { archiveSettings, type PointInTimeRecovery } from '#api/point-in-time.ts';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
@@ -69,7 +70,7 @@ export class Archiving {
   }
 
   /** Starts, reconfigures or stops the archiver, and polls it. The cluster's initial shards must all be formed. */
-  async reconcile(definition: ClusterDefinition): Promise<void> {
+  async reconcile(definition: ClusterDefinition, follow: FollowStatus | undefined): Promise<void> {
     const { spec, archiveLocation } = definition;
     if (!isDeepStrictEqual(this.#process?.location, archiveLocation)) await this.#stopProcess();
     if (this.#isStopped) return;
@@ -79,7 +80,10 @@ export class Archiving {
       this.#process ??= new ArchiverProcess(this.#files, archiveLocation, (event) =>
         this.#onProcessEvent(event),
       );
-      this.#process.run({ ...archiverOptions(spec, this.#settings), cluster: source.cluster });
+      this.#process.run({
+        ...archiverOptions(spec, this.#settings, follow),
+        cluster: source.cluster,
+      });
       this.#status = await this.#process.status();
       if (this.#status !== null) this.#lastSeen = { status: this.#status, atMs: performance.now() };
     }

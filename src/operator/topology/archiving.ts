@@ -3,6 +3,7 @@
  * An archiver status of null means that the archiver does not respond. The functions are pure, and both the operator
  * and local mode use them.
  */
+import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings, hasTarget } from '#api/point-in-time.ts';
 import type { PointInTimeRecovery, TargetFields } from '#api/point-in-time.ts';
@@ -18,18 +19,22 @@ const DAY_MS = 86_400_000;
 /** The value 0 would also stop the entries that advance the time of an idle shard. */
 const MIN_LOG_RETENTION_BYTES = 2 ** 20;
 const MAX_LOG_RETENTION_BYTES = 2 ** 40;
+/** Neither cluster accepts writes while the standby waits for the archive of a demoted cluster. */
+const SWITCHOVER_INTERVAL_MS = 250;
 
-/** Returns the part of the archiver's configuration that the spec determines. */
+/** Returns the part of the archiver's configuration that the operator and local mode share. */
 export function archiverOptions(
   { engineVersion, clusterMode, durability }: MemoryClusterSpec,
   { retentionDays, intervalSeconds }: PointInTimeRecovery,
+  follow: FollowStatus | undefined,
 ): Omit<ArchiverConfig, 'store' | 'encryptionKeyFile' | 'cluster' | 'listen'> {
+  const isSwitchingOver = follow?.phase === 'demoting' || follow?.phase === 'demoted';
   return {
     engineVersion,
     clusterMode,
     durability,
     retentionMs: retentionDays * DAY_MS,
-    intervalMs: intervalSeconds * 1000,
+    intervalMs: isSwitchingOver ? SWITCHOVER_INTERVAL_MS : intervalSeconds * 1000,
     baseIntervalMs: DAY_MS,
   };
 }

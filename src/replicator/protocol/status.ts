@@ -63,6 +63,11 @@ export interface ReplicatorStatus {
 export type CutoverCheck = { readonly clusterId: string; readonly epoch: number } & CutoverResult;
 
 export type CutoverResult =
-  /** `token` is the ID of the switchover token, which the promotion entries record; '' for a Redis source. */
-  | { readonly result: 'ready'; readonly token: string }
+  | {
+      readonly result: 'ready';
+      /** The ID of the switchover token, which the promotion entries record; '' for a Redis source. */
+      readonly token: string;
+      /** The latest time at which the archive shows all source shards as demoted. Absent for a Redis source. */
+      readonly demotedUntilMs?: number;
+    }
   | ({ readonly result: 'waiting' | 'refused' } & Problem);

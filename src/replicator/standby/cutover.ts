@@ -5,6 +5,7 @@ import type { StandbyTarget } from './ports.ts';
 import type { Switchover } from './position.ts';
 
 type Progress = Pick<Follower, 'positions' | 'isAtTail' | 'problem'>;
+type Offer = Switchover & { readonly demotedUntilMs: number };
 type Waiting = Exclude<CutoverResult, { result: 'ready' }>;
 
 export class CutoverChecker {
@@ -26,7 +27,8 @@ export class CutoverChecker {
     // The source may have canceled the switchover meanwhile.
     const current = this.#offered();
     if ('result' in current || current.token !== token) return await this.check();
-    if (digest === offered.digest) return { result: 'ready', token };
+    if (digest === offered.digest)
+      return { result: 'ready', token, demotedUntilMs: current.demotedUntilMs };
     const fix =
       'cancel the switchover with a forced promotion of the source, and replace this standby';
     return {
@@ -46,12 +48,11 @@ export class CutoverChecker {
     }
   }
 
-  #offered(): Switchover | Waiting {
+  #offered(): Offer | Waiting {
     const { positions, isAtTail, problem } = this.#progress;
     if (problem !== null) return { result: 'waiting', ...problem };
-    const offers = positions
-      .filter(({ shard }) => shard.slots.length > 0)
-      .map(({ offered }) => offered);
+    const owners = positions.filter(({ shard }) => shard.slots.length > 0);
+    const offers = owners.map(({ offered }) => offered);
     const first = offers.find((offer) => offer !== null);
     if (first !== undefined && first.successorId !== this.#target.clusterId) {
       return waiting(
@@ -68,7 +69,8 @@ export class CutoverChecker {
     const isReached = offers.every(
       (offer) => offer?.token === first.token && offer.digest !== null,
     );
-    if (isReached && isAtTail) return first;
+    if (isReached && isAtTail)
+      return { ...first, demotedUntilMs: Math.min(...owners.map(({ timeMs }) => timeMs)) };
     return waiting('Behind', 'the standby has not reached the token in all shards of the source');
   }
 }

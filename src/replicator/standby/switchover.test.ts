@@ -64,7 +64,9 @@ describe('the standby', () => {
     await log(other, position(other, { awaited: OFFER }), other.shards.slice(0, 1));
     expect(await check()).toMatchObject({ result: 'waiting', code: 'Behind' });
     await log(other, position(other, { awaited: OFFER }));
-    expect(await check()).toEqual({ result: 'ready', token: 'id/1' });
+    const demotedUntilMs = Date.now() + 1000;
+    await other.store(demotedUntilMs);
+    expect(await check()).toEqual({ result: 'ready', token: 'id/1', demotedUntilMs });
     await log(other, promotion(''));
     expect(await check()).toMatchObject({ result: 'waiting', code: 'NotDemoted' });
     expect(standby.drivers[0].keyspace.following.all.size).toBe(0);

@@ -50,7 +50,7 @@ async function runPromote(kube: Clusters, name: string, options: ParsedFlags): P
 
 function consequences(name: string, { phase, source }: FollowView, isForced: boolean): string {
   if (isForced && (phase === 'demoting' || phase === 'demoted'))
-    return 'The switchover will be canceled. Make sure that the standby is not promoted, or both clusters will accept writes.';
+    return 'The switchover will be canceled. Make sure that the standby is not promoted or being promoted, or both clusters will accept writes.';
   return `${name} will accept writes and permanently stop following ${source}. Make sure that no client writes to the source.`;
 }
 

@@ -12,6 +12,9 @@ import { isSeeding } from './seeding.ts';
 
 type Request = NonNullable<FollowStatus['request']>;
 
+const UNCONFIRMED =
+  "the archive has not confirmed that the source is still read-only; if this lasts, check the source's archiver and the clocks of both sites";
+
 export interface RequestStep {
   readonly status: FollowStatus | undefined;
   /** Set if the command has ended: the reason for its refusal, or '' if it is done. */
@@ -69,6 +72,9 @@ function awaitCutover(
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
   const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
   if (check?.result === 'ready') {
+    // The source may have canceled the switchover in an entry that is not archived yet.
+    if ((check.demotedUntilMs ?? Infinity) <= Date.parse(request.time))
+      return { status: { ...status, request: { ...request, waitingFor: UNCONFIRMED } } };
     const promotion = { time: now, forced: false, switchoverToken: check.token };
     return { status: { ...status, phase: 'promoting', promotion } };
   }

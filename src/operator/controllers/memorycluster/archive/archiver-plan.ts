@@ -51,7 +51,7 @@ export function archiverActions(
     status.effective ?? {};
   const config = {
     ...accessTo(spec.backups),
-    ...archiverOptions(spec, settings),
+    ...archiverOptions(spec, settings, status.follow),
     engineVersion,
     durability,
     cluster: clusterAccess({ ...context, clusterId }, shards),

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
-import { after } from '#operator/controllers/memorycluster/testing/archived.ts';
+import { after, NOW_MS } from '#operator/controllers/memorycluster/testing/archived.ts';
 import {
   FollowingCluster,
   REDIS_SPEC,
@@ -145,6 +145,16 @@ describe('a promotion', () => {
     expect(cluster.readOnlyShards()).toBe(2);
   });
 
+  test('waits until the archive shows the source as demoted after the request', () => {
+    const cluster = new FollowingCluster(1).request('promote', '@1');
+    cluster.cutover = { ...READY, demotedUntilMs: NOW_MS };
+    expect(cluster.settle().status.follow?.request?.waitingFor).toContain('still read-only');
+    expect(cluster.readOnlyShards()).toBe(2);
+    cluster.seconds = 5;
+    cluster.cutover = { ...READY, demotedUntilMs: NOW_MS + 1 };
+    expect(cluster.settle().status.follow?.phase).toBe('promoted');
+  });
+
   test('by force needs no replicator, and reports the lowest positions and the stop reason', () => {
     const cluster = new FollowingCluster(1);
     cluster.states.set('0001', shardState(1, 9));
@@ -202,6 +212,19 @@ describe('a demotion', () => {
       expect(cluster.request('demote', '@2').settle().status.follow?.epoch).toBe(2);
     },
   );
+
+  test('shortens the archive interval until the standby is promoted', () => {
+    const cluster = new FollowingCluster(0).request('demote', '@1');
+    const intervalMs = () =>
+      cluster.settle().actions.find((action) => action.type === 'apply-archiver')?.config
+        .intervalMs;
+    expect(intervalMs()).toBe(250);
+    cluster.states.set('0001', shardState(1)).set('0002', shardState(1));
+    cluster.replicator = replicatorStatus({ phase: 'demoted' });
+    expect(intervalMs()).toBe(250);
+    cluster.replicator = replicatorStatus({ phase: 'following' });
+    expect(intervalMs()).toBe(5000);
+  });
 
   test('is canceled by a forced promotion', () => {
     const cluster = new FollowingCluster(0).request('demote', '@1');

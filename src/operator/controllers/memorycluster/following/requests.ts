@@ -25,7 +25,12 @@ const isStatus = record({
   stopReason: orNull(record({ ...PROBLEM, isInconsistent: oneOf([true, false]) })),
 });
 
-const isReady = record({ ...ORIGIN, result: oneOf(['ready']), token: text(1024) });
+const isReady = record({
+  ...ORIGIN,
+  result: oneOf(['ready']),
+  token: text(1024),
+  demotedUntilMs: (value) => value === undefined || isCount(value),
+});
 const isNotReady = record({ ...ORIGIN, ...PROBLEM, result: oneOf(['waiting', 'refused']) });
 const isCutover: Check = (value) => isReady(value) || isNotReady(value);
 
