@@ -62,7 +62,10 @@ test(
     await untilStatus({ follow: { phase: 'checking', findings: [{ severity: 'error' }] } });
     await plane.store.merge('Secret', 'default', 'source', { stringData: SECRET.stringData });
     await untilStatus({ phase: 'available', follow: { phase: 'following' } });
-    expect(await holdfast(directory, 'status', 'shop')).toContain('following, read-only');
+    // The phase changes when the shards serve. The replicator may still be retrying then, and `status` exits with 1.
+    await expect
+      .poll(() => holdfast(directory, 'status', 'shop'), PATIENTLY)
+      .toContain('following, read-only');
 
     await redis.stop();
     expect(await holdfast(directory, 'promote', 'shop', '--force', '--yes')).toMatch(

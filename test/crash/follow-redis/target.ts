@@ -62,7 +62,12 @@ export function localCluster(directory: string, name: string, spec: object): Loc
 
 export async function holdfast(directory: string, ...args: string[]): Promise<string> {
   const main = join(process.env['HOLDFAST_PROGRAMS'] ?? '', 'cli/main.js');
-  return (await promisify(execFile)(process.execPath, [main, ...args, '--data', directory])).stdout;
+  const running = promisify(execFile)(process.execPath, [main, ...args, '--data', directory]);
+  const { stdout } = await running.catch((error: Error & { stdout: string }) => {
+    // `status` prints the reason for its exit code to standard output.
+    throw new Error(`${error.stdout}${error.message}`, { cause: error });
+  });
+  return stdout;
 }
 
 /** Returns the reply in RESP. */

@@ -58,9 +58,17 @@ function faultOf(inputs: FollowInputs, status: FollowStatus): Evaluation | null 
   if (errors.length > 0)
     return ['PreflightFailed', errors.map(({ message }) => message).join('; ')];
   const error = replicatorOf(observed, status)?.error ?? null;
-  // Shards that were just formed have no primary until their first election.
-  const isElecting = status.phase === 'copying' && error?.code === 'NotPrimary';
-  return error === null || isElecting ? null : ['ReplicationFailing', error.message];
+  if (error?.code === 'NotPrimary' && isFindingPrimary(inputs, status)) return null;
+  return error === null ? null : ['ReplicationFailing', error.message];
+}
+
+/** New shards have no primary before their first election, and the replicator finds a primary only in a later retry. */
+function isFindingPrimary(
+  { shards }: FollowInputs,
+  { phase, lagSeconds = 0 }: FollowStatus,
+): boolean {
+  if (phase === 'copying') return true;
+  return lagSeconds <= TOLERATED_LAG_SECONDS && shards.every(({ serves }) => serves);
 }
 
 function progressOf({ phase, source = 'the source', lagSeconds = 0 }: FollowStatus): Evaluation {

@@ -109,6 +109,14 @@ describe('a following cluster', () => {
     expect(JSON.stringify(status.conditions)).toContain('promote it first');
   });
 
+  test('is healthy after an election, unless the replicator does not find the primary', () => {
+    const cluster = new FollowingCluster(1);
+    cluster.replicator = replicatorStatus({ error: { ...PROBLEM, code: 'NotPrimary' } });
+    expect(reasonOf(cluster.reconcile().status, 'Following')).toBe('Replicating');
+    cluster.seconds = 61;
+    expect(reasonOf(cluster.reconcile().status, 'Following')).toBe('ReplicationFailing');
+  });
+
   test('updates its lag at a bounded rate, also without a replicator', () => {
     const cluster = new FollowingCluster(1);
     cluster.seconds = 9;
