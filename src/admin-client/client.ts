@@ -5,7 +5,7 @@
  * reconcile again.
  */
 import { Agent, type RequestOptions, request } from 'node:https';
-import type { PeerCertificate } from 'node:tls';
+import { createSecureContext, type PeerCertificate } from 'node:tls';
 import { decodePage, type Page } from '#node/feed/page.ts';
 import type {
   DemoteRequest,
@@ -67,10 +67,12 @@ export interface NodeClientOptions {
 export class NodeClient {
   readonly host: string;
   readonly port: number;
-  readonly #agent: Agent;
+  readonly #tls: NodeClientOptions['tls'];
   readonly #memberUri: string;
   readonly #deadlineMs: number;
   readonly #slowDeadlineMs: number;
+  /** Created by the first request, so that an invalid certificate fails the request and not the constructor. */
+  #agent: Agent | null = null;
 
   constructor(options: NodeClientOptions) {
     this.host = options.host;
@@ -78,15 +80,18 @@ export class NodeClient {
     this.#memberUri = `holdfast://${options.clusterId}/member`;
     this.#deadlineMs = options.deadlineMs ?? 3_000;
     this.#slowDeadlineMs = options.slowDeadlineMs ?? 20_000;
-    this.#agent = new Agent({
+    this.#tls = options.tls;
+  }
+
+  #createAgent(): Agent {
+    const { cert, key, ca } = this.#tls;
+    return new Agent({
       keepAlive: true,
       maxSockets: 2,
       // Node.js skips the identity check when it resumes a TLS session.
       maxCachedSessions: 0,
-      cert: options.tls.cert,
-      key: options.tls.key,
-      ca: options.tls.ca,
-      minVersion: 'TLSv1.3',
+      // Without a shared context, every poll of an unreachable member would parse the certificates again.
+      secureContext: createSecureContext({ cert, key, ca, minVersion: 'TLSv1.3' }),
       checkServerIdentity: (_host, certificate) => this.#checkIdentity(certificate),
     });
   }
@@ -313,7 +318,7 @@ export class NodeClient {
 
   /** Closes the keep-alive connections. */
   close(): void {
-    this.#agent.destroy();
+    this.#agent?.destroy();
   }
 
   #checkIdentity(certificate: PeerCertificate): Error | undefined {
@@ -351,7 +356,6 @@ export class NodeClient {
       port: this.port,
       path,
       method,
-      agent: this.#agent,
       signal: deadline,
       headers:
         body === null || payload === null
@@ -359,6 +363,7 @@ export class NodeClient {
           : { 'content-type': body.type, 'content-length': payload.length },
     };
     try {
+      options.agent = this.#agent ??= this.#createAgent();
       return await exchange(options, payload, maxBytes);
     } catch (error) {
       throw this.#linkError(error, `${method} ${path}`, deadline.aborted ? deadlineMs : null);
