@@ -26,9 +26,24 @@ export interface CertificateInfo {
 /** The reason why a certificate must be reissued. */
 export type RenewalReason = 'Unreadable' | 'Expiring' | 'NamesChanged' | 'OtherIssuer';
 
+/** Every reconcile checks the same few certificates many times, and parsing one costs more than verifying it. */
+const parsed = new Map<string, X509Certificate>();
+const MAX_PARSED = 64;
+/** A longer text, such as a user's CA bundle, is not cached. */
+const MAX_CACHED_LENGTH = 16_384;
+
+function parse(pem: string): X509Certificate {
+  const cached = parsed.get(pem);
+  if (cached !== undefined) return cached;
+  const certificate = new X509Certificate(pem);
+  if (parsed.size === MAX_PARSED) parsed.clear();
+  if (pem.length <= MAX_CACHED_LENGTH) parsed.set(pem, certificate);
+  return certificate;
+}
+
 /** Parses the first certificate in `pem`. Throws Node's error if there is none. */
 export function inspect(pem: string): CertificateInfo {
-  const certificate = new X509Certificate(pem);
+  const certificate = parse(pem);
   const names = alternativeNames(certificate.subjectAltName ?? '');
   return {
     subject: certificate.subject,
@@ -48,7 +63,7 @@ export function inspect(pem: string): CertificateInfo {
 export function pairProblem({ certificate, key }: KeyPair, ca: string): string | null {
   let leaf: X509Certificate;
   try {
-    leaf = new X509Certificate(certificate);
+    leaf = parse(certificate);
   } catch {
     return 'tls.crt holds no certificate in PEM';
   }
@@ -68,7 +83,7 @@ export function pairProblem({ certificate, key }: KeyPair, ca: string): string |
 /** Returns when the first certificate in `pem` expires, in milliseconds since the Unix epoch; 0 if there is none. */
 export function expiryMs(pem: string): number {
   try {
-    return new X509Certificate(pem).validToDate.getTime();
+    return parse(pem).validToDate.getTime();
   } catch {
     return 0;
   }
@@ -78,8 +93,8 @@ export function expiryMs(pem: string): number {
 export function signerOf(chain: string, bundle: string): string | null {
   const signers = splitBundle(bundle).filter((ca) => {
     try {
-      const { publicKey } = new X509Certificate(ca);
-      return splitBundle(chain).some((pem) => new X509Certificate(pem).verify(publicKey));
+      const { publicKey } = parse(ca);
+      return splitBundle(chain).some((pem) => parse(pem).verify(publicKey));
     } catch {
       return false;
     }
@@ -111,7 +126,7 @@ export function renewalReason(
   let signed: boolean;
   try {
     info = inspect(pem);
-    signed = new X509Certificate(pem).verify(new X509Certificate(caPem).publicKey);
+    signed = parse(pem).verify(parse(caPem).publicKey);
   } catch {
     return 'Unreadable';
   }

@@ -28,8 +28,20 @@ export const NO_OWNER = -1;
  * Returns each shard's migrations by shard name, omitting shards that have none. Slots without an owner are ignored.
  */
 export function balance(shards: readonly Owner[]): ReadonlyMap<string, readonly SlotTransfer[]> {
+  if (isBalanced(shards)) return new Map();
   const owner = ownerTable(shards);
   return transfersBetween(shards, owner, balanced(shards, owner));
+}
+
+/** Recognizes the steady state from the ranges alone, so that most reconciles do not visit every slot. */
+function isBalanced(shards: readonly Owner[]): boolean {
+  const sizes = shards.map(({ slots }) => countSlots(slots));
+  const ranges = shards.flatMap(({ slots }) => slots).sort(([one], [other]) => one - other);
+  return (
+    shards.every(({ leaving }) => !leaving) &&
+    Math.max(...sizes) - Math.min(...sizes) <= 1 &&
+    ranges.every(([first], at) => at === 0 || first > ranges[at - 1][1])
+  );
 }
 
 /** Returns, for each slot, the index of its owner in `shards`. */
