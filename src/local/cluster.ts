@@ -43,6 +43,8 @@ export type { LocalMember } from './processes.ts';
 const POLL_INTERVAL_MS = 50;
 const CHANGING_MS = 200;
 const WATCH_MS = 500;
+/** A reconcile queries every member, so a large cluster that is not ready is polled less often. */
+const POLL_MS_PER_MEMBER = 25;
 const FIRST_SHARD = '0001';
 const READY_WITHIN_MS = 60_000;
 const RENEWAL_CHECK_MS = 12 * 3_600_000;
@@ -477,7 +479,8 @@ export class LocalCluster {
         const message = `not ready after ${readyWithinMs} ms (see ${this.#files.root}/*/node.log): ${waiting}`;
         throw new LocalClusterError('NOT_READY', message);
       }
-      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+      const pauseMs = Math.min(WATCH_MS, POLL_MS_PER_MEMBER * this.members().length);
+      await new Promise((resolve) => setTimeout(resolve, Math.max(POLL_INTERVAL_MS, pauseMs)));
     }
   }
 
