@@ -13,8 +13,8 @@ import { Node } from './server/node.ts';
 /**
  * Triples V8's inlining limits. A command passes through dozens of small functions between the socket and the arena. By
  * default V8 inlines only about a third of them, and calls then make up a tenth of a command's cost. The hot code is
- * small enough for the higher limits. The flags are set at run time, because passing them to `node` would make it
- * reject the image's compile cache, which was built without them.
+ * small enough for the higher limits. V8 rejects cached code that was compiled with other flags, including Node's own
+ * modules. The flags are therefore set at run time, after the heartbeat thread has loaded its modules.
  */
 const COMPILER_FLAGS: readonly string[] = [
   '--max-inlined-bytecode-size=1000',
@@ -33,6 +33,12 @@ function readVersion(): string {
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version;
 }
 
+async function start(node: Node): Promise<void> {
+  await node.listen();
+  for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
+  await node.start();
+}
+
 function main(): void {
   const parsed = parseArguments(process.argv.slice(2), containerBytes());
   if ('help' in parsed) {
@@ -44,7 +50,6 @@ function main(): void {
     process.exitCode = 2;
     return;
   }
-  for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
   const { options } = parsed;
   const log = pino({
     level: options.logLevel,
@@ -64,7 +69,7 @@ function main(): void {
       });
     });
   }
-  node.start().catch((error: unknown) => fail(log, error, 'could not start'));
+  start(node).catch((error: unknown) => fail(log, error, 'could not start'));
 }
 
 main();

@@ -273,8 +273,13 @@ export class Node implements AdminNode {
 
   // Lifecycle.
 
-  async start(): Promise<void> {
+  /** Starts the heartbeat thread, and listens for peers and probes. */
+  async listen(): Promise<void> {
     await Promise.all([this.#probes.start(), this.#peers.listen()]);
+  }
+
+  /** Starts the admin API and, if the disk belongs to a shard, the member. Call it after {@link listen}. */
+  async start(): Promise<void> {
     this.#clientTls?.start();
     this.#peerTls?.start();
     // Read the record first: a bootstrap request that arrives after this starts the member itself.
