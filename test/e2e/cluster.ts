@@ -1,7 +1,7 @@
 /** Kubernetes helpers for the e2e tests: create namespaces, apply manifests, read objects and wait for conditions. */
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { readResource } from './read.ts';
+import { listResources, readResource } from './read.ts';
 import { eventually, kubectl, run } from './shell.ts';
 
 export const API = 'holdfast.dev/v1alpha1';
@@ -77,13 +77,11 @@ export class Namespace {
   }
 
   async get<T = KubeObject>(kind: string, name: string): Promise<T> {
-    return JSON.parse(await this.kubectl('get', kind, name, '-o', 'json')) as T;
+    return readResource(kind, this.name, name);
   }
 
   async list<T = KubeObject>(kind: string, selector = ''): Promise<readonly T[]> {
-    const words = selector === '' ? [] : ['-l', selector];
-    const list = await this.kubectl('get', kind, ...words, '-o', 'json');
-    return (JSON.parse(list) as { items: readonly T[] }).items;
+    return listResources(kind, this.name, selector);
   }
 
   async cluster(name: string): Promise<MemoryCluster & { readonly status: MemoryClusterStatus }> {

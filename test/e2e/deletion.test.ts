@@ -84,6 +84,7 @@ test('Retain keeps the claims and the client CA, and a new cluster forms only af
   expect(await namespace.list('statefulsets', 'holdfast.dev/cluster=kept')).toEqual([]);
   await namespace.kubectl('delete', 'pvc', '-l', 'holdfast.dev/cluster=kept', '--wait');
   await namespace.ready('kept');
+  await namespace.kubectl('delete', 'memorycluster', 'kept', '--wait=false');
 });
 
 test('suspend removes the pods, and the cluster becomes ready again on resume', async () => {
