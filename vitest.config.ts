@@ -3,6 +3,11 @@ import { configDefaults, defineConfig } from 'vitest/config';
 import { LOCAL_GROUPS } from './test/tiers/groups.ts';
 import { TierReporter } from './test/tiers/reporter.ts';
 
+// The workers inherit the image's allocator settings. Without them, glibc fills every new arena chunk with zeros, and
+// the tests create thousands of arenas.
+process.env['MALLOC_MMAP_THRESHOLD_'] ??= '1048576';
+process.env['MALLOC_TRIM_THRESHOLD_'] ??= '16777216';
+
 const WORKERS = {
   shared: { maxWorkers: '100%', isolate: false },
   // CI runs other work at the same time, so these tests may get only part of a CPU.
