@@ -24,6 +24,6 @@ export async function setup(): Promise<(() => void) | undefined> {
   const page = join(ROOT, 'src/console/static');
   if (existsSync(page)) cpSync(page, join(programs, 'console/static'), { recursive: true });
   process.env['HOLDFAST_PROGRAMS'] = programs;
-  process.env['NODE_COMPILE_CACHE'] = join(folder, 'compiled');
+  process.env['NODE_COMPILE_CACHE'] ??= join(folder, 'compiled');
   return () => rmSync(folder, { recursive: true, force: true });
 }
