@@ -1,6 +1,6 @@
 /**
  * Reads objects through one connection to the API server. Tests poll them twice a second, and starting kubectl for each
- * poll would take a quarter of a CPU from the cluster under test. Only kinds that the operator does not use need kubectl.
+ * poll would take a quarter of a CPU from the cluster under test. Kinds that the operator does not use need kubectl.
  */
 import { KubeClient } from '#kube/client.ts';
 import { KINDS, type KindName } from '#kube/kinds.ts';
