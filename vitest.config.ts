@@ -9,8 +9,8 @@ process.env['MALLOC_MMAP_THRESHOLD_'] ??= '1048576';
 process.env['MALLOC_TRIM_THRESHOLD_'] ??= '16777216';
 
 const WORKERS = {
-  shared: { maxWorkers: '100%', isolate: false },
   // CI runs other work at the same time, so these tests may get only part of a CPU.
+  shared: { maxWorkers: '100%', testTimeout: 300_000, isolate: false },
   parallel: { maxWorkers: '100%', testTimeout: 300_000 },
   serial: { fileParallelism: false },
 };

@@ -82,7 +82,7 @@ export const LOCAL_GROUPS: readonly Group[] = [
     // These tests only compute, so they can run at a low priority.
     name: 'system:simulated',
     phase: 5,
-    workers: 'parallel',
+    workers: 'shared',
     include: [ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
     exclude: [],
   },
