@@ -9,9 +9,8 @@ process.env['MALLOC_MMAP_THRESHOLD_'] ??= '1048576';
 process.env['MALLOC_TRIM_THRESHOLD_'] ??= '16777216';
 
 const WORKERS = {
-  // CI runs other work at the same time, so these tests may get only part of a CPU.
-  shared: { maxWorkers: '100%', testTimeout: 300_000, isolate: false },
-  parallel: { maxWorkers: '100%', testTimeout: 300_000 },
+  shared: { maxWorkers: '100%', isolate: false },
+  parallel: { maxWorkers: '100%' },
   serial: { fileParallelism: false },
 };
 
@@ -22,7 +21,6 @@ export default defineConfig({
     // Node loads the sources itself, as it does for users. CPU-bound tests take twice as long with Vite's loader.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     pool: 'forks',
-    testTimeout: 60_000,
     hookTimeout: 60_000,
     // The default of one second is too short for a slow machine. Only a failing poll waits this long.
     expect: { poll: { timeout: 30_000 } },
@@ -33,6 +31,8 @@ export default defineConfig({
         include: [...include],
         exclude: [...configDefaults.exclude, ...exclude],
         sequence: { groupOrder: phase },
+        // These system tests are long, and may get only part of a CPU in CI.
+        testTimeout: name.startsWith('system:') && workers !== 'serial' ? 300_000 : 60_000,
         ...WORKERS[workers],
       },
     })),
