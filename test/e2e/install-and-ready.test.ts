@@ -68,7 +68,7 @@ test('the created objects have the documented names', async () => {
 });
 
 test('a shard without replicas still has three members in three zones', async () => {
-  await namespace.kubectl('delete', 'memorycluster', 'shop', '--wait=false');
+  await namespace.kubectl('delete', 'memorycluster', 'shop', '--ignore-not-found', '--wait=false');
   await namespace.apply(memoryCluster('lean', { numShards: 3, numReplicasPerShard: 0 }));
   const readyMs = await namespace.ready('lean');
   console.log(`e2e: 3 shards x 1: Ready after ${readyMs} ms`);
@@ -82,7 +82,7 @@ test('a shard without replicas still has three members in three zones', async ()
 });
 
 test('a single-shard cluster has a Service for its primary, and TLS can be disabled', async () => {
-  await namespace.kubectl('delete', 'memorycluster', 'lean', '--wait=false');
+  await namespace.kubectl('delete', 'memorycluster', 'lean', '--ignore-not-found', '--wait=false');
   await namespace.apply(memoryCluster('plain', { numShards: 1, tlsEnabled: false }));
   await namespace.ready('plain');
   await namespace.settled('plain');
