@@ -3,7 +3,7 @@
  * Node does not strip types below `node_modules`, and it loads a few large files in less than half the time of several
  * hundred small ones.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
 import { withConstantFunctions } from './tools/build/constant-functions.ts';
@@ -54,6 +54,9 @@ const PROGRAMS = [
  * chunk's imports.
  */
 const BEFORE_PACKAGES = ['operator/pki/reflection'];
+
+/** Only tests may build without the WebAssembly programs. A package or an image must contain them. */
+type WasmNeed = 'required' | 'optional';
 
 /** Files that are copied unchanged. */
 const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt', 'node/vectors/vectors.wasm'];
@@ -113,12 +116,13 @@ const constantFunctions: Plugin = {
   renderChunk: (code, { fileName }) => withConstantFunctions(fileName, code),
 };
 
-const assets: Plugin = {
+const assets = (wasm: WasmNeed): Plugin => ({
   name: 'assets',
   generateBundle() {
     for (const fileName of ASSETS) {
-      const source = readFileSync(join(import.meta.dirname, 'src', fileName));
-      this.emitFile({ type: 'asset', fileName, source });
+      const path = join(import.meta.dirname, 'src', fileName);
+      if (wasm === 'optional' && !existsSync(path)) continue;
+      this.emitFile({ type: 'asset', fileName, source: readFileSync(path) });
     }
     const license = readFileSync(
       join(import.meta.dirname, 'node_modules', INCLUDED_PACKAGE, 'LICENSE'),
@@ -127,10 +131,10 @@ const assets: Plugin = {
     const source = `${JSON.stringify(PACKAGE, null, 2)}\n`;
     this.emitFile({ type: 'asset', fileName: 'package.json', source });
   },
-};
+});
 
 /** Returns the builds that write all programs into `dir`. They must run in this order. */
-export function buildsInto(dir: string): BuildOptions[] {
+export function buildsInto(dir: string, wasm: WasmNeed = 'required'): BuildOptions[] {
   const of = (names: readonly string[]): BuildOptions => ({
     input: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
     cwd: import.meta.dirname,
@@ -142,7 +146,7 @@ export function buildsInto(dir: string): BuildOptions[] {
     {
       ...of([...PROGRAMS, ...BEFORE_PACKAGES]),
       output: { dir, cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
-      plugins: [plainFields, narrowText, assets],
+      plugins: [plainFields, narrowText, assets(wasm)],
     },
     {
       ...of([MEMBER]),

@@ -20,7 +20,7 @@ export async function setup(): Promise<(() => void) | undefined> {
   const folder = mkdtempSync(join(caches, 'test-'));
   cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
   const programs = join(folder, 'dist');
-  for (const options of buildsInto(programs)) await build(options);
+  for (const options of buildsInto(programs, 'optional')) await build(options);
   const page = join(ROOT, 'src/console/static');
   if (existsSync(page)) cpSync(page, join(programs, 'console/static'), { recursive: true });
   process.env['HOLDFAST_PROGRAMS'] = programs;

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { LuaEngine, type LuaHost } from '#node/lua/engine.ts';
-import { program } from '#node/lua/testing/program.ts';
+import { luaProgram } from '#node/lua/testing/program.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 
@@ -108,7 +108,7 @@ afterAll(async () => {
 
 test('libraries are accepted or refused, and their functions run, as on a real server', async () => {
   const redis = await RedisConnection.open(server.port);
-  const lua = new LuaEngine(program, HOST, { limitBytes: 2 ** 24, version: '7.0.15' });
+  const lua = new LuaEngine(luaProgram(), HOST, { limitBytes: 2 ** 24, version: '7.0.15' });
   const reply = (): string => latin1(lua.bytes, lua.replyStart, lua.replyEnd);
   const ours = (text: string): string => {
     if (!lua.load(fromLatin1(`\n${text}`))) return reply();

@@ -2,10 +2,13 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { luaProgram } from '#node/lua/testing/program.ts';
 
 const FUZZER = join(import.meta.dirname, '../fuzz/sessions/main.ts');
 
 test('random client sessions keep every invariant (seed 1)', () => {
+  // The fuzzer runs scripts, in a process that cannot skip this test.
+  luaProgram();
   const args = [FUZZER, '--seed', '1', '--commands', '20000'];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     encoding: 'utf8',

@@ -4,7 +4,7 @@ import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome } from './engine.ts';
-import { program } from './testing/program.ts';
+import { luaProgram } from './testing/program.ts';
 
 /** Replies to each command with its arguments. The command `say` instead uses its first argument as the raw reply. */
 class Echo implements LuaHost {
@@ -44,7 +44,7 @@ class Echo implements LuaHost {
 
 function start(limitBytes = 16 * 1024 * 1024) {
   const host = new Echo();
-  const lua = new LuaEngine(program, host, { limitBytes, version: '7.2.4' });
+  const lua = new LuaEngine(luaProgram(), host, { limitBytes, version: '7.2.4' });
   const reply = (outcome: LuaOutcome): string =>
     outcome === 'paused' ? outcome : latin1(lua.bytes, lua.replyStart, lua.replyEnd);
   const run = (source: string, keys: string[] = [], others: string[] = [], protocol: 2 | 3 = 2) => {

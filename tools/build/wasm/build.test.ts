@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, expect, test, vi } from 'vitest';
+import { wasmLoader } from '#base/testing/wasm.ts';
 import { applyPatch } from './patch.ts';
 import { findSources, sha256 } from './lua-sources.ts';
 import { ownSources, pathOf, PROGRAMS, readSums, REDIS_PREFIX } from './programs.ts';
@@ -13,10 +14,22 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-test.each(PROGRAMS)('SHA256SUMS matches $file and its current sources', (program) => {
-  const pinned = [...readSums(program)].filter(([path]) => !path.startsWith(REDIS_PREFIX));
-  const paths = [program.file, ...ownSources(program)];
-  expect(pinned).toEqual(paths.map((path) => [path, sha256(readFileSync(pathOf(program, path)))]));
+test.each(PROGRAMS)('SHA256SUMS matches the current sources of $file', (program) => {
+  const pinned = [...readSums(program)].filter(
+    ([path]) => path !== program.file && !path.startsWith(REDIS_PREFIX),
+  );
+  const sums = ownSources(program).map((path) => [
+    path,
+    sha256(readFileSync(pathOf(program, path))),
+  ]);
+  expect(pinned).toEqual(sums);
+});
+
+test.for(PROGRAMS)('SHA256SUMS matches $file', async (program) => {
+  const path = pathOf(program, program.file);
+  const load = await wasmLoader(path);
+  expect(load()).toBeInstanceOf(WebAssembly.Module);
+  expect(sha256(readFileSync(path))).toBe(readSums(program).get(program.file));
 });
 
 test('a patch applies only to the exact file and lines that it names', () => {
@@ -64,6 +77,7 @@ test('sources are read from any archive with matching files, by path or by URL',
     await expect(findSources(new Map([['b.c', '']]), folder)).rejects.toThrow(
       'deps/lua/src/b.c is missing',
     );
+    vi.stubEnv('npm_config_noproxy', '127.0.0.1');
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const address = server.address();

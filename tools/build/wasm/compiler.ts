@@ -31,7 +31,9 @@ async function fetchCompiler(folder: string): Promise<Clang> {
     JSON.stringify({ lockfileVersion: 3, requires: true, packages }),
   );
   const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  await promisify(execFile)('npm', ['ci', ...options], { cwd: folder });
+  // These override the options that an enclosing command passes on, such as `npm install --global`.
+  const local = ['--dry-run=false', '--global=false', `--prefix=${folder}`];
+  await promisify(execFile)('npm', ['ci', ...options, ...local], { cwd: folder });
   const entry = join(folder, 'node_modules', name, 'gen/bundle.js');
   const { runClang } = (await import(pathToFileURL(entry).href)) as { runClang: Clang };
   // A call without arguments only loads the compiler's own files, here without progress output.

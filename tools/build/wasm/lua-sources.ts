@@ -8,10 +8,12 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { download, proxyVariables, SILENCE_SECONDS } from './download.ts';
 
 const RELEASE = '7.0.15';
 const UPSTREAM = `https://download.redis.io/releases/redis-${RELEASE}.tar.gz`;
 const APT_LISTS = '/etc/apt';
+const APT_TIMEOUT_MS = 60_000;
 const BLOCK_BYTES = 512;
 
 /** SHA-256 checksums by file name. */
@@ -75,12 +77,6 @@ async function readArchive(path: string): Promise<Uint8Array> {
   return readFileSync(path);
 }
 
-async function download(address: string): Promise<Uint8Array> {
-  const response = await fetch(address, { signal: AbortSignal.timeout(60_000) });
-  if (!response.ok) throw new Error(`the server returned status ${response.status}`);
-  return new Uint8Array(await response.arrayBuffer());
-}
-
 /**
  * Downloads the upstream archive of Debian's source package `redis`. All security releases share this archive, because
  * their patches are in a separate file. Uses the machine's apt sources with private lists and settings, so the system
@@ -103,17 +99,26 @@ async function fromApt(folder: string): Promise<Uint8Array> {
     `Dir::State::Lists=${lists}`,
     `Dir::Cache=${folder}`,
     'APT::Sandbox::User=',
+    'Acquire::Retries=0',
+    `Acquire::http::Timeout=${SILENCE_SECONDS}`,
+    `Acquire::https::Timeout=${SILENCE_SECONDS}`,
   ].flatMap((option) => ['-o', option]);
-  const run = promisify(execFile);
-  await run('apt-get', [...options, '-qq', 'update'], { cwd: folder });
-  const { stdout } = await run('apt-cache', [...options, 'showsrc', 'redis'], { cwd: folder });
+  const env = { ...process.env, ...proxyVariables() };
+  const run = (program: string, ...args: string[]): Promise<{ stdout: string }> =>
+    promisify(execFile)(program, [...options, ...args], {
+      cwd: folder,
+      env,
+      timeout: APT_TIMEOUT_MS,
+    });
+  // The update fails if any repository does, even one that is not needed.
+  await run('apt-get', '-qq', 'update').catch(() => undefined);
+  const { stdout } = await run('apt-cache', 'showsrc', 'redis');
   const versions = [...stdout.matchAll(/^Version: (.+)$/gm)].map(([, version]) => version);
   const version = versions.find((each) => each.includes(`:${RELEASE}-`));
   if (version === undefined) {
     throw new Error(`redis ${RELEASE} is not available (found: ${versions.join(', ') || 'none'})`);
   }
-  const download = ['-qq', '--download-only', 'source', `redis=${version}`];
-  await run('apt-get', [...options, ...download], { cwd: folder });
+  await run('apt-get', '-qq', '--download-only', 'source', `redis=${version}`);
   const archive = readdirSync(folder).find((name) => name.endsWith('.orig.tar.gz'));
   if (archive === undefined) throw new Error('the source package has no .orig.tar.gz');
   return readFileSync(join(folder, archive));

@@ -1,5 +1,6 @@
 /** Lists the WebAssembly programs, and reads their sources and checksums. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { findSources } from './lua-sources.ts';
 import { applyPatch } from './patch.ts';
@@ -24,6 +25,15 @@ export const REDIS_PREFIX = 'lua/';
 
 export function pathOf(program: Program, path: string): string {
   return join(import.meta.dirname, '../../../src/node', program.module, path);
+}
+
+/** Returns the path of the copy that all checkouts of a user share. */
+export function cachedPath(
+  { module }: Program,
+  sum: string,
+  caches: string = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
+): string {
+  return join(caches, 'holdfast', `${module}-${sum.slice(0, 16)}.wasm`);
 }
 
 /** Returns the pinned checksums by path. */

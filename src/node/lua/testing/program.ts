@@ -1,7 +1,5 @@
 /** Loads lua.wasm, which `npm run setup` builds, for tests. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { wasmLoader } from '#base/testing/wasm.ts';
 
-export const program = new WebAssembly.Module(
-  readFileSync(join(import.meta.dirname, '../lua.wasm')),
-);
+export const luaProgram = await wasmLoader(join(import.meta.dirname, '../lua.wasm'));

@@ -1,11 +1,13 @@
 /** Provides the platform functions that scripts need in tests. The callback receives their log messages. */
 import { hash } from 'node:crypto';
-import { program } from '#node/lua/testing/program.ts';
+import { luaProgram } from '#node/lua/testing/program.ts';
 import type { LuaParts } from '#node/session/host.ts';
 
 export function luaParts(onLog: (level: number, text: string) => void): LuaParts {
   return {
-    program,
+    get program() {
+      return luaProgram();
+    },
     collectGarbage: () => undefined,
     sha1: (bytes) => hash('sha1', bytes),
     log: onLog,

@@ -1,14 +1,13 @@
 /** A deterministic platform without threads. It needs vectors.wasm, which `npm run setup` builds. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { wasmLoader } from '#base/testing/wasm.ts';
 import type { VectorPlatform } from '#node/vectors/platform.ts';
 
-let program: WebAssembly.Module | null = null;
+const kernel = await wasmLoader(join(import.meta.dirname, '../vectors.wasm'));
 
 export const testPlatform: VectorPlatform = {
   get program() {
-    program ??= new WebAssembly.Module(readFileSync(join(import.meta.dirname, '../vectors.wasm')));
-    return program;
+    return kernel();
   },
   threads: null,
   hashSeed: 1,
