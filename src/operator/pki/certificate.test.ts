@@ -1,28 +1,17 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { createCa, issue, type KeyPair, memberUri } from './certificate.ts';
 import { inspect, needsRenewal, pairProblem, renewalReason } from './inspect.ts';
 
 const DAY_MS = 86_400_000;
+const SERVER_AUTHENTICATION = '1.3.6.1.5.5.7.3.1';
+const CLIENT_AUTHENTICATION = '1.3.6.1.5.5.7.3.2';
 let ca: KeyPair;
-let directory: string;
 
 beforeAll(async () => {
   ca = await createCa('shop peers');
-  directory = mkdtempSync(join(tmpdir(), 'holdfast-pki-'));
 });
-
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
-
-function write(name: string, content: string): string {
-  const path = join(directory, name);
-  writeFileSync(path, content);
-  return path;
-}
 
 const NAMES = {
   dnsNames: ['localhost', 'shop.app.svc'],
@@ -30,35 +19,22 @@ const NAMES = {
   uris: [memberUri('5f0c')],
 };
 
-test('OpenSSL accepts the chain, for both purposes and by every kind of name', async () => {
-  const leaf = await issue({ ca, commonName: 'shop-0001-001', ...NAMES });
-  const caFile = write('ca.crt', ca.certificate);
-  const leafFile = write('leaf.crt', leaf.certificate);
-  for (const purpose of ['sslserver', 'sslclient']) {
-    const options = ['-x509_strict', '-purpose', purpose, '-CAfile', caFile];
-    execFileSync('openssl', ['verify', ...options, leafFile], { stdio: 'pipe' });
-  }
-  execFileSync(
-    'openssl',
-    ['verify', '-CAfile', caFile, '-verify_hostname', 'shop.app.svc', leafFile],
-    { stdio: 'pipe' },
-  );
-  execFileSync('openssl', ['verify', '-CAfile', caFile, '-verify_ip', '127.0.0.1', leafFile], {
-    stdio: 'pipe',
-  });
-  const text = execFileSync('openssl', ['x509', '-in', leafFile, '-noout', '-text']).toString();
-  expect(text).toContain('URI:holdfast://5f0c/member');
-  expect(text).toContain('prime256v1');
-  expect(text).toContain('TLS Web Server Authentication, TLS Web Client Authentication');
+test('a leaf is signed by its CA, for both purposes and every kind of name', async () => {
+  const leaf = new X509Certificate((await issue({ ca, commonName: 'x', ...NAMES })).certificate);
+  const issuer = new X509Certificate(ca.certificate);
+  expect(leaf.checkIssued(issuer)).toBe(true);
+  expect(leaf.verify(issuer.publicKey)).toBe(true);
+  expect(leaf.keyUsage).toEqual([SERVER_AUTHENTICATION, CLIENT_AUTHENTICATION]);
+  expect(leaf.checkHost('shop.app.svc')).toBe('shop.app.svc');
+  expect(leaf.checkHost('other.app.svc')).toBeUndefined();
+  expect(leaf.checkIP('127.0.0.1')).toBe('127.0.0.1');
+  expect(leaf.subjectAltName).toContain('URI:holdfast://5f0c/member');
+  expect(leaf.publicKey.asymmetricKeyDetails).toEqual({ namedCurve: 'prime256v1' });
 });
 
 test('the returned key matches the certificate', async () => {
-  const leaf = await issue({ ca, commonName: 'x', dnsNames: ['localhost'] });
-  const fromKey = execFileSync('openssl', ['pkey', '-pubout'], { input: leaf.key }).toString();
-  const fromCertificate = execFileSync('openssl', ['x509', '-noout', '-pubkey'], {
-    input: leaf.certificate,
-  }).toString();
-  expect(fromKey).toBe(fromCertificate);
+  const { certificate, key } = await issue({ ca, commonName: 'x', dnsNames: ['localhost'] });
+  expect(new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))).toBe(true);
 });
 
 test('inspect returns the requested names', async () => {
