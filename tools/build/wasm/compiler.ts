@@ -1,6 +1,6 @@
 /** Compiles C to WebAssembly. The compiler is downloaded at most once for each process. */
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -31,8 +31,9 @@ async function fetchCompiler(folder: string): Promise<Clang> {
     JSON.stringify({ lockfileVersion: 3, requires: true, packages }),
   );
   const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  // These override the options that an enclosing command passes on, such as `npm install --global`.
-  const local = ['--dry-run=false', '--global=false', `--prefix=${folder}`];
+  // These override the options that an enclosing command passes on, such as `npm install --global`. npm rejects
+  // a prefix that contains a symbolic link, as the temporary folder of macOS does.
+  const local = ['--dry-run=false', '--global=false', `--prefix=${realpathSync(folder)}`];
   await promisify(execFile)('npm', ['ci', ...options, ...local], { cwd: folder });
   const entry = join(folder, 'node_modules', name, 'gen/bundle.js');
   const { runClang } = (await import(pathToFileURL(entry).href)) as { runClang: Clang };

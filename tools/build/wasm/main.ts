@@ -60,11 +60,7 @@ async function update(program: Program, scratch: string): Promise<void> {
 
 /** Runs `build`, unless it has already failed with the same checksums and download settings. */
 async function unlessFailedBefore(program: Program, build: () => Promise<void>): Promise<void> {
-  const record = join(
-    import.meta.dirname,
-    '../../../node_modules/.cache',
-    `${program.file}.failed`,
-  );
+  const record = join(import.meta.dirname, '../../../.cache', `${program.file}.failed`);
   const source = process.env['HOLDFAST_REDIS_SOURCE'];
   const settings = sha256(JSON.stringify([[...readSums(program)], source, proxyVariables()]));
   if (existsSync(record) && readFileSync(record, 'utf8') === settings) {
