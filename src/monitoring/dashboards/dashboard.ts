@@ -90,7 +90,7 @@ export interface Graph extends PanelBase {
 }
 
 /** A state timeline panel, which shows one colored band for each series. */
-export interface StateTimeline extends PanelBase {
+export interface StateTimeline extends Omit<PanelBase, 'levels'> {
   readonly kind: 'bands';
   readonly queries: readonly Query[];
 }

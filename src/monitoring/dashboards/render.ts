@@ -42,6 +42,7 @@ export function renderDashboard(dashboard: Dashboard): string {
       asDropdown: false,
       targetBlank: false,
       tags: [],
+      tooltip: '',
       ...link,
     })),
     templating: { list: [dataSource(), ...dashboard.variables.map(variable)] },
@@ -59,7 +60,6 @@ function dataSource(): object {
     refresh: 1,
     hide: 0,
     regex: '',
-    current: {},
   };
 }
 
@@ -75,7 +75,6 @@ function variable({ name, label, query, multiple }: Variable): object {
     sort: 1,
     hide: 0,
     regex: '',
-    current: {},
     ...(multiple
       ? { multi: true, includeAll: true, allValue: '.+', current: { text: 'All', value: '$__all' } }
       : {}),
@@ -161,15 +160,20 @@ function rendered(panel: Panel): object {
         type: 'state-timeline',
         targets: panel.queries.map((query, index) => target(query, index, { range: true })),
         fieldConfig: {
-          defaults: { ...display(panel), custom: { fillOpacity: 80, lineWidth: 0 } },
+          defaults: {
+            ...display(panel),
+            // With threshold colors, Grafana shows merged values as threshold ranges and ignores the mappings.
+            color: { mode: 'fixed', fixedColor: 'gray' },
+            custom: { fillOpacity: 80, lineWidth: 0 },
+          },
           overrides: [],
         },
         options: {
           mergeValues: true,
           showValue: 'auto',
           rowHeight: 0.9,
-          legend: { displayMode: 'list', placement: 'bottom', showLegend: true },
-          tooltip: { mode: 'single' },
+          legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] },
+          tooltip: { mode: 'single', sort: 'none' },
         },
       };
     default:
@@ -241,7 +245,7 @@ function mapping(words: ValueMappings): object {
 /** One instant query for each column, joined by their labels. */
 function table({ labels, columns, sortBy, link }: Table): object {
   const values = columns.map((_, at) => (columns.length === 1 ? 'Value' : `Value #${refId(at)}`));
-  const hidden = values.filter((_, index) => columns[index].shows !== undefined);
+  const hidden = ['Time', ...values.filter((_, index) => columns[index].shows !== undefined)];
   const headings = columns.map(({ heading, shows }, index) => [shows ?? values[index], heading]);
   const renameByName = { ...labels, ...(Object.fromEntries(headings) as object) };
   const order = Object.keys(renameByName).map((name, index) => [name, index]);
@@ -251,8 +255,7 @@ function table({ labels, columns, sortBy, link }: Table): object {
       target({ query, name: heading }, index, { instant: true, format: 'table' }),
     ),
     transformations: [
-      // Drop the timestamps, so that results from slightly different times merge into one row.
-      { id: 'filterFieldsByName', options: { exclude: { names: ['Time'] } } },
+      // Grafana merges only frames that share a field. An empty result has no labels, so `Time` must still exist here.
       { id: 'merge', options: {} },
       {
         id: 'organize',
