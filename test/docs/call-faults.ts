@@ -254,6 +254,8 @@ function helmFaults(args: Faults): Faults {
   const { values, positionals } = parseArgs({
     args: [...args],
     options: {
+      'create-namespace': { type: 'boolean' },
+      namespace: { type: 'string', short: 'n' },
       'reset-then-reuse-values': { type: 'boolean' },
       'reuse-values': { type: 'boolean' },
       set: { type: 'string', multiple: true },
@@ -261,9 +263,15 @@ function helmFaults(args: Faults): Faults {
     },
     allowPositionals: true,
   });
-  const [verb = '', , chart] = positionals;
-  if (['rollback', 'test', 'uninstall'].includes(verb)) return [];
+  const [verb = '', release, chart] = positionals;
+  // A command without a release only names the verb.
+  const misplaced = unless(
+    release === undefined || (release === 'holdfast' && values.namespace === 'holdfast-system'),
+    'the manual uses the release holdfast in the namespace holdfast-system',
+  );
+  if (['rollback', 'test', 'uninstall'].includes(verb)) return misplaced;
   return [
+    ...misplaced,
     ...unless(
       ['install', 'template', 'upgrade'].includes(verb),
       `no check exists for helm ${verb}`,

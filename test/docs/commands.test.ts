@@ -110,6 +110,7 @@ test.each([
   ['bin/holdfast local examples/quickstart.yaml --ones', /--ones/],
   ['bin/holdfast local examples/slowstart.yaml', /no examples\/slowstart\.yaml/],
   ['helm install holdfast charts/holdfast --set image.tagg=1', /no value image\.tagg/],
+  ['helm test holdfast', /namespace holdfast-system/],
   ['kind create cluster --config test/e2e/knid.yaml', /no test\/e2e\/knid\.yaml/],
   ['npm run bensh', /no script bensh/],
 ])('the checks reject %s', (text, fault) => {
