@@ -137,7 +137,11 @@ seccompProfile:
 {{- if .Values.test.namespace -}}
 {{- .Values.test.namespace -}}
 {{- else if .Values.watchNamespaces -}}
-{{- first .Values.watchNamespaces -}}
+{{- $existing := list -}}
+{{- range .Values.watchNamespaces -}}
+{{- if not (include "holdfast.namespaceIsGone" (list $ .)) }}{{ $existing = append $existing . }}{{ end -}}
+{{- end -}}
+{{- first (default .Values.watchNamespaces $existing) -}}
 {{- else -}}
 {{- .Release.Namespace -}}
 {{- end -}}

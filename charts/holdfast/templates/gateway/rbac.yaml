@@ -51,6 +51,7 @@ rules:
 {{- if and $.Values.watchNamespaces (not (has $namespace $.Values.watchNamespaces)) }}
 {{- fail (printf "gateway.callers names the namespace %s, which is not in watchNamespaces" $namespace) }}
 {{- end }}
+{{- if not (include "holdfast.namespaceIsGone" (list $ $namespace)) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -72,6 +73,7 @@ metadata:
   labels: {{- $labels }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $role }}}
 subjects: [{{ $subject }}]
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

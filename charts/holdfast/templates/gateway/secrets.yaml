@@ -18,9 +18,8 @@ type: kubernetes.io/tls
 {{ include "holdfast.gatewayMetadata" (list . $secret) }}
 data:
   {{- toYaml $data | nindent 2 }}
-{{- $namespaces := list .Release.Namespace }}
-{{- range .Values.gateway.callers }}{{ $namespaces = append $namespaces .namespace }}{{ end }}
-{{- range uniq $namespaces }}
+{{- range prepend (include "holdfast.callerNamespaces" . | fromJsonArray) .Release.Namespace | uniq }}
+{{- if not (include "holdfast.namespaceIsGone" (list $ .)) }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -31,6 +30,7 @@ metadata:
     {{- include "holdfast.gatewayLabels" $ | nindent 4 }}
 data:
   ca.crt: {{ get $data "ca.crt" | b64dec | quote }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if not .Values.gateway.sessionSecretName }}
