@@ -312,7 +312,7 @@ const TIMING = {
     min: 0,
     max: 600_000,
     description:
-      'Shutdown grace period in which a stopping member still returns MOVED, so that clients find the new primary without errors.',
+      'Shutdown grace period in which a stopping member still accepts connections and returns MOVED, so that Services and clients move to other members without errors.',
   }),
 } as const;
 

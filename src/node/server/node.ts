@@ -321,7 +321,8 @@ export class Node implements AdminNode {
       });
       this.#logger.info({ result }, 'switchover before shutdown ended');
     }
-    if ((member?.host.sessions.size ?? 0) > 0) await delay(this.#options.farewellMs);
+    // Even an idle member must wait: its Services send it new connections until kube-proxy has removed the endpoint.
+    if (this.#clients !== null) await delay(this.#options.farewellMs);
     await Promise.all([this.#clients?.close(), this.#sentinel?.close()]);
     this.member?.flush();
     this.#audit.flush();

@@ -243,5 +243,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
 
 export function phaseOf(action: Action): number {
   if (action.type === 'apply' && action.manifest.kind === 'StatefulSet') return 3;
+  // The new primary gets its label first, because a Service without an endpoint refuses connections.
+  if (action.type === 'label-pod' && action.role === 'replica') return 5;
   return PHASES[action.type];
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { phaseOf } from './actions.ts';
 import { plan } from './plan.ts';
 import {
   changed,
@@ -221,9 +222,13 @@ test("a new primary updates the pods' role labels and lastFailover, and records 
   const status = { role: 'primary', lease: true, term: 5 } as const;
   const result = plan(withMember(lost, changed(base, 'shop-0001-002', status)), NOW);
   expect(plannedChanges(result)).toEqual([
-    'label-pod shop-0001-001-0 replica',
     'label-pod shop-0001-002-0 primary',
+    'label-pod shop-0001-001-0 replica',
   ]);
+  // The actions of one phase run concurrently, which could leave the primary Service without an endpoint.
+  expect(new Set(result.actions.filter(({ type }) => type === 'label-pod').map(phaseOf)).size).toBe(
+    2,
+  );
   expect(result.status.lastFailover).toMatchObject({ shard: '0001', cause: 'PrimaryLost' });
   expect(result.status.shards[0]).toMatchObject({
     primary: 'shop-0001-002',
