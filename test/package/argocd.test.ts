@@ -62,6 +62,7 @@ test.each([
   ],
   ['MemoryCluster', 'Ready=False/ShardUnavailable', 'Degraded ShardUnavailable'],
   ['MemoryCluster', 'Ready=Unknown/MembersUnknown', 'Degraded MembersUnknown'],
+  ['MemoryCluster', 'Ready=False/Resuming', 'Progressing Resuming'],
   ['MemoryCluster', 'Ready=False/Suspended', 'Suspended Suspended'],
   ['MemoryCluster', 'Ready=True/AllSlotsServed Paused=True/PausedBySpec', 'Suspended PausedBySpec'],
   ['User', 'Ready=False/SecretNotFound', 'Progressing SecretNotFound'],

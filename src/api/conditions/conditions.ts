@@ -150,6 +150,10 @@ export const CLUSTER_CONDITIONS = {
         'The cluster is being restored from a backup.',
         'Wait. `status.restore` shows the progress, and the `Stalled` condition reports any blocker.',
       ],
+      Resuming: [
+        'The members are starting after a suspension.',
+        'Wait. If this persists, check the `Stalled` and `MembersReachable` conditions.',
+      ],
       ShardUnavailable: [
         'A shard has no serving primary.',
         'Wait: failover takes seconds. If this persists, check the `QuorumHealthy` and `Stalled` conditions.',

@@ -138,6 +138,7 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'Exposing',
   'Issuing',
   'Restoring',
+  'Resuming',
   'ShardUnavailable',
   'ShardsWait',
   'VoterMissing',

@@ -33,6 +33,7 @@ import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
 import { planRotation, rotationEvents } from './security/ca-rotation.ts';
 import { certificateActions } from './security/certificate-plan.ts';
 import { spreadOf } from './status/conditions.ts';
+import { isOrdinary } from './status/ordinary-reasons.ts';
 import { report, reportUnreadable } from './status/report.ts';
 import { planDeletion } from './storage/deletion.ts';
 import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
@@ -67,7 +68,7 @@ export function plan(observed: Observed, now: string): Plan {
   const { finalizers, heldBy } = deletion;
   if (view === null) {
     const status = reportUnreadable(observed, now);
-    const events = statusEvents(observed, status);
+    const events = statusEvents(observed, status, view);
     return {
       actions: [],
       status,
@@ -102,7 +103,7 @@ export function plan(observed: Observed, now: string): Plan {
     now,
   );
   const follows = upgrade.image !== view.intent.image;
-  const reported = [...statusEvents(observed, status), ...expiredWaitEvents(view, now)];
+  const reported = [...statusEvents(observed, status, view), ...expiredWaitEvents(view, now)];
   const events = [...reported, ...rollout.events];
   if (follows) {
     const note = `upgrading members one at a time to the operator's image ${upgrade.image}`;
@@ -200,7 +201,11 @@ const QUIET: ReadonlySet<string> = new Set([
   'ArchiveStarting',
 ]);
 
-function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly EventInput[] {
+function statusEvents(
+  observed: Observed,
+  status: MemoryClusterStatus,
+  view: ClusterView | null,
+): readonly EventInput[] {
   const before = observed.previous?.conditions ?? [];
   const stalled = status.conditions.find(({ type }) => type === 'Stalled');
   const events = status.conditions.flatMap((condition) => {
@@ -211,6 +216,7 @@ function statusEvents(observed: Observed, status: MemoryClusterStatus): readonly
     const event = eventOf(
       condition,
       before.find(({ type }) => type === condition.type),
+      isOrdinary(condition, status, view),
     );
     return event === null ? [] : [event];
   });
@@ -273,16 +279,19 @@ function removalEvents(shard: ShardStatus, was: ShardStatus | undefined): readon
   });
 }
 
-function eventOf(condition: ConditionValue, before: ConditionValue | undefined): EventInput | null {
+function eventOf(
+  condition: ConditionValue,
+  before: ConditionValue | undefined,
+  isExpected: boolean,
+): EventInput | null {
   const { type, status, reason, message } = condition;
   const good = EVENT_CONDITIONS[type];
   if (good === undefined || QUIET.has(reason)) return null;
   if (before?.status === status && before.reason === reason) return null;
   // A condition that is healthy from the start causes no Event, except for Ready.
   if (status === good && before === undefined && type !== 'Ready') return null;
-  const recovered = status === good;
   return {
-    type: recovered ? 'Normal' : 'Warning',
+    type: status === good || isExpected ? 'Normal' : 'Warning',
     reason,
     action: 'Observe',
     note: `${type}: ${message}`,

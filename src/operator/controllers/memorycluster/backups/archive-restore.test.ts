@@ -97,6 +97,15 @@ function failure(code: string, endedAt = NOW): BackupJobState {
   return { state: 'failed', code, message: 'the error of the job', endedAt, isRetried: true };
 }
 
+test('a successful restore records no Warning', () => {
+  const restore = new Restore();
+  const events = Array.from({ length: 15 }, () => restore.reconcile().events).flat();
+  expect(events.map(({ reason }) => reason)).toEqual(
+    expect.arrayContaining(['Restoring', 'AllSlotsServed']),
+  );
+  expect(events.filter(({ type }) => type !== 'Normal')).toEqual([]);
+});
+
 test('each job runs once and replays exactly the plan, wherever the operator crashes', () => {
   for (let crashAt = -1; crashAt < 12; crashAt++) {
     const restore = new Restore();

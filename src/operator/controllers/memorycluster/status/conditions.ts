@@ -167,6 +167,9 @@ export function ready({ view, settings }: Findings): ClusterIntent {
       ? { type, status: 'False', reason: 'Creating', message: 'the cluster is being formed' }
       : { type, status: 'False', reason: 'Restoring', message };
   }
+  if (isResuming(view)) {
+    return { type, status: 'False', reason: 'Resuming', message: 'the members are starting' };
+  }
   const unknown = [...view.observed.members.values()].every(({ status }) => status === null);
   if (unknown) {
     const message = 'the operator cannot reach any member; clients may still be served';
@@ -174,6 +177,15 @@ export function ready({ view, settings }: Findings): ClusterIntent {
   }
   const message = `no primary serves the slots of shard ${truncatedList(missing)}`;
   return { type, status: 'False', reason: 'ShardUnavailable', message };
+}
+
+/** Returns true after a suspension, unless all members of a shard have started and still have no majority. */
+function isResuming({ observed, settled }: ClusterView): boolean {
+  const before = observed.previous?.conditions.find(({ type }) => type === 'Ready')?.reason;
+  if (before !== 'Suspended' && before !== 'Resuming') return false;
+  return settled.every(
+    (shard) => hasMajority(shard) || shard.present.some(({ status }) => status === null),
+  );
 }
 
 function unowned(view: ClusterView): string | null {

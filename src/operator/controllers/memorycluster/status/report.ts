@@ -177,7 +177,7 @@ function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> 
   }
   const { reason } = ready(findings);
   if (reason === 'MembersUnknown' && previous?.phase !== undefined) return previous.phase;
-  if (reason === 'ShardUnavailable' || reason === 'Suspended') return 'unavailable';
+  if (['ShardUnavailable', 'Suspended', 'Resuming'].includes(reason)) return 'unavailable';
   const isChanging =
     rollout.outdated.length + rollout.returning.length + operations.running.length > 0 ||
     view.shards.some(isReshaping) ||
