@@ -86,6 +86,17 @@ goneNodeSeconds: 1800
 # {s3: {bucket: backups}}. Secrets, claims and ServiceAccounts are looked up in the namespace of each cluster.
 backups: {}
 
+# The keys that verify ServiceAccount tokens. By default, the operator reads them from the API server and from the
+# issuer's discovery document. docs/how-to/token-login.md explains when to set these values.
+tokenLogin:
+  # The issuer (the claim iss) of the tokens. If empty, it is the one that the API server reports.
+  issuer: ""
+  # The HTTPS URL of the issuer's key set. If empty, the issuer's discovery document names it.
+  jwksUrl: ""
+  # The issuer's key set, such as {keys: [{kty: RSA, kid: a, n: …, e: AQAB}]}. If set, the operator never connects to the
+  # issuer. With {keys: []}, only the keys of the API server are trusted.
+  jwks: {}
+
 # The PriorityClass of the operator's pods.
 priorityClassName: ""
 # The node selector of the operator's pods and the chart's Jobs.
@@ -127,7 +138,8 @@ networkPolicy:
   # finds a policy for all pods of their namespace, which needs a connection to Kubernetes.
   create: auto
   # The egress rules by which the operator and the chart's Jobs reach the API server. If empty, they may connect to the
-  # ports 443, 6443 and 8443 of any address. DNS and the members are always allowed.
+  # ports 443, 6443 and 8443 of any address. DNS and the members are always allowed. For token login on EKS, the rules must
+  # also allow the issuer of ServiceAccount tokens.
   operatorEgress: []
   # The egress rules by which backup jobs reach object stores. If empty, a job that uses a bucket may connect anywhere.
   # The rules also apply to archivers and replicators, so they must allow the source in spec.follow.redis.
@@ -143,7 +155,7 @@ gateway:
   replicas: 2
   # The ServiceAccounts that the gateway may act as, such as [{namespace: shop, serviceAccount: deployer}]. An entry with
   # keySecretName also has a permanent key: a Secret in the release namespace with AWS_ACCESS_KEY_ID and
-  # AWS_SECRET_ACCESS_KEY. The namespaces must exist.
+  # AWS_SECRET_ACCESS_KEY. Helm skips a caller whose namespace does not exist.
   callers: []
   # A Secret with the gateway's tls.crt and tls.key. If empty, the chart generates a certificate for ten years, which needs
   # a connection to Kubernetes to stay the same between upgrades.
@@ -219,7 +231,7 @@ jobs:
 test:
   # The name of an existing open-access cluster to test. If empty, the test creates a small cluster and deletes it.
   cluster: ""
-  # The namespace of the test cluster. If empty, it is the first of watchNamespaces, or else the release namespace.
+  # The namespace of the test cluster. If empty, it is the first of watchNamespaces that exists, or else the release namespace.
   namespace: ""
   # The number of seconds after which the test stops retrying and fails.
   timeoutSeconds: 240

@@ -38,6 +38,10 @@ const { values } = parseArgs({
     'gone-node-seconds': { type: 'string', default: '1800' },
     backups: { type: 'string', default: '{}' },
     'backup-egress': { type: 'string' },
+    'token-issuer': { type: 'string', default: '' },
+    'token-jwks-url': { type: 'string', default: '' },
+    'token-jwks': { type: 'string' },
+    'token-test-file': { type: 'string', default: '/var/run/secrets/holdfast/token' },
     'admission-policy': { type: 'boolean', default: false },
     'log-level': { type: 'string', default: 'info' },
     version: { type: 'boolean', default: false },
@@ -61,6 +65,12 @@ const operator = new HoldfastOperator({
   instance: identity,
   namespaces: values['watch-namespaces'].split(',').filter((name) => name !== ''),
   backupEgress: egressRulesOf(values['backup-egress']),
+  tokens: {
+    issuer: values['token-issuer'],
+    jwksUrl: values['token-jwks-url'],
+    jwks: keySetOf(values['token-jwks']),
+    testFile: values['token-test-file'],
+  },
   operator: {
     image: values.image,
     version: readVersion(),
@@ -168,6 +178,19 @@ function egressRulesOf(value: string | undefined): readonly object[] | undefined
     reason = errorMessage(error);
   }
   log.fatal({ value, reason }, '--backup-egress must be a JSON list of NetworkPolicy egress rules');
+  return process.exit(2);
+}
+
+function keySetOf(value: string | undefined): object | undefined {
+  if (value === undefined) return undefined;
+  let reason = 'it has no list keys';
+  try {
+    const keySet: unknown = JSON.parse(value);
+    if (isRecord(keySet) && Array.isArray(keySet['keys'])) return keySet;
+  } catch (error) {
+    reason = errorMessage(error);
+  }
+  log.fatal({ reason }, '--token-jwks must be a JSON Web Key Set');
   return process.exit(2);
 }
 

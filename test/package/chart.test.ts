@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parseAllDocuments, stringify } from 'yaml';
+import { TEST_AUDIENCE } from '#operator/controllers/memorycluster/security/token-keys.ts';
 import { packageChart } from '../../tools/release/manifests.ts';
 import { ROOT } from '../../tools/release/run.ts';
 import { readVersion } from '../../tools/release/version.ts';
@@ -24,6 +25,7 @@ interface Rendered {
   readonly kind: string;
   readonly metadata: {
     readonly name: string;
+    readonly namespace?: string;
     readonly labels: Readonly<Record<string, string>>;
     readonly annotations?: Readonly<Record<string, string>>;
   };
@@ -53,6 +55,44 @@ describe.skipIf(spawnSync('helm', ['version']).status !== 0)('the chart', () => 
     expect(deployment('subnets=null,securityGroups=null')).not.toMatch(
       /--subnets|--security-groups/,
     );
+  });
+
+  test('gives the operator a test token, the overrides for token keys, and egress to an issuer', () => {
+    const deployment = (...args: string[]): string =>
+      JSON.stringify(deploymentIn(render(CHART, '--set=crds.create=false', ...args)));
+    expect(deployment()).toContain(`"audience":"${TEST_AUDIENCE}"`);
+    expect(deployment()).not.toContain('--token-');
+    expect(deployment('--set=tokenLogin=null')).not.toContain('--token-');
+    const values = { issuer: 'a', jwksUrl: 'https://a.test/keys', jwks: { keys: [] } };
+    expect(deployment(`--set-json=tokenLogin=${JSON.stringify(values)}`)).toContain(
+      JSON.stringify([
+        '--token-issuer=a',
+        '--token-jwks-url=https://a.test/keys',
+        '--token-jwks={"keys":[]}',
+      ]).slice(1, -1),
+    );
+    expect(() => deployment('--set=tokenLogin.jwksUrl=http://a.test')).toThrow('jwksUrl');
+    expect(
+      render(CHART, '--set=networkPolicy.create=true').find(({ kind }) => kind === 'NetworkPolicy'),
+    ).toHaveProperty(
+      'spec.egress',
+      expect.arrayContaining([{ ports: expect.arrayContaining([{ port: 443 }]) }]),
+    );
+  });
+
+  test('renders the objects of every namespace in its values, because it cannot look them up', () => {
+    const objects = render(
+      CHART,
+      '--set=gateway.enabled=true,watchNamespaces={watched,calling}',
+      '--set=gateway.callers[0].namespace=calling,gateway.callers[0].serviceAccount=a',
+    );
+    const kindsIn = (namespace: string): string =>
+      objects
+        .flatMap(({ kind, metadata }) => (metadata.namespace === namespace ? kind : []))
+        .toSorted()
+        .join(' ');
+    expect(kindsIn('watched')).toBe('Role RoleBinding');
+    expect(kindsIn('calling')).toBe('ConfigMap Role Role RoleBinding RoleBinding');
   });
 
   test('applies the settings for Jobs to the pod of its test', () => {

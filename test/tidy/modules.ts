@@ -181,6 +181,7 @@ export const MODULES: Record<string, Module> = {
       '#admin-client',
       '#operator',
       ...PURE_NODE_FOR_OPERATOR,
+      '#node/auth',
       '#backup/catalog',
       '#replicator/protocol',
       'node:',

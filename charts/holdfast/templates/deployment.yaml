@@ -60,6 +60,16 @@ spec:
         {{- with dig "backupEgress" list (default dict .Values.networkPolicy) }}
         - {{ printf "--backup-egress=%s" (toJson .) | quote }}
         {{- end }}
+        {{- $tokens := default dict .Values.tokenLogin }}
+        {{- with $tokens.issuer }}
+        - {{ printf "--token-issuer=%s" . | quote }}
+        {{- end }}
+        {{- with $tokens.jwksUrl }}
+        - {{ printf "--token-jwks-url=%s" . | quote }}
+        {{- end }}
+        {{- with $tokens.jwks }}
+        - {{ printf "--token-jwks=%s" (toJson .) | quote }}
+        {{- end }}
         {{- if include "holdfast.admissionPolicy" . }}
         - --admission-policy
         {{- end }}
@@ -117,7 +127,15 @@ spec:
         volumeMounts:
         - name: temporary
           mountPath: /tmp
+        - name: test-token
+          mountPath: /var/run/secrets/holdfast
+          readOnly: true
       volumes:
+      # The operator tests the keys for token login with this token, which grants no access.
+      - name: test-token
+        projected:
+          sources:
+          - serviceAccountToken: {audience: holdfast.dev/token-test, expirationSeconds: 600, path: token}
       - name: temporary
         emptyDir:
           sizeLimit: 64Mi

@@ -12,6 +12,7 @@ import type { KubeObject } from '#kube/object.ts';
 import type { Metrics } from '#operator/runtime/metrics.ts';
 import type { OperatorLog } from '#operator/runtime/operator-process.ts';
 import type { Recorder } from '#operator/runtime/recorder.ts';
+import type { TokenOptions } from './memorycluster/security/token-keys.ts';
 import type { SecretReader } from './secrets.ts';
 
 /** Kinds that are watched; Secrets and Nodes are not. */
@@ -51,6 +52,7 @@ export interface ControllerEnv {
   readonly appliedUsers: Map<string, AppliedUsers>;
   /** The egress rules by which backup jobs reach object stores. If absent, they may connect anywhere. */
   readonly backupEgress?: readonly object[] | undefined;
+  readonly tokens?: TokenOptions | undefined;
 }
 
 export interface AppliedUsers {

@@ -40,6 +40,7 @@ export interface HoldfastOptions extends ProcessOptions {
   readonly namespaces: readonly string[];
   readonly metrics: Metrics;
   readonly backupEgress?: ControllerEnv['backupEgress'];
+  readonly tokens?: ControllerEnv['tokens'];
   /** The name of this operator replica, for Events. */
   readonly instance: string;
 }
@@ -90,6 +91,7 @@ export class HoldfastOperator extends OperatorProcess {
       enqueue: (kind, key) => this.#queues.get(kind)?.add(key),
       appliedUsers: new Map(),
       backupEgress: this.#holdfast.backupEgress,
+      tokens: this.#holdfast.tokens,
     };
     const clusters = new MemoryClusterController(env, operator);
     const users = new UserController(env);

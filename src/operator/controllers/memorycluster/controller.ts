@@ -61,7 +61,7 @@ export class MemoryClusterController {
     this.#archiverObserver = new ArchiverObserver(env);
     this.#followingObserver = new FollowingObserver(env, this.#members);
     this.#companions = new CompanionObjects(env, this.#certificates);
-    this.#tokenKeys = new TokenKeyReader(env.client);
+    this.#tokenKeys = new TokenKeyReader(env.client, env.tokens);
     this.#gauges = new ClusterGauges(env.metrics);
     this.#podFailures = new PodFailureFinder(new Warnings(env.client));
   }

@@ -242,10 +242,12 @@ export interface SnapshotSummary {
 
 /** The issuer and public keys of ServiceAccount tokens. */
 export interface ObservedTokenKeys {
-  /** The result of the last successful read; null if there was none, or if the cluster has no token user. */
+  /** The last keys that were read; null if the cluster keeps its stored keys, or has no token user. */
   readonly signer: Pick<TokenTrust, 'issuer' | 'keys'> | null;
-  /** Why the last read failed; '' if it did not. */
+  /** Why the last read failed; '' if it did not, or if it returned the key of the test token. */
   readonly error: string;
+  /** Why a member with these keys refuses the test token; '' if it accepts it. Absent if there is no such token. */
+  readonly refusal?: string;
 }
 
 export interface Observed {
