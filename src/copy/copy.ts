@@ -152,7 +152,7 @@ class Copy {
       try {
         await copyKey(transferOf(this.#sides, key, sizeBytes));
       } catch (error) {
-        if (!(error instanceof ReplyError) || /: (?:OOM|NOPERM) /.test(error.message)) throw error;
+        if (!(error instanceof ReplyError) || ['OOM', 'NOPERM'].includes(error.code)) throw error;
         this.#warn(`cannot copy ${describeKey(key)}: ${error.message}`);
       }
     });

@@ -12,14 +12,34 @@ export class TransientError extends CopyError {}
 export class NoDatabaseError extends CopyError {}
 
 /** An error reply. */
-export class ReplyError extends CopyError {}
+export class ReplyError extends CopyError {
+  /** The name of the refused command. */
+  readonly command: string;
+  /** The server's own text, which begins with {@link code}. */
+  readonly reply: string;
+
+  constructor(message: string, command: string, reply: string) {
+    super(message);
+    this.command = command;
+    this.reply = reply;
+  }
+
+  /** The error prefix, such as `ERR` or `NOPERM`. */
+  get code(): string {
+    return this.reply.split(' ', 1)[0];
+  }
+}
+
+export function hasCode(error: unknown, ...codes: string[]): error is ReplyError {
+  return error instanceof ReplyError && codes.includes(error.code);
+}
 
 /** Resolves to null if the server replies with an error that matches `pattern`. */
 export async function orNull<T>(reply: Promise<T>, pattern = /./): Promise<T | null> {
   try {
     return await reply;
   } catch (error) {
-    if (error instanceof ReplyError && pattern.test(error.message)) return null;
+    if (error instanceof ReplyError && pattern.test(error.reply)) return null;
     throw error;
   }
 }

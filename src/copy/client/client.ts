@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
-import { NoDatabaseError, orNull, RefusedError, ReplyError, TransientError } from '#copy/errors.ts';
+import { hasCode, NoDatabaseError, orNull, RefusedError, TransientError } from '#copy/errors.ts';
 import type { Command, Connection, Value } from './connection.ts';
 import { type Endpoint, logIn } from './endpoint.ts';
 import { discover, type Topology } from './topology.ts';
@@ -58,9 +58,8 @@ export class Client {
       try {
         return await this.call<T>(address, database, words);
       } catch (error) {
-        const ask = error instanceof ReplyError ? /: ASK \d+ (\S+)$/.exec(error.message) : null;
-        if (ask === null) throw error;
-        const importer = await this.#connection(ask[1], database);
+        if (!hasCode(error, 'ASK')) throw error;
+        const importer = await this.#connection(error.reply.split(' ')[2], database);
         return (await Promise.all([importer.call(['ASKING']), importer.call<T>(words)]))[1];
       }
     };
@@ -99,7 +98,7 @@ export class Client {
     try {
       if (
         database !== 0 &&
-        (await orNull(connection.call(['SELECT', database]), /: ERR /)) === null
+        (await orNull(connection.call(['SELECT', database]), /^ERR /)) === null
       ) {
         throw new NoDatabaseError(
           `${this.endpoint.label} has no database ${database}: use a server in standalone mode`,

@@ -38,7 +38,8 @@ export class Connection {
     // The error for an unknown command repeats its arguments, which can be secret.
     const [reason] = reply.text.split(', with args');
     const message = `${this.#label} refused ${command[0]}: ${reason}`;
-    throw TRANSIENT.test(reason) ? new TransientError(message) : new ReplyError(message);
+    if (TRANSIENT.test(reason)) throw new TransientError(message);
+    throw new ReplyError(message, String(command[0]), reason);
   }
 
   /** Sends a command without reading its reply. */

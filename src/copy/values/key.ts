@@ -61,7 +61,7 @@ export async function compareKey(transfer: Transfer): Promise<DifferenceKind | n
   if (type !== targetType) return targetType === 'none' ? 'missing' : 'type';
   const comparing = TYPES.get(type)?.isEqual(transfer) ?? readsEqual(transfer, payloadBody);
   // These errors mean that the key has changed since TYPE.
-  if ((await orNull(comparing, /WRONGTYPE|NOGROUP|no such key/)) !== true) return 'value';
+  if ((await orNull(comparing, /^(?:WRONGTYPE|NOGROUP) |no such key/)) !== true) return 'value';
   const [a, b] = await Promise.all(keys.map(expiryOf));
   return Math.abs(a.atMs - b.atMs) <= a.toleranceMs + b.toleranceMs ? null : 'expiry';
 }
@@ -81,7 +81,9 @@ export async function copyKey(transfer: Transfer): Promise<void> {
   const valueType = TYPES.get(type);
   const isSmall = sizeBytes <= (valueType === STREAM ? MAX_STREAM_DUMP_BYTES : MAX_DUMP_BYTES);
   if ((isSmall || valueType === undefined) && (await restore(transfer, atMs))) return;
-  if (valueType === undefined) throw new ReplyError(`the target cannot restore the type ${type}`);
+  if (valueType === undefined) {
+    throw new ReplyError(`the target cannot restore the type ${type}`, 'RESTORE', 'ERR');
+  }
   await target('UNLINK');
   try {
     await valueType.rebuild(transfer);
@@ -98,5 +100,5 @@ async function restore({ source, target }: Transfer, expiresAtMs: number): Promi
   const payload = await orNull(source<string | null>('DUMP'));
   if (payload === null) return false;
   const restoring = target('RESTORE', Math.max(expiresAtMs, 0), payload, 'REPLACE', 'ABSTTL');
-  return (await orNull(restoring, /: (?:ERR|NOPERM) /)) !== null;
+  return (await orNull(restoring, /^(?:ERR|NOPERM) /)) !== null;
 }

@@ -1,6 +1,6 @@
 /** Collects the state of a source for the preflight check, without changing it or starting a snapshot. */
 import type { Connection } from '#copy/client/connection.ts';
-import { orNull, ReplyError } from '#copy/errors.ts';
+import { hasCode, orNull, ReplyError } from '#copy/errors.ts';
 import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
 import type { Finding } from '#replicator/protocol/status.ts';
 import { discover, type SourceShard } from './discovery.ts';
@@ -25,12 +25,14 @@ export async function preflight(
     return evaluate(await Promise.all(inspecting), target, source.spool.maxBytes);
   } catch (error) {
     const { message } = error as Error;
-    const [code, fix] = /NOAUTH|NOPERM|refused AUTH/.test(message)
-      ? [
-          'SourceDenied',
-          'check the login, which needs +info +psync +replconf +command|info +cluster|slots +cluster|nodes',
-        ]
-      : ['SourceUnreachable', 'check the host, port and TLS settings in spec.follow.redis'];
+    const isLogin = error instanceof ReplyError && error.command === 'AUTH';
+    const [code, fix] =
+      isLogin || hasCode(error, 'NOAUTH', 'NOPERM')
+        ? [
+            'SourceDenied',
+            'check the login, which needs +info +psync +replconf +command|info +cluster|slots +cluster|nodes',
+          ]
+        : ['SourceUnreachable', 'check the host, port and TLS settings in spec.follow.redis'];
     return [{ severity: 'error', code, message: `${message}; ${fix}` }];
   }
 }
