@@ -42,10 +42,21 @@ type Context = Pick<CommandContext, 'keyspace' | 'node' | 'session'>;
  * @param addedBytes the part of `growthBytes` that is already in the arena.
  */
 export function writeRefusal(
-  { keyspace, node, session }: Context,
+  context: Context,
   growthBytes: number,
   effectBytes: number,
   addedBytes = 0,
+): string | null {
+  const error = sizeError(context, growthBytes, effectBytes, addedBytes);
+  if (error !== null) context.session.exceededLimits = true;
+  return error;
+}
+
+function sizeError(
+  { keyspace, node, session }: Context,
+  growthBytes: number,
+  effectBytes: number,
+  addedBytes: number,
 ): string | null {
   const { writeBytes, overshootBytes } = session.limits;
   if (keyspace.effects.length + effectBytes > writeBytes) return MEMORY_ERRORS.write(writeBytes);

@@ -135,6 +135,7 @@ export class Engine {
       physicalDb: 0,
       session: strictStub(`${spec.name}: session`, {
         database: 0,
+        exceededLimits: false,
         inTransaction: false,
         libraryName: '',
         limits: this.limits,

@@ -78,9 +78,7 @@ const LARGE_ENGINE_BYTES = 16 * 1024 * 1024;
 /** The time is checked after a command with a larger reply. */
 const LARGE_REPLY_BYTES = 64 * 1024;
 
-/** The errors of `writeRefusal`. */
-const OVER_BUDGET = /^-(?:OOM command not allowed: it needs|ERR write exceeds the limit)/;
-/** The error of a script that exceeded the interpreter's memory limit. */
+/** Lua's fixed message for a failed allocation. A script may catch the error and raise the message again. */
 const INTERPRETER_FULL = /^ERR (?:user_\w+:\d+: )?not enough memory/;
 
 /** Clients retry after these errors, so a script that has already written is rolled back. */
@@ -410,6 +408,8 @@ export class ScriptRunner implements LuaHost {
       return this.#endedWith !== null;
     }
     const pushedBefore = pushes.madeBytes;
+    const { session } = this.#runner;
+    session.exceededLimits = false;
     const refusal = this.#refusalOf(entry, args);
     if (refusal === null) {
       this.#calledWrite ||= entry.isWrite;
@@ -424,9 +424,7 @@ export class ScriptRunner implements LuaHost {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
       // The command itself refused to exceed the limits. Earlier writes are rolled back as if the script had exceeded
       // them.
-      if (refusal === null && this.#budget.hasWritten && OVER_BUDGET.test(text(this.#lastError))) {
-        this.end(ERRORS.scriptTooLarge);
-      }
+      if (session.exceededLimits && this.#budget.hasWritten) this.end(ERRORS.scriptTooLarge);
     }
     const isLarge = reply.length > LARGE_REPLY_BYTES;
     if (reply.overflowed || (isLarge && reply.length > this.limitBytes)) {

@@ -60,6 +60,7 @@ export class ReplicatedCommands {
     this.#checkKeys(entry, args);
     if (keyBytesInEffects(entry, args) > host.limits.writeBytes) throw writeTooLarge(host);
     reply.clear();
+    this.#session.exceededLimits = false;
     host.runner.runReplicated(this.#session, entry, withOptionsFirst(entry, args), reply);
     if (reply.length > 0 && reply.bytes[0] === MINUS) throw this.#failure(args);
     checkGrowth(host);
@@ -101,8 +102,7 @@ export class ReplicatedCommands {
     const { bytes, length } = this.#reply;
     const error = latin1(bytes, 1, Math.min(length - 2, MAX_ERROR_BYTES));
     if (error.startsWith('OOM')) return new FollowingRefusal('OutOfMemory', error);
-    if (error === MEMORY_ERRORS.write(this.#host.limits.writeBytes))
-      return writeTooLarge(this.#host);
+    if (this.#session.exceededLimits) return writeTooLarge(this.#host);
     // The message reaches the cluster's status, so it must not quote user data.
     return refusal(args, error.replace(/'.*/s, '…'));
   }
