@@ -1,7 +1,7 @@
 /** Runs simulator seeds with a mutant (a planted bug) until one seed fails. */
 import { MAX_SEEDS, MUTANTS } from './mutants.ts';
 import { patchedSources } from './plant.ts';
-import { runSeeds } from './pool.ts';
+import { runSeeds, StuckError } from './pool.ts';
 
 export interface Caught {
   /** The number of seeds up to and including the failing one. */
@@ -29,6 +29,8 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
       },
     });
   } catch (error) {
+    // An overloaded machine also stalls a seed, so that is no evidence against the mutant.
+    if (error instanceof StuckError) throw error;
     return { seeds: MAX_SEEDS, by: brief(String(error)) };
   }
   // The compiler does not see that the callback assigns `caught`.
