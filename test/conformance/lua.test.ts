@@ -48,3 +48,30 @@ test.each(subjects)('$title', async ({ scripts }) => {
   await compare(2, requests);
   await compare(3, requests);
 });
+
+test.for([
+  // An error table without `err` crashes Redis 7.0.
+  ['error({})', /^-ERR unknown error script: /],
+  ['error({status = 500})', /^-ERR unknown error script: /],
+  [
+    "error(setmetatable({}, {__tostring = function() return 'a' end}))",
+    /^-ERR unknown error script: /,
+  ],
+  // Redis has no memory limit for scripts.
+  ["return ('ab'):rep(5e8)", /not enough memory/],
+  ['local rows = {} while true do rows[#rows + 1] = {#rows} end', /not enough memory/],
+  ["local text = 'a' repeat text = text .. text until false", /not enough memory/],
+  [
+    "return {pcall(function() local a = 'a' repeat a = a .. a until false end)}",
+    /not enough memory/,
+  ],
+  // Redis 7.0 refuses BLPOP in scripts. Redis 7.2 runs it without blocking.
+  ["return redis.call('BLPOP', KEYS[1], 0)", /^(?:\$-1|_)\r\n$/],
+] as const)('Redis 7.0 is no reference for %s, and later scripts still run', ([script, reply]) => {
+  for (const protocol of [2, 3]) {
+    const ours = new TestClient(new TestHost(), 1);
+    ours.send('HELLO', protocol);
+    expect(ours.send('EVAL', script, 1, 'key')).toMatch(reply);
+    expect(ours.send('EVAL', 'return 7', 0)).toBe(':7\r\n');
+  }
+});
