@@ -89,6 +89,7 @@ async function compareSequence(sequence: Sequence): Promise<void> {
 
 /** The number of rounds. Each round uses other seeds, so more rounds cover more commands. */
 const ROUNDS = Number(process.env.CONFORMANCE_ROUNDS ?? 3);
+const FIRST_SEED = Number(process.env.CONFORMANCE_SEED ?? 0);
 
 for (const oracle of ORACLES) {
   for (const [at, family] of Object.keys(FAMILIES).entries()) {
@@ -97,7 +98,7 @@ for (const oracle of ORACLES) {
     }, async () => {
       for (let round = 1; round <= ROUNDS; round++) {
         for (const protocol of [2, 3] as const) {
-          const seed = at * 1000 + round * 10 + protocol;
+          const seed = FIRST_SEED + at * 1000 + round * 10 + protocol;
           await compareSequence({ oracle, seed, protocol, family, lineCount: 2000 });
         }
       }
