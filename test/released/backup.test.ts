@@ -1,10 +1,6 @@
 /**
  * Tests that a backup written by a released version verifies and restores completely, here from two shards into one.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Access, Report } from '#backup/catalog/task.ts';
@@ -12,6 +8,7 @@ import { run } from '#backup/job/run-task.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import { temporaryFolder, unpack } from './unpack.ts';
 
 const MANIFEST = 'old/3feb4569-5f96-4ee8-82f7-b2b1529a39eb/released.json';
 const CLUSTER = `
@@ -21,15 +18,8 @@ metadata: {name: restored}
 spec: {numShards: 1, numReplicasPerShard: 0, aclName: open-access, tlsEnabled: false}
 `;
 
-function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-released-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-}
-
 test('a backup written by d464de7 verifies and restores', { timeout: 180_000 }, async () => {
-  const path = temporaryFolder();
-  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'd464de7-backup.tgz'), '-C', path]);
+  const path = unpack('d464de7-backup');
   const access: Access = { store: { kind: 'folder', path }, encryptionKeyFile: '' };
   const reports: Report[] = [];
   const report = (one: Report): void => void reports.push(one);

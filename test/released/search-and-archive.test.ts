@@ -1,0 +1,115 @@
+/**
+ * Tests the data of a8f46a7, which has JSON documents, search indexes and a log archive. One local cluster wrote the
+ * names that end in 1, a backup, and then the names that end in 2, and was killed. Its folder lacks the certificates,
+ * which local mode issues again.
+ */
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Access } from '#backup/catalog/task.ts';
+import { run } from '#backup/job/run-task.ts';
+import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
+import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import { temporaryFolder, unpack } from './unpack.ts';
+
+const SLOW = { timeout: 180_000 };
+const EXPIRY_MS = 4_102_444_800_000;
+const KEYS_PER_ROUND = 8;
+const CLUSTER = `
+apiVersion: holdfast.dev/v1alpha1
+kind: MemoryCluster
+metadata: {name: old}
+spec:
+  numReplicasPerShard: 0
+  tlsEnabled: false
+  engineVersion: '7.3'
+  storage: {encryption: {secretName: disk-key}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: disk-key}
+stringData: {key: k1 ${'07'.repeat(32)}}
+`;
+
+async function start(options: Pick<LocalClusterOptions, 'directory' | 'bringContent'>) {
+  const [definition] = defineClusters(parseManifests('test', CLUSTER));
+  const cluster = new LocalCluster({ definition, basePort: 0, ...options });
+  onTestFinished(() => cluster.stop());
+  await cluster.start();
+  const [{ host, port }] = cluster.endpoints;
+  const redis = new Redis({ host, port, protocol: 2 });
+  onTestFinished(() => redis.disconnect());
+  return redis;
+}
+
+function restore(access: Access, manifest: string): Promise<Redis> {
+  const target = { clusterMode: true, maxmemoryBytes: 1 << 26, expiry: 'keep' } as const;
+  const task = { ...access, ...target, task: 'restore', manifest, nowMs: Date.now() } as const;
+  return start({
+    directory: temporaryFolder(),
+    bringContent: (cluster) => run({ ...task, cluster }, () => undefined),
+  });
+}
+
+async function expectRounds(redis: Redis, ...rounds: number[]): Promise<void> {
+  expect(await redis.dbsize()).toBe(rounds.length * KEYS_PER_ROUND);
+  for (const n of rounds) {
+    expect(await redis.get(`string${n}`)).toBe(`value${n}`);
+    expect(await redis.pexpiretime(`string${n}`)).toBe(EXPIRY_MS);
+    expect(await redis.hgetall(`hash${n}`)).toEqual({ f: 'v', g: 'w' });
+    expect(await redis.call('HPEXPIRETIME', `hash${n}`, 'FIELDS', 1, 'f')).toEqual([EXPIRY_MS]);
+    expect(await redis.lrange(`list${n}`, 0, -1)).toEqual(['a', 'b', 'c']);
+    expect(await redis.smembers(`set${n}`)).toEqual(['x']);
+    expect(await redis.zscore(`sorted${n}`, 'high')).toBe('2.5');
+    expect(await redis.xpending(`stream${n}`, 'group')).toEqual([
+      1,
+      '1-1',
+      '1-1',
+      [['reader', '1']],
+    ]);
+    expect(await redis.fcall(`answer${n}`, 0)).toBe(42);
+    expect(await redis.call('JSON.GET', `doc${n}:a`)).toBe(
+      '{"title":"red apple","color":"red","price":1,"v":[0,0],"tags":["ripe"]}',
+    );
+    const vector = ['PARAMS', 2, 'v', Buffer.from(Float32Array.of(4, 4).buffer), 'DIALECT', 2];
+    for (const query of ['pears', '@color:{green}', '@price:[3.5 3.5]', '*=>[KNN 1 @v $v]']) {
+      const search = () => redis.call('FT.SEARCH', `index${n}`, query, 'NOCONTENT', ...vector);
+      // A member builds its indexes after it has loaded the keys.
+      await expect.poll(search).toEqual([1, `doc${n}:b`]);
+    }
+  }
+}
+
+test(
+  'the encrypted data folder opens with its documents, indexes and stored scripts',
+  SLOW,
+  async () => {
+    const redis = await start({ directory: unpack('a8f46a7-encrypted') });
+    await expectRounds(redis, 1, 2);
+    expect(await redis.evalsha('e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0)).toBe(1);
+    expect(await redis.evalsha('7f923f79fe76194c868d7e1d0820de36700eb649', 0)).toBe(2);
+    expect(await redis.set('new', 'by this program')).toBe('OK');
+  },
+);
+
+test('the backup restores with its documents and its index', SLOW, async () => {
+  const manifest = 'old/c638711a-6048-4f05-9162-f5678107528d/first.json';
+  await expectRounds(await restore(folderAt(unpack('a8f46a7-backups')), manifest), 1);
+});
+
+test('the log archive is found by name, and replays both rounds', SLOW, async () => {
+  const from = folderAt(unpack('a8f46a7-backups'));
+  const to = folderAt(temporaryFolder());
+  const target = { time: 'latest', base: '', indexes: {} } as const;
+  const source = { from, cluster: 'old', clusterId: '', target };
+  const report = await lastReport({
+    ...to,
+    ...source,
+    task: 'replay',
+    backup: 'past',
+    memoryBytes: 0,
+  });
+  if (report?.type !== 'backup') throw new Error(JSON.stringify(report));
+  await expectRounds(await restore(to, report.object), 1, 2);
+});
