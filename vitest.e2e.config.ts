@@ -19,8 +19,7 @@ export default defineConfig({
         include: [...include],
         exclude: [...exclude, ...(IS_FULL ? [] : ['test/e2e/pages.test.ts'])],
         sequence: { groupOrder: phase },
-        // With the full sizes, the clusters of two files do not fit on the nodes.
-        maxWorkers: workers === 'serial' || IS_FULL ? 1 : 2,
+        maxWorkers: workers === 'serial' ? 1 : 2,
       },
     })),
   },

@@ -1,15 +1,23 @@
 /**
  * Injects faults under load while writers record every acknowledged write. Afterward, every acknowledged key must
  * exist, no read may have returned stale data, and no term may have had two primaries. Prints how long writes were
- * unavailable.
+ * unavailable. Applications with queues, streams, Pub/Sub and search use the same cluster.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
+import { expectProgramsSurviveFailover } from './cluster-programs.ts';
 import type { Node } from './driver.ts';
 import type { LedgerResult } from './ledger.ts';
-import { knownMembers, type Load, underLoad as runUnderLoad, withFastWriters } from './load.ts';
+import {
+  knownMembers,
+  type KnownMember,
+  type Load,
+  underLoad as runUnderLoad,
+  waitForStableAddresses,
+  withFastWriters,
+} from './load.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl } from './shell.ts';
 import { Terms } from './terms.ts';
@@ -28,7 +36,7 @@ beforeAll(async () => {
   namespace = await Namespace.create('e2e-failover');
   await namespace.apply(
     secret('app-user-password', { password: PASSWORD }),
-    user('app-user', 'on ~* +@all', ['app-user-password']),
+    user('app-user', 'on ~* &* +@all', ['app-user-password']),
     acl('my-app-acl', ['app-user']),
     memoryCluster('shop', { numShards: 3, aclName: 'my-app-acl' }),
   );
@@ -96,13 +104,52 @@ function expectNothingLost(results: readonly LedgerResult[]): void {
   }
 }
 
-test('the primary pod is deleted with grace 0', async () => {
-  const { pod: name } = await victim();
-  expectNothingLost(
-    await underLoad('pod deleted', async () => {
-      await namespace.kubectl('delete', 'pod', name, '--grace-period=0', '--force', '--wait=false');
-    }),
+/** Deletes the pod, and checks that a new client reaches the member at its old address as soon as it is ready. */
+async function replacePod(name: string): Promise<void> {
+  const { metadata, status } = await namespace.get('pod', name);
+  await namespace.kubectl('delete', 'pod', name, '--grace-period=0', '--force', '--wait=false');
+  const address = await eventually('the pod is ready again', 120_000, async () => {
+    const pod = await namespace.get('pod', name);
+    const conditions = pod.status?.['conditions'] as { type: string; status: string }[];
+    const ready = conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
+    return ready && pod.metadata.uid !== metadata.uid ? pod.status?.['podIP'] : undefined;
+  });
+  expect(address).not.toBe(status?.['podIP']);
+  const answers = await load.pod.exec(['node', 'greet.mjs'], load.settings);
+  expect(answers).toContain(JSON.stringify({ member: name.replace(/-0$/, ''), answer: 'PONG' }));
+}
+
+function addressesOf(members: readonly KnownMember[]): string[] {
+  return members.map(({ member, address }) => `${member} ${address}`).toSorted();
+}
+
+test('a vector search covers the JSON documents of all shards', async () => {
+  const program = `
+import redis, struct
+from redis.commands.search.field import VectorField
+from redis.commands.search.index_definition import IndexDefinition, IndexType
+from redis.commands.search.query import Query
+client = redis.RedisCluster("shop", ssl=True, ssl_ca_certs="/ca/ca.crt", username="app-user", password="${PASSWORD}", protocol=2)
+index = client.ft("points")
+field = VectorField("$.v", "HNSW", {"TYPE": "FLOAT32", "DIM": 2, "DISTANCE_METRIC": "L2"}, as_name="v")
+index.create_index([field], definition=IndexDefinition(["point:"], index_type=IndexType.JSON))
+for x in range(100):
+    client.json().set(f"point:{x}", "$", {"v": [x, 0]})
+found = index.search(Query("*=>[KNN 4 @v $q AS d]").sort_by("d"), {"q": struct.pack("<2f", 2.2, 0)})
+print(*(document.id for document in found.docs))`;
+  expect((await load.pod.script(['python3', '-'], program)).trim()).toBe(
+    'point:2 point:3 point:1 point:4',
   );
+});
+
+test('a queue, Pub/Sub, a stream and a client-side cache keep working through a failover', () =>
+  expectProgramsSurviveFailover(load));
+
+test('the primary pod is deleted with grace 0, and its member keeps its address', async () => {
+  const before = await waitForStableAddresses(load);
+  const { pod } = await victim();
+  expectNothingLost(await underLoad('pod deleted', () => replacePod(pod)));
+  expect(addressesOf(await knownMembers(load))).toEqual(addressesOf(before));
 });
 
 test('the operator is deleted', async () => {

@@ -23,6 +23,10 @@ interface Write {
 const TIMEOUT_MS = 180_000;
 /** The lag peaks once in each default interval of the archive. */
 const INTERVAL_MS = 5000;
+/** A standby that lags more has missed two intervals. */
+const MAX_LAG_MS = 3 * INTERVAL_MS;
+/** A switchover passes its token through the archive, so it pauses writes for no longer than the lag. */
+const MAX_PAUSE_MS = MAX_LAG_MS;
 
 let east: Namespace;
 let west: Namespace;
@@ -79,6 +83,7 @@ async function switchOver(source: Namespace, standby: Namespace): Promise<void> 
   const at = all.findLastIndex((write) => write.target !== target);
   const pauseMs = all[at + 1].timeMs - all[at].timeMs;
   console.log(`e2e: the switchover to ${standby.name} paused writes for ${pauseMs} ms`);
+  expect(pauseMs).toBeLessThan(MAX_PAUSE_MS);
   expect(missingFrom(await ledgerOf(standby), all)).toEqual([]);
   expect(await redis(source, 'set', 'refused', '1')).toContain('READONLY');
   await waitFor(source, 'Following');
@@ -130,7 +135,9 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
       'the standby has the writes of one interval',
       (last, first) => last.timeMs - last.lagMs > first.timeMs + INTERVAL_MS,
     );
-    console.log(`e2e: the standby lagged at most ${Math.max(...all.map(({ lagMs }) => lagMs))} ms`);
+    const longestLagMs = Math.max(...all.map(({ lagMs }) => lagMs));
+    console.log(`e2e: the standby lagged at most ${longestLagMs} ms`);
+    expect(longestLagMs).toBeLessThan(MAX_LAG_MS);
     expect(await redis(west, 'set', 'refused', '1')).toContain('READONLY');
     const status = await paste(blockOf('docs/how-to/disaster-recovery.md', 'holdfast status'));
     expect(status).toMatch(/source +cluster shop/);

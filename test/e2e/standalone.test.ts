@@ -34,7 +34,7 @@ beforeAll(async () => {
   const other = (await cluster.nodes()).find(({ name }) => name !== node);
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: other?.name ?? '' });
   const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
-  load = { namespace, pod, settings, standalone: true };
+  load = withFastWriters({ namespace, pod, settings, standalone: true });
   programs = new StandalonePrograms(pod, `rediss://app-user:${PASSWORD}@shop:6379/4`);
   await programs.waitForProgress('startup');
 });
@@ -55,12 +55,8 @@ async function primary(): Promise<{ readonly pod: string; readonly node: string 
   return { pod, node: String(spec?.['nodeName']) };
 }
 
-async function expectNothingLost(
-  writers: Load,
-  what: string,
-  fault: () => Promise<void>,
-): Promise<void> {
-  for (const { violations, acknowledged } of await underLoad(writers, what, fault)) {
+async function expectNothingLost(what: string, fault: () => Promise<void>): Promise<void> {
+  for (const { violations, acknowledged } of await underLoad(load, what, fault)) {
     expect(violations.slice(0, 5)).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
   }
@@ -71,23 +67,18 @@ async function expectNothingLost(
 
 test("the primary's node is cut off from the other two", async () => {
   const { node } = await primary();
-  await expectNothingLost(withFastWriters(load), 'standalone, node cut off', async () => {
+  await expectNothingLost('standalone, node cut off', async () => {
     for (const { name } of await cluster.nodes()) {
       if (name !== node) await cluster.cutLink(node, name);
     }
   });
 });
 
-test('the primary pod is deleted with grace 0', async () => {
+test('the primary pod is deleted with grace 0, and a memory increase restarts the data members', async () => {
   const { pod } = await primary();
-  await expectNothingLost(withFastWriters(load), 'standalone, pod deleted', async () => {
-    await namespace.kubectl('delete', 'pod', pod, '--grace-period=0', '--force', '--wait=false');
-  });
-});
-
-test('a memory increase restarts the data members', async () => {
   const resources = { limits: { memory: '640Mi' } };
-  await expectNothingLost(load, 'standalone, rollout', async () => {
+  await expectNothingLost('standalone, pod deleted and rollout', async () => {
+    await namespace.kubectl('delete', 'pod', pod, '--grace-period=0', '--force', '--wait=false');
     await namespace.apply(memoryCluster('shop', { ...SPEC, resources }));
     await eventually('the data members are restarted', 240_000, async () => {
       const { status } = await namespace.cluster('shop');

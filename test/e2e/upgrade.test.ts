@@ -16,7 +16,7 @@ import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
-const LAST_RELEASE = 'd464de7';
+const LAST_RELEASE = 'a8f46a7';
 const OLD_IMAGE = `holdfast:${LAST_RELEASE}`;
 
 /** Replaces the installed chart with that of the last release. */

@@ -4,8 +4,10 @@
  * matches no file.
  */
 
+export type Tier = 'quick' | 'system' | 'e2e';
+
 export interface Group {
-  readonly name: `${'quick' | 'system' | 'e2e'}:${string}`;
+  readonly name: `${Tier}:${string}`;
   readonly include: readonly string[];
   readonly exclude: readonly string[];
   /** Phases run in ascending order. The groups of one phase share the workers. */
@@ -14,8 +16,13 @@ export interface Group {
   readonly workers: 'shared' | 'parallel' | 'serial';
 }
 
-function testsIn(...folders: string[]): string[] {
+export function testsIn(...folders: string[]): string[] {
   return folders.map((folder) => `${folder}/**/*.test.ts`);
+}
+
+/** Returns the paths of the named test files in a folder of `test`. */
+export function filesIn(folder: string, ...names: string[]): string[] {
+  return names.map((name) => `test/${folder}/${name}.test.ts`);
 }
 
 /** The folders of `src` whose tests start real clusters. */
@@ -42,14 +49,14 @@ export const LOCAL_GROUPS: readonly Group[] = [
     name: 'quick:unit',
     phase: 1,
     workers: 'shared',
-    include: testsIn('src', 'tools'),
+    include: testsIn('src', 'tools', 'bench'),
     exclude: [...SOURCES_WITH_CLUSTERS, SLOW_UNIT_TESTS],
   },
   {
     name: 'quick:smoke',
     phase: 2,
     workers: 'serial',
-    include: testsIn('test/smoke', 'test/tidy'),
+    include: testsIn('test/smoke', 'test/tidy', 'test/tiers'),
     exclude: [],
   },
   {
@@ -57,89 +64,60 @@ export const LOCAL_GROUPS: readonly Group[] = [
     name: 'system:serial',
     phase: 3,
     workers: 'serial',
-    include: [
-      ...testsIn('bench', 'test/allocations', 'test/conformance', 'test/crash', 'test/docs'),
-      ...testsIn('test/wire'),
-    ],
+    include: ['allocations', 'conformance', 'crash', 'docs', 'wire'].flatMap((folder) =>
+      testsIn(`test/${folder}`),
+    ),
     exclude: LOAD_TOLERANT,
   },
   {
-    name: 'system:clusters',
+    name: 'system:parallel',
     phase: 4,
     workers: 'parallel',
-    include: LOAD_TOLERANT,
+    include: [...LOAD_TOLERANT, SLOW_UNIT_TESTS, ...testsIn('test/package')],
     exclude: [ALERT_RULES],
   },
   {
-    // Vitest starts the groups of a phase in alphabetical order, so the longest file, the installation, starts first.
-    name: 'system:install',
-    phase: 5,
-    workers: 'parallel',
-    include: testsIn('test/package'),
-    exclude: [],
-  },
-  {
-    // These tests only compute, so they can run at a low priority.
+    // These tests only compute.
     name: 'system:simulated',
-    phase: 5,
+    phase: 4,
     workers: 'shared',
     include: [ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
     exclude: [],
   },
-  { name: 'system:units', phase: 5, workers: 'parallel', include: [SLOW_UNIT_TESTS], exclude: [] },
 ];
 
-function e2eFile(name: string): string {
-  return `test/e2e/${name}.test.ts`;
-}
-
-/** End-to-end files that disturb the nodes or the operator, mostly wait for Kubernetes, and tolerate competing load. */
-const E2E_DISRUPTIVE = [
-  'backup-pods',
-  'chart',
-  'failover',
-  'gateway',
-  'gone-node',
-  'install-file',
-  'rollout',
-  'zone-lost',
-].map(e2eFile);
-
 /** End-to-end files that leave the nodes and the operator alone, and whose results do not depend on latency. */
-const E2E_IN_OWN_NAMESPACE = [
-  'addresses',
+export const E2E_IN_OWN_NAMESPACE = filesIn(
+  'e2e',
   'adoption',
   'apply-errors',
-  'backup',
   'bad-manifests',
   'connecting',
   'console',
   'deletion',
   'external',
   'follow-redis',
-  'follow-standby',
   'how-to',
   'point-in-time',
-  'reshape',
+  'rule-samples',
   'users-and-acl',
   'volume-loss',
-].map(e2eFile);
+);
 
 /** The groups that need Kubernetes. */
 export const E2E_GROUPS: readonly Group[] = [
-  { name: 'e2e:disruptive', phase: 1, workers: 'serial', include: E2E_DISRUPTIVE, exclude: [] },
   {
     name: 'e2e:parallel',
-    phase: 2,
+    phase: 1,
     workers: 'parallel',
     include: E2E_IN_OWN_NAMESPACE,
     exclude: [],
   },
   {
     name: 'e2e:serial',
-    phase: 3,
+    phase: 2,
     workers: 'serial',
     include: testsIn('test/e2e'),
-    exclude: [...E2E_DISRUPTIVE, ...E2E_IN_OWN_NAMESPACE],
+    exclude: E2E_IN_OWN_NAMESPACE,
   },
 ];

@@ -2,12 +2,11 @@
  * Runs typical redis-py workloads (clients/programs.py) during a failover: a job queue, a stream with consumer groups,
  * Pub/Sub and a client-side cache.
  */
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ClientPod, type RunningProgram } from './client-pod.ts';
-import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
+import { expect } from 'vitest';
+import type { RunningProgram } from './client-pod.ts';
+import type { Load } from './load.ts';
 import { eventually } from './shell.ts';
 
-const PASSWORD = 'app-user-password-0123456789';
 /** The number of rounds before the failover, and again after it. In a round, every client makes progress. */
 const ROUNDS = 10;
 
@@ -29,24 +28,6 @@ interface WorkloadResult {
   };
 }
 
-let namespace: Namespace;
-let pod: ClientPod;
-
-beforeAll(async () => {
-  namespace = await Namespace.create('e2e-programs');
-  await namespace.apply(
-    secret('app-user-password', { password: PASSWORD }),
-    user('app-user', 'on ~* &* +@all', ['app-user-password']),
-    acl('my-app-acl', ['app-user']),
-    memoryCluster('shop', { numShards: 3, aclName: 'my-app-acl' }),
-  );
-  await namespace.ready('shop');
-  await namespace.settled('shop');
-  pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
-});
-
-afterAll(() => namespace.drop());
-
 /** Waits for `ROUNDS` rounds with a primary other than `lost`, and returns that primary. */
 function waitForProgress(program: RunningProgram, lost = ''): Promise<string> {
   return eventually('all clients make progress', 120_000, async () => {
@@ -57,27 +38,12 @@ function waitForProgress(program: RunningProgram, lost = ''): Promise<string> {
   });
 }
 
-test('a vector search covers the JSON documents of all shards', async () => {
-  const program = `
-import redis, struct
-from redis.commands.search.field import VectorField
-from redis.commands.search.index_definition import IndexDefinition, IndexType
-from redis.commands.search.query import Query
-client = redis.RedisCluster("shop", ssl=True, ssl_ca_certs="/ca/ca.crt", username="app-user", password="${PASSWORD}", protocol=2)
-index = client.ft("points")
-field = VectorField("$.v", "HNSW", {"TYPE": "FLOAT32", "DIM": 2, "DISTANCE_METRIC": "L2"}, as_name="v")
-index.create_index([field], definition=IndexDefinition(["point:"], index_type=IndexType.JSON))
-for x in range(100):
-    client.json().set(f"point:{x}", "$", {"v": [x, 0]})
-found = index.search(Query("*=>[KNN 4 @v $q AS d]").sort_by("d"), {"q": struct.pack("<2f", 2.2, 0)})
-print(*(document.id for document in found.docs))`;
-  expect((await pod.script(['python3', '-'], program)).trim()).toBe(
-    'point:2 point:3 point:1 point:4',
-  );
-});
-
-test('a queue, Pub/Sub, a stream and a client-side cache keep working through a failover', async () => {
-  const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
+/** Deletes the pod of the primary that has the programs' keys, and checks their results. */
+export async function expectProgramsSurviveFailover({
+  namespace,
+  pod,
+  settings,
+}: Load): Promise<void> {
   const program = pod.start(['python3', 'programs.py'], settings);
   try {
     const lost = await waitForProgress(program);
@@ -99,4 +65,4 @@ test('a queue, Pub/Sub, a stream and a client-side cache keep working through a 
   expect(result.news.whole).toBeGreaterThan(0);
   expect(result.stream.takenOver).toBeGreaterThan(0);
   expect(result.cache.remembered).toBeGreaterThan(ROUNDS);
-});
+}
