@@ -9,14 +9,11 @@ permissions:
   contents: read
 
 jobs:
-  checks:
-    uses: ./.github/workflows/checks.yaml
-
-  e2e:
-    uses: ./.github/workflows/e2e.yaml
+  tests:
+    uses: ./.github/workflows/full.yaml
 
   publish:
-    needs: [checks, e2e]
+    needs: tests
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
@@ -25,6 +22,8 @@ jobs:
       REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}
     steps:
     - uses: actions/checkout@v4
+    - uses: actions/setup-node@v4
+      with: {node-version: 24}
     - uses: azure/setup-helm@v4
     - run: sudo apt-get update && sudo apt-get install --yes buildah qemu-user-static skopeo
     - name: Build

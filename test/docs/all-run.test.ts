@@ -1,18 +1,15 @@
 /**
  * Checks that a test runs every line of every code block in the README and the manual, unless the line is listed here
- * with a reason.
+ * with a reason. This file finds the calls in the test sources, and the full run fails unless each of them is executed.
  */
-import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { excerpt, type Extent, LINES } from './excerpts.ts';
-import { ROOT } from './pages.ts';
+import { TEST_FILES } from '../tiers/test-files.ts';
+import { callsIn } from './excerpt-calls.ts';
+import { excerpt, LINES } from './excerpts.ts';
 
 /** The lines that no test runs, by reason. commands.test.ts still checks the names in them. */
 const NOT_RUN = {
-  'runs the quick test tier, which CI runs as its own step': [
-    excerpt('line', 'README.md', 'npm test'),
-  ],
+  'runs the quick test tier, with which .ci/run begins': [excerpt('line', 'README.md', 'npm test')],
   'needs Docker; the driver of test/e2e builds the same Dockerfile': [
     excerpt('line', 'README.md', 'docker build'),
     excerpt('line', 'docs/how-to/install.md', 'docker build'),
@@ -45,12 +42,10 @@ const NOT_RUN = {
   ],
 };
 
-const CALL = /\b(block|line)Of\(\s*'([^']+\.md)',\s*'([^']+)',?\s*\)/g;
-
 const excused = Object.values(NOT_RUN).flat(2);
-const taken = globSync('test/**/*.test.ts', { cwd: ROOT })
-  .flatMap((file) => [...readFileSync(join(ROOT, file), 'utf8').matchAll(CALL)])
-  .flatMap(([, extent, page, words]) => excerpt(extent as Extent, page, words));
+const taken = TEST_FILES.flatMap(callsIn).flatMap(({ extent, page, words }) =>
+  excerpt(extent, page, words),
+);
 
 test('every line of a code block is run by a test or listed with a reason', () => {
   const left = LINES.filter((line) => !taken.includes(line) && !excused.includes(line));

@@ -1,7 +1,8 @@
 /**
- * Finds the code block or line of a page that a test runs, by text that occurs in only that block or line. all-
- * run.test.ts searches the test sources for these calls, so both arguments must be single-quoted literals.
+ * Finds the code block or line of a page that a test runs, by text that occurs in only that block or line. Both
+ * arguments of `blockOf` and `lineOf` must be single-quoted literals (see excerpt-calls.ts).
  */
+import { type Extent, logCall } from './excerpt-calls.ts';
 import { type CodeBlock, PAGES, typedIn } from './pages.ts';
 
 export interface Line {
@@ -22,8 +23,6 @@ export const LINES: readonly Line[] = PAGES.flatMap(({ path, blocks }) =>
     ),
 );
 
-export type Extent = 'block' | 'line';
-
 /** Returns the only line that contains `words`, or all lines of the only such block. `$` matches the end of a line. */
 export function excerpt(extent: Extent, page: string, words: string): readonly Line[] {
   const found = LINES.filter(({ path, text }) => path === page && `${text}$`.includes(words));
@@ -33,11 +32,13 @@ export function excerpt(extent: Extent, page: string, words: string): readonly L
 }
 
 export function blockOf(page: string, words: string): string {
+  logCall({ extent: 'block', page, words });
   return typedIn(excerpt('block', page, words)[0].block);
 }
 
 /** Returns the line without its trailing comment, so that the caller can append options. */
 export function lineOf(page: string, words: string): string {
+  logCall({ extent: 'line', page, words });
   return excerpt('line', page, words)[0].text.replace(/ {2,}# .*/, '');
 }
 

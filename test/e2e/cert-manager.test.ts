@@ -1,7 +1,11 @@
-/** Tests `tls.issuerRef` with cert-manager's CA issuer. The tests are skipped unless cert-manager is installed. */
+/**
+ * Tests `tls.issuerRef` with cert-manager's CA issuer. If the cluster lacks cert-manager, the file installs it from
+ * the manifest that `E2E_CERT_MANAGER` names, and removes it afterward. On kind, the default is a published release.
+ */
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createCa } from '#operator/pki/certificate.ts';
+import { EXPECTED_SKIPS } from '../tiers/failures.ts';
 import { change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace, secret } from './cluster.ts';
@@ -11,6 +15,11 @@ import { eventually, kubectl } from './shell.ts';
 
 const CRD = ['get', 'crd', 'certificates.cert-manager.io', '--ignore-not-found'];
 const IS_INSTALLED = (await kubectl(CRD)).trim() !== '';
+const RELEASE =
+  'https://github.com/cert-manager/cert-manager/releases/download/v1.19.1/cert-manager.yaml';
+// The nodes of another driver's cluster may be unable to pull images.
+const MANIFEST = process.env['E2E_CERT_MANAGER'] ?? (process.env['E2E_DRIVER'] ? '' : RELEASE);
+const IS_MISSING = !IS_INSTALLED && MANIFEST === '';
 const ISSUER_REF = { name: 'company' };
 
 let namespace: Namespace;
@@ -47,7 +56,25 @@ async function signerChanged(): Promise<void> {
   await tlsReady('True', 'Issued');
 }
 
-describe.skipIf(!IS_INSTALLED)('with cert-manager (skipped if its CRDs are not installed)', () => {
+/** Returns the function that removes cert-manager again. */
+async function installCertManager(): Promise<() => Promise<unknown>> {
+  await kubectl(['apply', '--server-side', '-f', MANIFEST]);
+  const spec = { selfSigned: {} };
+  const issuer = {
+    apiVersion: 'cert-manager.io/v1',
+    kind: 'ClusterIssuer',
+    metadata: ISSUER_REF,
+    spec,
+  };
+  await eventually('the webhook of cert-manager answers', 300_000, () =>
+    kubectl(['create', '--dry-run=server', '-f', '-'], { input: JSON.stringify(issuer) }),
+  );
+  return () => kubectl(['delete', '-f', MANIFEST, '--ignore-not-found']);
+}
+
+describe.skipIf(IS_MISSING)(`with cert-manager (skipped if ${EXPECTED_SKIPS.certManager})`, () => {
+  beforeAll(() => (IS_INSTALLED ? undefined : installCertManager()));
+
   beforeAll(async () => {
     namespace = await Namespace.create('e2e-cert-manager');
     await namespace.apply(memoryCluster('shop', { numShards: 1, tls: { caOverlapSeconds: 10 } }));

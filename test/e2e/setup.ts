@@ -7,6 +7,7 @@ import { buildBucketImage } from './bucket.ts';
 import { buildImages } from './build-images.ts';
 import { driver } from './choose-driver.ts';
 import { unprotect } from './cluster.ts';
+import type { Driver } from './driver.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { useOwnKubeconfig } from './kubeconfig.ts';
 import { kubectl, run } from './shell.ts';
@@ -21,8 +22,9 @@ export async function setup(): Promise<() => Promise<void>> {
   await useOwnKubeconfig(cluster);
   const image = holdfastImage();
   console.log(`e2e: on ${cluster.name} with ${image}`);
-  await buildImages(cluster);
   await cluster.heal();
+  await restartFailedNodes(cluster);
+  await buildImages(cluster);
   await refuseOtherOperators();
   // Install the operator first, because it removes the finalizers of objects that earlier runs left.
   await Promise.all([install(image), buildBucketImage()]);
@@ -60,6 +62,18 @@ export async function install(
   const set = [...values.flatMap((value) => ['--set', value]), ...moreArguments];
   await run('helm', ['upgrade', '--install', '--take-ownership', RELEASE, chart, ...where, ...set]);
   console.log(`e2e: helm install took ${Math.round(performance.now() - startedMs)} ms`);
+}
+
+/** Restarts the nodes that an interrupted run left frozen or powered off. */
+async function restartFailedNodes(cluster: Driver): Promise<void> {
+  const ready = '{.status.conditions[?(@.type=="Ready")].status}';
+  const path = `jsonpath={range .items[*]}{.metadata.name} ${ready}{"\\n"}{end}`;
+  const nodes = await kubectl(['get', 'nodes', '-o', path]);
+  for (const [, node] of nodes.matchAll(/^(\S+) Unknown$/gm)) {
+    // Stopping fails if the node is already off.
+    await cluster.stopNode(node).catch(() => undefined);
+    await cluster.startNode(node);
+  }
 }
 
 /** Throws if another operator is installed, because two operators would conflict over the same objects. */

@@ -1,31 +1,22 @@
-/** Checks the table in test/tiers/groups.ts against the repository, so that no test file is left out or runs twice. */
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+/** Checks the tables in test/tiers against the repository, so that no test file is left out or runs twice. */
+import { readFileSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
-import { E2E_GROUPS, LOCAL_GROUPS } from '../tiers/groups.ts';
+import { filesOf, fullRun, GATE, SETUP_MINUTES } from '../tiers/levels.ts';
+import { GROUPS, groupsOf, REPOSITORY_FILES, ROOT, TEST_FILES } from '../tiers/test-files.ts';
 
-const ROOT = join(import.meta.dirname, '..', '..');
-const GROUPS = [...LOCAL_GROUPS, ...E2E_GROUPS];
-const LIST_FILES = ['ls-files', '--cached', '--others', '--exclude-standard'];
-const TEST_FILES = execFileSync('git', LIST_FILES, { cwd: ROOT, encoding: 'utf8' })
-  .split('\n')
-  .filter((file) => /\.(?:test|spec)\.[cm]?[jt]s$/.test(file) && existsSync(join(ROOT, file)));
-
-function groupsOf(file: string): string[] {
-  const matches = (pattern: string): boolean => matchesGlob(file, pattern);
-  return GROUPS.filter(
-    ({ include, exclude }) => include.some(matches) && !exclude.some(matches),
-  ).map(({ name }) => name);
-}
+const FULL = fullRun(1);
 
 test('every test file belongs to exactly one group of one tier', () => {
   const assignments = TEST_FILES.map((file) => ({ file, groups: groupsOf(file) }));
   expect(assignments.filter(({ groups }) => groups.length !== 1)).toEqual([]);
 });
 
-test('every pattern of a group matches a test file', () => {
-  const patterns = GROUPS.flatMap(({ include, exclude }) => [...include, ...exclude]);
+test('every pattern of a group or a part matches a test file', () => {
+  const patterns = [
+    ...GROUPS.flatMap(({ include, exclude }) => [...include, ...exclude]),
+    ...[...GATE.parts, ...FULL.parts].flatMap(({ files }) => files),
+  ];
   const unused = patterns.filter(
     (pattern) => !TEST_FILES.some((file) => matchesGlob(file, pattern)),
   );
@@ -34,4 +25,22 @@ test('every pattern of a group matches a test file', () => {
 
 test('a new folder under test belongs to no tier until the table lists it', () => {
   expect(groupsOf('test/unlisted/example.test.ts')).toEqual([]);
+});
+
+test('the full run has every test file in exactly one part', () => {
+  expect(FULL.parts.flatMap((part) => filesOf(FULL, part)).toSorted()).toEqual(TEST_FILES);
+});
+
+test('the full run sets every switch that enables more tests', () => {
+  const switches = REPOSITORY_FILES.filter((file) => /^(?:src|test)\/.*\.ts$/.test(file)).flatMap(
+    (file) => readFileSync(join(ROOT, file), 'utf8').match(/(?<=env\W+)\w+_FULL\b/g) ?? [],
+  );
+  expect(switches).toContain('E2E_FULL');
+  expect(switches.filter((name) => FULL.environment[name] !== '1')).toEqual([]);
+});
+
+test('the budget is 25 minutes for the gate, and at most 30 for a part of the full run', () => {
+  const budgets = [SETUP_MINUTES.gate, ...GATE.parts.map(({ budgetMinutes }) => budgetMinutes)];
+  expect(budgets.reduce((a, b) => a + b)).toBe(25);
+  expect(FULL.parts.filter(({ budgetMinutes }) => budgetMinutes > 30)).toEqual([]);
 });

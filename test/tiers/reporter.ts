@@ -1,6 +1,6 @@
 /**
  * A Vitest reporter that ends a run with its slowest files, its skipped tests and the tiers that it left out. If
- * `HOLDFAST_TEST_RESULTS` names a file, the reporter also writes the results there, for `.ci/summary.ts`.
+ * `HOLDFAST_TEST_RESULTS` names a file, the reporter also writes the results there, for run-part.ts.
  */
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
@@ -9,6 +9,7 @@ import { type FileResult, namesOf, section, slowestFiles } from './results.ts';
 const OTHER_TIERS = [
   'npm run test:system  slow unit tests, simulator, fuzzers, conformance, crashes, client libraries',
   'npm run e2e          the operator on Kubernetes',
+  'npm run test:full    all tiers, with every switch on and fresh seeds',
 ];
 
 /** A CI service may keep only the end of the log, so the summary repeats this much of each error. */

@@ -32,3 +32,12 @@ export function slowestFiles(files: readonly FileResult[]): string[] {
 export function namesOf(files: readonly FileResult[], state: 'failed' | 'skipped'): string[] {
   return files.flatMap((file) => file[state].map((name) => `${file.path} > ${name}`));
 }
+
+export interface PartResult {
+  readonly name: string;
+  readonly budgetMinutes: number;
+  readonly seconds: number;
+  readonly files: readonly FileResult[];
+  /** Empty if the part passed. */
+  readonly failures: readonly string[];
+}

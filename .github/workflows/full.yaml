@@ -1,0 +1,33 @@
+# The full run, with one job for each part in test/tiers/levels.ts.
+name: Full run
+
+on:
+  schedule:
+  - cron: '17 2 * * *'
+  workflow_dispatch:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  system:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, simulation, mutants, conformance, crashes, clients, aws, installation, programs]
+    uses: ./.github/workflows/system-part.yaml
+    with: {level: full, parts: '${{ matrix.part }}'}
+
+  kubernetes:
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+        - kubernetes-features
+        - kubernetes-faults
+        - kubernetes-changes
+        - kubernetes-backups
+        - kubernetes-installation
+    uses: ./.github/workflows/kubernetes-part.yaml
+    with: {level: full, parts: '${{ matrix.part }}'}

@@ -1,0 +1,142 @@
+/**
+ * Defines the two levels of testing as lists of parts: the merge gate (`.ci/run`) and the full run
+ * (`npm run test:full`). test/tidy/tiers.test.ts fails if the full run omits a test file or a switch.
+ */
+import { join } from 'node:path';
+import { E2E_IN_OWN_NAMESPACE, filesIn, type Tier, testsIn } from './groups.ts';
+import { groupsOf, matchesAny, ROOT, TEST_FILES } from './test-files.ts';
+
+export interface Part {
+  readonly name: string;
+  /** The expected duration on two CPUs. A part that takes longer is reported, but does not fail. */
+  readonly budgetMinutes: number;
+  readonly tier: Tier;
+  /** Patterns of test files in the tier. A file belongs to the first part of the level that matches it. */
+  readonly files: readonly string[];
+  /** Commands that run after the files. Each counts as one test. */
+  readonly commands?: readonly (readonly string[])[];
+  /** Kubernetes may start while this part runs, because competing load cannot change its results. */
+  readonly toleratesLoad?: true;
+}
+
+export interface Level {
+  /** The option of `bin/setup` that installs the tools of the quick and system tiers. */
+  readonly setupOption: string;
+  readonly environment: Readonly<Record<string, string>>;
+  /** A skipped test, or a code block of the manual that its test did not reach, is a failure. */
+  readonly isComplete: boolean;
+  readonly parts: readonly Part[];
+}
+
+/** The budget for installing the tools, which precedes the parts. */
+export const SETUP_MINUTES = { gate: 1, full: 10 } as const;
+
+export const QUICK: Part = { name: 'quick', budgetMinutes: 5, tier: 'quick', files: ['**'] };
+
+export const GATE: Level = {
+  setupOption: '--gate',
+  environment: {},
+  isComplete: false,
+  parts: [
+    QUICK,
+    {
+      name: 'crashes',
+      budgetMinutes: 3,
+      tier: 'system',
+      files: [...filesIn('crash', 'crash', 'partition', 'full-disk'), ...filesIn('wire', 'backup')],
+    },
+    {
+      name: 'conformance',
+      budgetMinutes: 2,
+      tier: 'system',
+      files: filesIn('conformance', 'redis', 'scripts'),
+    },
+    {
+      name: 'simulation',
+      budgetMinutes: 6,
+      tier: 'system',
+      files: [
+        ...filesIn('sim', 'sim', 'rules', 'mutants'),
+        ...filesIn('package', 'first-run'),
+        ...testsIn('test/fuzz/sessions', 'test/released'),
+      ],
+      toleratesLoad: true,
+    },
+    {
+      name: 'kubernetes',
+      budgetMinutes: 8,
+      tier: 'e2e',
+      files: filesIn('e2e', 'install-and-ready', 'rule-samples', 'failover', 'backup'),
+    },
+  ],
+};
+
+function system(name: string, ...files: string[]): Part {
+  return { name, budgetMinutes: 30, tier: 'system', files };
+}
+
+function kubernetes(name: string, files: readonly string[]): Part {
+  return { name: `kubernetes-${name}`, budgetMinutes: 30, tier: 'e2e', files };
+}
+
+function npmRun(script: string, ...words: (string | number)[]): string[] {
+  return ['npm', 'run', '--silent', script, '--', ...words.map(String)];
+}
+
+/** @param seed the first seed of the simulator and the fuzzers */
+export function fullRun(seed: number): Level {
+  return {
+    setupOption: '--full',
+    environment: {
+      E2E_FULL: '1',
+      FOLLOW_FULL: '1',
+      MEMORY_FULL: '1',
+      HOLDFAST_TOFU: join(ROOT, 'node_modules/.servers/opentofu'),
+      CRASH_ROUNDS: '10',
+      CONFORMANCE_ROUNDS: '6',
+      CONFORMANCE_SEED: String(seed),
+      SIM_FIRST: String(seed),
+      SEED: String(seed),
+    },
+    isComplete: true,
+    parts: [
+      QUICK,
+      {
+        ...system('simulation', ...testsIn('test/sim', 'test/fuzz', 'test/history')),
+        commands: [
+          npmRun('sim', '--seed', seed + 1000, '--seeds', 200),
+          npmRun('sim', '--seed', seed, '--seeds', 40, '--moves'),
+          npmRun('sim', '--seed', seed, '--seeds', 20, '--search'),
+          npmRun('sim', '--seed', seed, '--seeds', 20, '--following'),
+          npmRun('fuzz', '--seed', seed + 1000, '--commands', 500_000),
+        ],
+      },
+      // The search for each mutant starts at seed 1, because some are caught by only one seed in hundreds.
+      { ...system('mutants'), commands: [npmRun('sim:mutants')] },
+      system('conformance', ...testsIn('test/conformance')),
+      system('crashes', ...testsIn('test/crash', 'test/released')),
+      system('clients', ...testsIn('test/wire', 'test/allocations')),
+      system('aws', ...testsIn('test/aws')),
+      system('installation', ...testsIn('test/package')),
+      system('programs', '**'),
+      kubernetes('features', E2E_IN_OWN_NAMESPACE),
+      kubernetes(
+        'faults',
+        filesIn('e2e', 'failover', 'standalone', 'reshape', 'gone-node', 'alerts'),
+      ),
+      kubernetes('changes', filesIn('e2e', 'changes', 'rollout', 'operator-killed', 'upgrade')),
+      kubernetes('backups', filesIn('e2e', 'backup', 'backup-pods', 'follow-standby', 'gateway')),
+      kubernetes('installation', ['**']),
+    ],
+  };
+}
+
+/** Returns the test files that `part` runs. */
+export function filesOf({ parts }: Level, part: Part): string[] {
+  const matches = (file: string, { tier, files }: Part): boolean =>
+    matchesAny(file, files) && groupsOf(file).some((group) => group.startsWith(tier));
+  const earlier = parts.slice(0, parts.indexOf(part));
+  return TEST_FILES.filter(
+    (file) => matches(file, part) && !earlier.some((other) => matches(file, other)),
+  );
+}
