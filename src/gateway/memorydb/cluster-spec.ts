@@ -46,7 +46,7 @@ export async function specPatch(
   cluster: MemoryCluster,
 ): Promise<object> {
   const { NodeType, EngineVersion, ReplicaConfiguration, ShardConfiguration } = input;
-  const { engineVersion, resources, storage, paused } = cluster.spec;
+  const { engineVersion, resources, paused } = cluster.spec;
   if (paused) throw stateFault(cluster, 'is paused: set spec.paused to false');
   if (Number(EngineVersion) < Number(engineVersion)) {
     throw invalidCombination(`EngineVersion cannot be lowered from ${engineVersion}`);
@@ -62,8 +62,21 @@ export async function specPatch(
     numReplicasPerShard: ReplicaConfiguration && (ReplicaConfiguration.ReplicaCount ?? 0),
     numShards: ShardConfiguration && (ShardConfiguration.ShardCount ?? 0),
     storage:
-      NodeType === undefined ? undefined : { size: volumeSize(call, NodeType, storage.size) },
+      NodeType === undefined ? undefined : { size: changedVolumeSize(call, NodeType, cluster) },
   };
+}
+
+/** If the volumes have not grown for the last node type because it fits no node, another type withdraws that size. */
+function changedVolumeSize(
+  call: Call,
+  nodeType: string,
+  { metadata, spec, status }: MemoryCluster,
+): string | undefined {
+  const isObserved = status?.observedGeneration === metadata.generation;
+  const current = (isObserved ? status?.effective?.storageSize : undefined) ?? spec.storage.size;
+  return (
+    volumeSize(call, nodeType, current) ?? (current === spec.storage.size ? undefined : current)
+  );
 }
 
 async function commonFields(

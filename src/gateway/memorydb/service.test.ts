@@ -66,6 +66,16 @@ test('a following cluster is available, shows its state in tags, and refuses res
   expect(await outcome(resharding)).toMatch(/InvalidClusterStateFault.*promote it/);
 });
 
+test('a return to the old node type withdraws a volume size that has not taken effect', async () => {
+  const { db, reconcile, stored } = await withShop();
+  const { spec } = await stored();
+  await db.updateCluster({ ClusterName, NodeType: 'large' });
+  // The status still reports volumes of 1Gi.
+  await reconcile();
+  await db.updateCluster({ ClusterName, NodeType: SHOP.NodeType });
+  expect((await stored())['spec']).toEqual(spec);
+});
+
 test('a new node type starts at once and grows the volume, which never shrinks', async () => {
   const { db, stored, describe } = await withShop();
   expect(await describe()).toMatchObject({ Status: 'available', Shards: [{ NumberOfNodes: 2 }] });
