@@ -215,7 +215,7 @@ const durabilityFields = {
         '1Gi',
       ),
       storageClassName: text(
-        'The StorageClass of the volumes. If unset, the default StorageClass is used. The operator rejects a later change.',
+        'The StorageClass of the volumes. If unset, the default StorageClass is used. A later change applies only to claims that have no volume yet.',
         {
           minLength: 1,
           maxLength: 253,

@@ -56,6 +56,8 @@ export const LABELS = {
   archiver: 'holdfast.dev/archiver',
   /** On the pod of a replicator: its cluster. */
   replicator: 'holdfast.dev/replicator',
+  /** On a placeholder pod: its cluster. */
+  placeholder: 'holdfast.dev/placeholder',
   /** On Snapshots that the operator creates: `automated` or `final`. */
   source: 'holdfast.dev/source',
   /** On a shard's bootstrap record that was recreated from adopted volumes. */

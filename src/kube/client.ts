@@ -177,6 +177,16 @@ export class KubeClient implements ObjectStore {
     });
   }
 
+  /** Deletes exactly this version of an object. Rejects with a conflict if it has changed since. */
+  async deleteUnchanged({ kind, metadata }: KubeObject): Promise<void> {
+    const { name, namespace, uid = '', resourceVersion = '' } = metadata;
+    await this.request({
+      method: 'DELETE',
+      path: pathOf(kind as KindName, namespace, name),
+      body: { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid, resourceVersion } },
+    });
+  }
+
   /** Requests the eviction of the pod with this uid. Returns false if a disruption budget currently forbids it. */
   async evict(namespace: string, name: string, uid: string): Promise<boolean> {
     try {

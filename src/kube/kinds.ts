@@ -24,6 +24,7 @@ export const KINDS = {
   Job: row('Job', 'batch/v1', 'jobs'),
   Pod: row('Pod', 'v1', 'pods'),
   PersistentVolumeClaim: row('PersistentVolumeClaim', 'v1', 'persistentvolumeclaims'),
+  PersistentVolume: row('PersistentVolume', 'v1', 'persistentvolumes', false),
   Service: row('Service', 'v1', 'services'),
   ServiceAccount: row('ServiceAccount', 'v1', 'serviceaccounts'),
   ConfigMap: row('ConfigMap', 'v1', 'configmaps'),

@@ -25,13 +25,18 @@ export class Warnings {
     this.#nowMs = nowMs;
   }
 
-  /** Returns the Warning's text, cached for at most five seconds; '' if there is none or Events cannot be read. */
-  async about(kind: KindName, namespace: string, name: string): Promise<string> {
-    const key = `${kind}/${namespace}/${name}`;
+  /**
+   * Returns the Warning's text, cached for at most five seconds; '' if there is none or Events cannot be read.
+   *
+   * @param uid excludes the Events of an earlier object with the same name
+   */
+  async about(kind: KindName, namespace: string, name: string, uid = ''): Promise<string> {
+    const key = `${kind}/${namespace}/${name}/${uid}`;
     const entry = this.#entries.get(key);
     const readAtMs = this.#nowMs();
     if (entry !== undefined && readAtMs - entry.readAtMs < FRESH_MS) return entry.note;
-    const fieldSelector = `regarding.kind=${kind},regarding.name=${name},type=Warning`;
+    const ofUid = uid === '' ? '' : `,regarding.uid=${uid}`;
+    const fieldSelector = `regarding.kind=${kind},regarding.name=${name}${ofUid},type=Warning`;
     let note = '';
     try {
       const { items } = await this.#client.list('Event', namespace, { fieldSelector });

@@ -8,6 +8,11 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { status } from '#cli/commands/status.ts';
 import type { Observed, PodFailure } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import { whyPending } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
+import {
+  NO_ROOM,
+  SimulatedCluster,
+} from '#operator/controllers/memorycluster/testing/reconciles.ts';
 import {
   changed,
   NOW,
@@ -32,7 +37,6 @@ const KUBERNETES_TEXTS = [
   'ErrImagePull',
   'ImagePullBackOff',
   'storageclass.storage.k8s.io "…" not found',
-  'exceeded quota',
   'Startup probe failed',
   'Readiness probe failed',
 ];
@@ -91,12 +95,31 @@ function withOldCertificate(): Observed {
   return { ...ours, certificates };
 }
 
+const classless = {
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
+  metadata: { name: 'shop-0001-002-1' },
+  status: { phase: 'Pending' },
+};
+
+function withBlockedChange(): Observed {
+  const simulation = new SimulatedCluster().write({ resources: { limits: { memory: '4Ti' } } });
+  simulation.scheduler = () => NO_ROOM;
+  simulation.settle();
+  return simulation.observed;
+}
+
 const FAULTS: readonly (readonly [string, Observed])[] = [
   ['The image cannot be pulled', withPodFailure('ImageUnavailable', 'Back-off pulling image "x"')],
   [
     'The StorageClass does not exist',
     withPodFailure('VolumeUnavailable', 'class "fast" not found'),
   ],
+  [
+    'Kubernetes has no default StorageClass',
+    withPodFailure('VolumeUnavailable', whyPending(classless, '')),
+  ],
+  ['The new pod of a changed member fits no node, or would be rejected', withBlockedChange()],
   ['A quota of the namespace is exhausted', withPodFailure('PodRefused', 'exceeded quota: small')],
   ['No node has enough memory for a member', withoutNode('0/3 nodes: 3 Insufficient memory')],
   [

@@ -1,7 +1,7 @@
 {{- if .Values.rbac.create }}
 {{- $name := include "holdfast.fullname" . }}
 {{- $clusterName := include "holdfast.clusterName" . }}
-# The operator reads zones from node labels, and volume expansion support from StorageClasses.
+# The operator reads zones from node labels, and from a PersistentVolume the nodes that can access it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -12,9 +12,9 @@ rules:
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch]
-- apiGroups: [storage.k8s.io]
-  resources: [storageclasses]
-  verbs: [get, list]
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [get]
 # To report why the issuer in tls.issuerRef is not ready.
 - apiGroups: [cert-manager.io]
   resources: [clusterissuers]

@@ -91,8 +91,8 @@ export const CLUSTER_CONDITIONS = {
         'Correct the ID or the number of shards and members as described in the message, or remove the field.',
       ],
       StorageClassChangeRefused: [
-        '`storage.storageClassName` was changed.',
-        'Set it back to the class in the message.',
+        '`storage.storageClassName` differs from the class of claims that have or are getting a volume. They keep their class, and only new volumes get the new one.',
+        'Set it back to the class in the message, or rebuild each member that has such a claim. Delete a claim that stays Pending.',
       ],
       ChangeNotSupported: [
         'Changing this field is not supported yet.',
@@ -412,6 +412,10 @@ export const CLUSTER_CONDITIONS = {
         'A pod cannot be scheduled.',
         'Add capacity, or change the resources, taints or selectors that the scheduler reports in the message.',
       ],
+      ChangeBlocked: [
+        'The new pod of a changed member would fit no node or be rejected. The member keeps running, and no volume grows.',
+        'Wait for your node autoscaler, add a node, fix the quota or policy in the message, or revert the change.',
+      ],
       PodRefused: [
         'A quota, limit or policy prevents the creation of a pod.',
         'Raise the quota or change the policy named in the message. Kubernetes retries with a backoff of up to ' +
@@ -419,8 +423,8 @@ export const CLUSTER_CONDITIONS = {
       ],
       VolumeUnavailable: [
         'No volume can be provisioned for a claim.',
-        'Check that the StorageClass exists and can provision volumes; the message includes its error. If the cluster ' +
-          'never had data, you can delete it and its claims and create it again with another `storage.storageClassName`.',
+        'Set or correct `storage.storageClassName`, or create a default StorageClass. The operator recreates the unbound ' +
+          'claims. If a provisioner is already working on a claim, repair the provisioner or delete that claim yourself.',
       ],
       ImageUnavailable: [
         'The image of a member cannot be pulled.',

@@ -152,6 +152,7 @@ const WAITS_FOR_BACKUP = /slot migration is paused until Snapshot [^;]*/;
 const WAIT_DESCRIPTIONS: Readonly<Record<string, string>> = {
   MaintenanceWindow: 'the maintenance window',
   MembersHealthy: 'all members to be healthy',
+  Capacity: 'room for the new pods',
   OtherClusters: 'other clusters to get the new image first',
   NamesKnown: 'all clients to learn the new member names',
 };

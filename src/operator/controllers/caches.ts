@@ -53,6 +53,8 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
           within(object, [object.metadata.labels?.[LABELS.archiver] ?? '']),
         [INDEX.replicator]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.replicator] ?? '']),
+        [INDEX.placeholder]: (object) =>
+          within(object, [object.metadata.labels?.[LABELS.placeholder] ?? '']),
         [INDEX.cluster]: (object) =>
           within(object, [object.metadata.labels?.[LABELS.cluster] ?? '']),
       };

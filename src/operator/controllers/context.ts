@@ -77,6 +77,8 @@ export const INDEX = {
   /** Pods of archivers and of replicators, by `namespace/cluster`. */
   archiver: 'archiver',
   replicator: 'replicator',
+  /** Placeholder pods, by `namespace/cluster`. */
+  placeholder: 'placeholder',
   /** MemoryClusters, Users and foreign policies, by namespace. */
   namespace: 'namespace',
 } as const;

@@ -198,7 +198,8 @@ function routes(env: ControllerEnv, kind: WatchedKind): ChangeListener {
   return (change, object, before) => {
     const key = keyOf(object);
     if (!isKind(kind)) {
-      const cluster = object.metadata.labels?.[LABELS.cluster];
+      const { labels } = object.metadata;
+      const cluster = labels?.[LABELS.cluster] ?? labels?.[LABELS.placeholder];
       const namespace = object.metadata.namespace ?? '';
       if (cluster !== undefined) env.enqueue('MemoryCluster', `${namespace}/${cluster}`);
       const [kind, name = ''] = object.metadata.annotations?.[ANNOTATIONS.sentBy]?.split('/') ?? [];

@@ -15,12 +15,11 @@ export function affinity(
   zone: string,
   zoneSpread: ZoneSpread,
 ): object {
-  const inZone = { matchExpressions: [{ key: ZONE, operator: 'In', values: [zone] }] };
   const pinned = {
-    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [inZone] },
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [inZone(zone)] },
   };
   const drawn = {
-    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: inZone }],
+    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: inZone(zone) }],
   };
   const node = zone === '' || zoneSpread === 'Disabled' ? undefined : zoneSpread;
   return {
@@ -32,6 +31,11 @@ export function affinity(
       ],
     },
   };
+}
+
+/** Returns a node selector term for the nodes of a zone. */
+export function inZone(zone: string): object {
+  return { matchExpressions: [{ key: ZONE, operator: 'In', values: [zone] }] };
 }
 
 function apart(weight: number, matchLabels: Readonly<Record<string, string>>): object {

@@ -15,6 +15,8 @@ export interface ObservedNode {
   readonly zone: string;
   /** The external IP address or, if the node has none, the internal one. */
   readonly address?: string;
+  /** The CPU and memory for all pods together, as quantities. */
+  readonly allocatable?: { readonly cpu: string; readonly memory: string };
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   /** Cordoned. */

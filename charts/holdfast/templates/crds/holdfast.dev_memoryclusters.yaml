@@ -306,7 +306,7 @@ spec:
                       maxLength: 32
                       default: 1Gi
                     storageClassName:
-                      description: The StorageClass of the volumes. If unset, the default StorageClass is used. The operator rejects a later change.
+                      description: The StorageClass of the volumes. If unset, the default StorageClass is used. A later change applies only to claims that have no volume yet.
                       type: string
                       minLength: 1
                       maxLength: 253

@@ -13,6 +13,7 @@ import {
   serving,
   withChangedClaims,
   withMember,
+  withPlaceholders,
 } from './testing/observations.ts';
 
 const memory = (size: string) => ({ limits: { memory: size } });
@@ -150,7 +151,7 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   expect(plannedChanges(refused)).toEqual([]);
   expect(refused.status.effective?.resources.limits.memory).toBe('2Gi');
 
-  const accepted = plan(asked(400), NOW);
+  const accepted = plan(withPlaceholders(asked(400)), NOW);
   expect(reasonOf(accepted.status, 'Accepted')).toBe('Accepted');
   // Log members are unchanged, and the primary restarts last.
   expect(plannedChanges(accepted)).toEqual([

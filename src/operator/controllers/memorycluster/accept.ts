@@ -37,6 +37,7 @@ import { decideParameters } from './parameters.ts';
 import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
+import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
 
@@ -196,31 +197,41 @@ function evaluateStorage(
   patch: Patch,
 ): readonly Refusal[] {
   const refusals: Refusal[] = [];
-  let storage = spec.storage;
+  const { storage } = spec;
   const own = [observed.certificates.peerCa?.clusterId, storage.adoptClusterId];
+  // The other claims are created again with the spec's size and class.
   const claims = claimsOf(observed).filter(
-    (claim) =>
-      claim.metadata.labels?.[LABELS.component] === 'data' && own.includes(clusterIdOf(claim)),
+    (claim) => own.includes(clusterIdOf(claim)) && !isReplaceable(claim),
   );
-  // Compare with the size that each claim requests. Its volume may be larger than anyone asked for.
-  const [largest = ''] = claims
-    .map((claim) => stringAt(claim, 'spec', 'resources', 'requests', 'storage'))
-    .toSorted((one, other) => bytesOf(other) - bytesOf(one));
+  const largest = largestSize(
+    claims.filter(({ metadata }) => metadata.labels?.[LABELS.component] === 'data'),
+  );
   if (bytesOf(storage.size) < bytesOf(largest)) {
     const message = `storage.size stays ${largest}: volumes cannot shrink to ${storage.size}`;
     refusals.push({ reason: 'ShrinkRefused', message });
-    storage = { ...storage, size: largest };
+    patch.storage = { ...storage, size: largest };
   }
-  const [claim] = claims;
-  const className = claim === undefined ? '' : stringAt(claim, 'spec', 'storageClassName');
-  const asked = storage.storageClassName;
-  if (asked !== undefined && className !== '' && asked !== className) {
-    const message = `storage.storageClassName stays ${className}: changing it is not supported; revert the change`;
-    refusals.push({ reason: 'StorageClassChangeRefused', message });
-    storage = { ...storage, storageClassName: className };
-  }
-  if (storage !== spec.storage) patch.storage = storage;
-  return refusals;
+  return [...refusals, ...evaluateClass(claims, storage.storageClassName)];
+}
+
+/** Reports the claims that cannot get the spec's class. All other claims get it. */
+function evaluateClass(
+  claims: readonly KubeObject[],
+  asked: string | undefined,
+): readonly Refusal[] {
+  const others = claims.filter((claim) => asked !== undefined && classOf(claim) !== asked);
+  const pending = others.filter((claim) => !mayHoldData(claim));
+  if (others.length === 0) return [];
+  const names = (pending.length > 0 ? pending : others).map(
+    (claim) => `${claim.metadata.name} (${classOf(claim) || 'no class'})`,
+  );
+  const list = truncatedList(names.toSorted());
+  const why =
+    pending.length > 0
+      ? `a provisioner is working on the claims ${list}; delete them if they stay Pending`
+      : `the bound claims ${list} keep their class; revert the change, or rebuild their members one at a time`;
+  const message = `storage.storageClassName ${asked} applies only to new volumes: ${why}`;
+  return [{ reason: 'StorageClassChangeRefused', message }];
 }
 
 /**

@@ -11,6 +11,7 @@ import { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import { CertificateStore } from './security/certificates.ts';
+import { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { envWithClient } from './testing/context.ts';
 import {
@@ -21,6 +22,7 @@ import {
   running,
   serving,
   withMember,
+  withPlaceholders,
 } from './testing/observations.ts';
 
 let server: FakeApiServer;
@@ -71,7 +73,8 @@ async function reconcile(observed: Observed): Promise<Outcome> {
   );
   const backupJobs = new BackupJobs(env);
   const companions = new CompanionObjects(env, certificates);
-  const tools = { env, certificates, members, backupJobs, companions, applyErrors };
+  const placeholders = new PlaceholderStore(client);
+  const tools = { env, certificates, members, backupJobs, companions, placeholders, applyErrors };
   return act(tools, context, observed, actions);
 }
 
@@ -170,12 +173,12 @@ test('a member is not restarted when its new template is refused', async () => {
   const { cluster, object } = created({ spec: { resources: { limits: { memory: '1Gi' } } } });
   refuse(/statefulsets/, 422, 'StatefulSet.apps "shop-0001-002" is invalid');
   for (const _ of ['at once', 'while it waits']) {
-    await reconcile({ ...observed, cluster, object });
+    await reconcile(withPlaceholders({ ...observed, cluster, object }));
     expect(written().filter((path) => path.endsWith('/eviction'))).toEqual([]);
   }
   server.fault = () => null;
   nowMs = 30_000;
-  await reconcile({ ...observed, cluster, object });
+  await reconcile(withPlaceholders({ ...observed, cluster, object }));
   expect(written()).toContain('shop-0001-002-0/eviction');
 });
 
@@ -183,7 +186,7 @@ test("an eviction that two budgets forbid is reported on the second failure, wit
   const observed = serving();
   for (const object of observed.live.values()) store(object);
   const { cluster, object } = created({ spec: { resources: { limits: { memory: '1Gi' } } } });
-  const asked = { ...observed, cluster, object };
+  const asked = withPlaceholders({ ...observed, cluster, object });
   refuse(/eviction$/, 500, 'This pod has more than one PodDisruptionBudget');
   expect((await reconcile(asked)).failures).toEqual([]);
   expect(applyErrors.list()).toEqual([]);

@@ -36,6 +36,7 @@ import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { assignmentConfigMap } from './resharding/slot-assignment.ts';
+import type { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import type { CertificateStore } from './security/certificates.ts';
 import { certificateAddresses } from './security/service-addresses.ts';
 import { settingsSecret } from './security/settings-secret.ts';
@@ -47,6 +48,7 @@ export interface ActTools {
   readonly members: MemberPool;
   readonly backupJobs: BackupJobs;
   readonly companions: CompanionObjects;
+  readonly placeholders: PlaceholderStore;
   /** This cluster's apply errors, kept between reconciles. */
   readonly applyErrors: ApplyErrorTracker;
 }
@@ -62,6 +64,7 @@ const MAY_TARGET_DELETED_OBJECT: ReadonlySet<Action['type']> = new Set([
   'delete-snapshot',
   'verify-snapshot',
   'mark-retired',
+  'delete-unbound-claim',
 ]);
 
 type MemberActionType =
@@ -99,6 +102,9 @@ export async function act(
 ): Promise<Outcome> {
   const run = new Run(tools, context, observed);
   tools.applyErrors.keepOnly(new Set(actions.map((action) => objectOf(action, context.name))));
+  if (!actions.some(({ type }) => type === 'create-placeholders')) {
+    tools.placeholders.forget(`${context.namespace}/${context.name}`);
+  }
   for (const [, phase] of Map.groupBy(actions, phaseOf)) {
     const waiting = phase.values();
     const work = async (): Promise<void> => {
@@ -211,6 +217,12 @@ class Run implements Outcome {
         await env.client.create(action.manifest, 'holdfast-operator');
         env.log.info({ cluster: this.#key, name: action.manifest.metadata.name }, 'object created');
         this.progressed = true;
+        return;
+      case 'create-placeholders':
+        await this.#tools.placeholders.create(this.#context, action.requests);
+        return;
+      case 'delete-unbound-claim':
+        await env.client.deleteUnchanged(action.claim);
         return;
       case 'label-pod':
         await env.applier.patchMetadata('Pod', namespace, action.pod, {

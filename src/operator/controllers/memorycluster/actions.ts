@@ -11,10 +11,12 @@ import type {
   ArchiveDataRequest,
   Settings,
 } from '#admin-client/wire.ts';
+import type { KubeObject } from '#kube/object.ts';
 import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
 import type { ArchiverRequest } from '#operator/resources/archiver.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
+import type { PlaceholderInputs, PodResources } from './scheduling/placeholder-pod.ts';
 import type { ReplicatorRequest } from '#operator/resources/replicator.ts';
 import type { Owner } from '#operator/topology/balance.ts';
 import type { Promotion } from '#operator/topology/following/plan.ts';
@@ -53,6 +55,15 @@ export interface ApplyReplicator extends ReplicatorRequest, Pick<ApplyArchiver, 
   readonly type: 'apply-replicator';
 }
 
+export interface PlaceholderRequest extends PlaceholderInputs {
+  /** The member's next pod, for a dry run. */
+  readonly nextPod: Manifest;
+  /** The resources of the member's running pod. */
+  readonly running: PodResources;
+  /** The PersistentVolume whose topology replaces `nodeTerms` if the operator may read it; '' for none. */
+  readonly volume: string;
+}
+
 export type Action =
   | CertificateAction
   | ApplyArchiver
@@ -72,6 +83,9 @@ export type Action =
   | { readonly type: 'apply'; readonly manifest: Manifest }
   /** Create the object and never overwrite it: the first writer wins. */
   | { readonly type: 'create'; readonly manifest: Manifest }
+  | { readonly type: 'create-placeholders'; readonly requests: readonly PlaceholderRequest[] }
+  /** Delete a claim that never had a volume, unless it has changed since it was observed. */
+  | { readonly type: 'delete-unbound-claim'; readonly claim: KubeObject }
   /** Store the settings in their Secret before they are sent to any member. */
   | { readonly type: 'store-settings'; readonly settings: Settings }
   | { readonly type: 'bootstrap'; readonly member: string; readonly record: BootstrapRecord }
@@ -130,7 +144,7 @@ export type Action =
     }
   | {
       readonly type: 'remove-object';
-      readonly kind: 'PersistentVolumeClaim' | 'PodDisruptionBudget' | 'Service';
+      readonly kind: 'PersistentVolumeClaim' | 'Pod' | 'PodDisruptionBudget' | 'Service';
       readonly name: string;
       readonly uid: string;
     }
@@ -209,6 +223,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'store-settings': 1,
   apply: 2,
   create: 2,
+  'delete-unbound-claim': 2,
   // Phase 3 applies StatefulSets, after everything that their pods mount exists.
   'put-peers': 4,
   bootstrap: 4,
@@ -233,6 +248,8 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'remove-object': 6,
   'remove-member': 6,
   'restart-pod': 7,
+  // Outdated placeholders are removed first, which frees their capacity.
+  'create-placeholders': 7,
   // Companions come last, so that their failures block no other action.
   'apply-archiver': 8,
   'delete-archiver': 8,

@@ -21,6 +21,7 @@ import { observe } from './observe.ts';
 import type { Observed, OperatorConfig } from './observed.ts';
 import { plan } from './plan.ts';
 import { Fleet } from './rollout/fleet.ts';
+import { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import { CertificateStore } from './security/certificates.ts';
 import { TokenKeyReader } from './security/token-keys.ts';
 import { ApplyErrorTracker } from './status/apply-errors.ts';
@@ -37,6 +38,7 @@ export class MemoryClusterController {
   readonly #certificates: CertificateStore;
   readonly #members: MemberPool;
   readonly #nodes: NodeReader;
+  readonly #placeholders: PlaceholderStore;
   readonly #podFailures: PodFailureFinder;
   readonly #backupJobs: BackupJobs;
   readonly #archiverObserver: ArchiverObserver;
@@ -57,6 +59,7 @@ export class MemoryClusterController {
       (code) => env.metrics.count('member_requests_failed_total', { code }),
     );
     this.#nodes = new NodeReader(env.client);
+    this.#placeholders = new PlaceholderStore(env.client);
     this.#backupJobs = new BackupJobs(env);
     this.#archiverObserver = new ArchiverObserver(env);
     this.#followingObserver = new FollowingObserver(env, this.#members);
@@ -146,6 +149,7 @@ export class MemoryClusterController {
       certificates: this.#certificates,
       members: this.#members,
       nodes: this.#nodes,
+      placeholders: this.#placeholders,
       podFailures: this.#podFailures,
       archiverObserver: this.#archiverObserver,
       followingObserver: this.#followingObserver,
@@ -167,6 +171,7 @@ export class MemoryClusterController {
       members: this.#members,
       backupJobs: this.#backupJobs,
       companions: this.#companions,
+      placeholders: this.#placeholders,
       applyErrors: this.#applyErrorsOf(key),
     };
     return act(tools, context, observed, actions);
@@ -212,6 +217,7 @@ export class MemoryClusterController {
     this.#archiverObserver.forget(key);
     this.#followingObserver.forget(key);
     this.#companions.forget(key);
+    this.#placeholders.forget(key);
     this.#podFailures.forget(key);
     this.#certificates.forget(key);
   }

@@ -50,6 +50,8 @@ export function objectOf(action: Action, cluster: string): string {
     case 'apply':
     case 'create':
       return `${action.manifest.kind}/${action.manifest.metadata.name}`;
+    case 'delete-unbound-claim':
+      return `PersistentVolumeClaim/${action.claim.metadata.name}`;
     case 'divide-slots':
       return `ConfigMap/${slotsConfigMapName(cluster)}`;
     case 'label-pod':

@@ -9,10 +9,11 @@ import {
   running,
   summarizeActions,
   withChangedClaims,
+  withUnscheduledPods,
 } from './testing/observations.ts';
 
 function planChange(spec: object, claimPhase = 'Pending') {
-  const observed = withChangedClaims(running(), (claim) => ({
+  const observed = withChangedClaims(withUnscheduledPods(running()), (claim) => ({
     ...claim,
     status: { phase: claimPhase },
   }));

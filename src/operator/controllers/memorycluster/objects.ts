@@ -34,10 +34,27 @@ import { withExternalEndpoint } from './external/actions.ts';
 import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { leftovers } from './resharding/migration.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
+import { allClaimsOf, claimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
+import {
+  classOf,
+  hasExplicitClass,
+  isReplaceable,
+  largestSize,
+  needsRecreation,
+  sizeOf,
+} from './storage/unbound-claims.ts';
 
-/** Returns the actions for all objects except certificates and rollout updates. */
-export function objectActions(view: ClusterView): readonly Action[] {
+/**
+ * Returns the actions for all objects except certificates and rollout updates.
+ *
+ * @param holdsVolumes true if no volume may grow yet
+ * @param now RFC 3339
+ */
+export function objectActions(
+  view: ClusterView,
+  holdsVolumes: boolean,
+  now: string,
+): readonly Action[] {
   const { context, observed, shards } = view;
   const manifests: Manifest[] = [
     ...services(context),
@@ -55,7 +72,7 @@ export function objectActions(view: ClusterView): readonly Action[] {
   return [
     ...manifests.map((manifest): Action => ({ type: 'apply', manifest })),
     ...memberServiceActions(view),
-    ...memberActions(view),
+    ...memberActions(view, holdsVolumes, now),
     ...removals(view),
     ...leftovers(view),
   ];
@@ -65,13 +82,15 @@ export function objectActions(view: ClusterView): readonly Action[] {
  * Applies claims and StatefulSets, but not before the cluster has its ID and peer CA, and not while another cluster's
  * claims exist or the source of its data is being checked or replayed.
  */
-function memberActions(view: ClusterView): readonly Action[] {
+function memberActions(view: ClusterView, holdsVolumes: boolean, now: string): readonly Action[] {
   if (view.clusterId === '' || foreignClaims(view).length > 0) return [];
   if (view.restoration?.preparation !== undefined || view.seeding?.isChecking === true) return [];
   const actions: Action[] = [];
+  const held = holdsVolumes ? currentVolumeSizes(view) : undefined;
   for (const member of view.members) {
     if (member.leaving !== true) {
-      actions.push({ type: 'apply', manifest: desiredClaim(view, member) });
+      const size = held?.[member.kind] ?? '';
+      actions.push(claimAction(view, member, size || volumeSizeOf(view, member), now));
     }
     const live = liveSet(view, member);
     if (live === undefined || mayWrite(live, view.context.spec.suspend)) {
@@ -225,35 +244,37 @@ export function growingClaims(view: ClusterView): readonly string[] {
   });
 }
 
-function desiredClaim(view: ClusterView, member: Member): Manifest {
+/** Returns the size that the volumes of each kind of member have been given so far; '' if there is no volume. */
+export function currentVolumeSizes({
+  observed,
+}: ClusterView): Readonly<Record<Member['kind'], string>> {
+  const claims = claimsOf(observed).filter((claim) => !isReplaceable(claim));
+  const of = (kind: Member['kind']): string =>
+    largestSize(claims.filter(({ metadata }) => metadata.labels?.[LABELS.component] === kind));
+  return { data: of('data'), log: of('log') };
+}
+
+function claimAction(view: ClusterView, member: Member, size: string, now: string): Action {
   const { observed, context, clusterId, zones } = view;
   const generation = view.claimGenerations.get(member.name) ?? 1;
   const live = claimOf(observed, member, generation);
-  const observedMember = observed.members.get(member.name);
   const before = live?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '';
-  const asked = volumeSizeOf(view, member);
-  const has = stringAt(live, 'spec', 'resources', 'requests', 'storage');
-  // A claim never shrinks. accept.ts reports a spec that asks for that.
-  const isLarger = (parseQuantity(has) ?? 0) > (parseQuantity(asked) ?? 0);
-  // Kubernetes refuses to expand a claim before it is bound.
-  const size = isLarger || stringAt(live, 'status', 'phase') === 'Pending' ? has : asked;
   const claim = memberClaim(context, {
     member,
     generation,
     size,
     clusterId,
-    memberId: observedMember?.status?.memberId ?? before,
+    memberId: observed.members.get(member.name)?.status?.memberId ?? before,
     zone: zones.get(member.name) ?? '',
   });
-  if (live === undefined) return claim;
-  // Apply only mutable fields. The rest of a bound claim is immutable, even if its field was removed from the spec.
+  if (live === undefined) return { type: 'apply', manifest: claim };
+  if (needsRecreation(live, claim, now)) return { type: 'delete-unbound-claim', claim: live };
+  // A claim never shrinks, and Kubernetes refuses to expand it before it is bound.
+  const isLarger = (parseQuantity(sizeOf(live)) ?? 0) > (parseQuantity(size) ?? 0);
+  const storage = isLarger || stringAt(live, 'status', 'phase') === 'Pending' ? sizeOf(live) : size;
+  // The class is immutable, even if its field was removed from the spec.
   const { storageClassName: _, ...spec } = claim['spec'] as Record<string, unknown>;
-  const owned = live.metadata.managedFields?.some((entry) =>
-    JSON.stringify(entry.fieldsV1 ?? {}).includes('"f:storageClassName"'),
-  );
-  const liveClass = stringAt(live, 'spec', 'storageClassName');
-  return {
-    ...claim,
-    spec: { ...spec, ...(owned === true ? { storageClassName: liveClass } : {}) },
-  };
+  const kept = hasExplicitClass(live) ? { storageClassName: classOf(live) } : {};
+  const manifest = { ...claim, spec: { ...spec, ...kept, resources: { requests: { storage } } } };
+  return { type: 'apply', manifest };
 }

@@ -6,9 +6,9 @@ import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
+import { ANNOTATIONS, CONTAINERS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, itemNamed, keyOf, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
@@ -37,6 +37,8 @@ import type {
   OperatorConfig,
   ObservedPod,
 } from './observed.ts';
+import type { PlaceholderStore } from './scheduling/placeholder-store.ts';
+import { memberResources } from './scheduling/pod-resources.ts';
 import type { CertificateStore } from './security/certificates.ts';
 import { isEgressRestricted } from './security/egress.ts';
 import { observeAcl } from './security/observe-acl.ts';
@@ -64,6 +66,7 @@ export interface ObserveTools {
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
   readonly nodes: NodeReader;
+  readonly placeholders: PlaceholderStore;
   readonly podFailures: PodFailureFinder;
   readonly backupJobs: BackupJobs;
   readonly archiverObserver: ArchiverObserver;
@@ -138,6 +141,7 @@ export async function observe(
     snapshots: observeSnapshots(env, object),
     ...recorded,
     members,
+    placeholders: observePlaceholders(tools, object, nodes),
     nodes: new Map([...nodes].map(([name, { zone }]) => [name, zone])),
     nodeAddresses,
     zones: cluster.ok ? zonesFor(cluster.value.spec, [...nodes.values()]) : [],
@@ -175,6 +179,22 @@ async function observeCompanions(
   };
 }
 
+function observePlaceholders(
+  { env, placeholders }: ObserveTools,
+  cluster: KubeObject,
+  nodes: ReadonlyMap<string, ObservedNode>,
+): Observed['placeholders'] {
+  const key = keyOf(cluster);
+  const pods = env.caches.Pod.by(INDEX.placeholder, key).filter(
+    ownedBy(cluster.metadata.uid ?? ''),
+  );
+  return {
+    pods: new Map(pods.map((pod) => [pod.metadata.name, pod])),
+    refusals: placeholders.refusals(key),
+    nodes: [...nodes.values()],
+  };
+}
+
 function zonesFor(
   { scheduling }: MemoryClusterSpec,
   nodes: readonly ObservedNode[],
@@ -200,6 +220,9 @@ function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): 
     certificatesVersion: annotations[ANNOTATIONS.certificates] ?? '',
     claim: claimsOf(pod).at(0) ?? '',
     roleLabel: labels[LABELS.role] ?? '',
+    image: stringAt(itemNamed(CONTAINERS.member, pod, 'spec', 'containers'), 'image'),
+    resources: memberResources(pod['spec']),
+    node: stringAt(pod, 'spec', 'nodeName'),
     zone: nodes.get(stringAt(pod, 'spec', 'nodeName'))?.zone ?? '',
     unschedulable: hasLasted(scheduled) ? stringAt(scheduled, 'message') : '',
     unscheduledSince:

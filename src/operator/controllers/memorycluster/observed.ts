@@ -20,6 +20,8 @@ import type {
   SubnetGroupEvaluation,
 } from '#operator/controllers/groups/evaluate.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
+import type { PodResources } from './scheduling/placeholder-pod.ts';
+import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
 import type { ObservedAcl } from '#operator/topology/settings.ts';
 
 /** The operator's startup configuration. */
@@ -151,6 +153,11 @@ export interface ObservedPod {
   /** The name of the claim that the pod mounts. */
   readonly claim: string;
   readonly roleLabel: string;
+  /** The image and the resources of the member's container. */
+  readonly image: string;
+  readonly resources: PodResources;
+  /** '' if the pod is not scheduled. */
+  readonly node: string;
   /** '' if the pod's node is unknown or has no zone. */
   readonly zone: string;
   /** Why the pod has stayed unscheduled; '' if it is scheduled or the reason is not known yet. */
@@ -250,6 +257,20 @@ export interface ObservedTokenKeys {
   readonly refusal?: string;
 }
 
+/** Why a placeholder pod was not created: the API server rejects the member's next pod, or only the placeholder. */
+export interface PodRefusal {
+  readonly of: 'member' | 'placeholder';
+  readonly message: string;
+}
+
+/** The evidence of whether the members' next pods can be scheduled. The maps are by the name of the placeholder. */
+export interface ObservedPlaceholders {
+  readonly pods: ReadonlyMap<string, KubeObject>;
+  readonly refusals: ReadonlyMap<string, PodRefusal>;
+  /** Their sizes decide if no placeholder can be created. */
+  readonly nodes: readonly ObservedNode[];
+}
+
 export interface Observed {
   readonly operator: OperatorConfig;
   readonly object: KubeObject;
@@ -275,6 +296,7 @@ export interface Observed {
   /** True if the bootstrap records were recreated from adopted volumes. */
   readonly isAdopted: boolean;
   readonly members: ReadonlyMap<string, ObservedMember>;
+  readonly placeholders: ObservedPlaceholders;
   /** The zone of each node; empty if the operator may not read nodes. */
   readonly nodes: ReadonlyMap<string, string>;
   /** By member name, the address of the node that runs its pod; '' if it is unknown. */

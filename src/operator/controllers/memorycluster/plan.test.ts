@@ -13,6 +13,7 @@ import {
   serving,
   withApplied,
   withMember,
+  withPlaceholders,
 } from './testing/observations.ts';
 
 function condition(status: MemoryClusterStatus, type: string) {
@@ -259,7 +260,7 @@ test('a lost majority sets Ready to False and Stalled to True, and restarts noth
 test('more memory restarts replicas first, then the primary after a switchover, and never the log member', () => {
   const spec = { resources: { limits: { memory: '1Gi' } } };
   const base = serving();
-  const asked = { ...base, ...pick(serving({ spec, generation: 2 })) };
+  const asked = withPlaceholders({ ...base, ...pick(serving({ spec, generation: 2 })) });
   const first = plan(asked, NOW);
   expect(plannedChanges(first)).toEqual([
     'apply StatefulSet shop-0001-002',
@@ -267,7 +268,7 @@ test('more memory restarts replicas first, then the primary after a switchover, 
   ]);
   expect(first.status.pendingUpdates?.members).toEqual(['shop-0001-001', 'shop-0001-002']);
   expect(first.status.phase).toBe('updating');
-  const applied = withApplied(asked, first.actions);
+  const applied = withPlaceholders(withApplied(asked, first.actions));
   const set = applied.live.get('StatefulSet/shop-0001-002');
   const specHash = hashOf(set);
   const observedMember = changed(applied, 'shop-0001-002', {});
@@ -290,8 +291,8 @@ test('more memory restarts replicas first, then the primary after a switchover, 
 test('a switchover does not wait for DNS if the target advertises its Service', () => {
   const spec = { resources: { limits: { memory: '1Gi' } } };
   const base = serving();
-  const asked = { ...base, ...pick(serving({ spec, generation: 2 })) };
-  const applied = withApplied(asked, plan(asked, NOW).actions);
+  const asked = withPlaceholders({ ...base, ...pick(serving({ spec, generation: 2 })) });
+  const applied = withPlaceholders(withApplied(asked, plan(asked, NOW).actions));
   const specHash = hashOf(applied.live.get('StatefulSet/shop-0001-002'));
   const after = (clientHost: string): readonly string[] => {
     const { pod, ...observedMember } = changed(applied, 'shop-0001-002', { clientHost });
@@ -320,7 +321,7 @@ function hashOf(set: unknown): string {
 test('a healthy member is not restarted while another is not healthy', () => {
   const base = serving();
   const spec = { resources: { limits: { memory: '1Gi' } } };
-  const asked = { ...base, ...pick(serving({ spec })) };
+  const asked = withPlaceholders({ ...base, ...pick(serving({ spec })) });
   const observedMember = changed(asked, 'shop-0001-l01', { ready: false });
   const result = plan(withMember(asked, observedMember), NOW);
   expect(plannedChanges(result)).toEqual([]);
@@ -330,7 +331,7 @@ test('a healthy member is not restarted while another is not healthy', () => {
 test('an unhealthy member with an old template is replaced at once', () => {
   const base = serving();
   const spec = { resources: { limits: { memory: '1Gi' } } };
-  const asked = { ...base, ...pick(serving({ spec })) };
+  const asked = withPlaceholders({ ...base, ...pick(serving({ spec })) });
   const observedMember = changed(asked, 'shop-0001-001', { ready: false });
   const result = plan(withMember(asked, observedMember), NOW);
   expect(plannedChanges(result)).toEqual([

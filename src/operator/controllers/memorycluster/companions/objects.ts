@@ -16,6 +16,7 @@ import type {
   ApplyReplicator,
 } from '#operator/controllers/memorycluster/actions.ts';
 import type { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
+import { needsRecreation } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
 import { archiverSpec } from '#operator/resources/archiver.ts';
 import {
@@ -26,7 +27,7 @@ import {
   SPOOL_KEY_FILE,
 } from '#operator/resources/companion.ts';
 import { contentHash } from '#operator/resources/content-hash.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { replicatorSpec } from '#operator/resources/replicator.ts';
 import { companionPod } from './observer.ts';
 
@@ -119,10 +120,22 @@ export class CompanionObjects {
     await applier.apply(companionPolicy(context, spec), undefined, isOurs);
     const { object } = await applier.apply(secret, live ?? undefined, isOurs);
     // The pod must not mount a claim of that name that has another owner.
-    if (spoolClaim !== undefined) await applier.apply(spoolClaim, undefined, isOurs);
+    if (spoolClaim !== undefined) await this.#applySpool(context, spoolClaim);
     const secretsHash = await this.#hashSecrets(namespace, spec);
     await applier.apply(companionDeployment(context, spec, secretsHash), undefined, isOurs);
     return object.metadata.resourceVersion ?? '';
+  }
+
+  async #applySpool({ namespace, uid }: ClusterContext, claim: Manifest): Promise<void> {
+    const { applier, client, caches } = this.#env;
+    const live = caches.PersistentVolumeClaim.get(`${namespace}/${claim.metadata.name}`);
+    const now = new Date().toISOString();
+    if (live !== undefined && ownedBy(uid)(live) && needsRecreation(live, claim, now)) {
+      // The next apply creates the claim again.
+      await client.deleteUnchanged(live);
+    } else {
+      await applier.apply(claim, undefined, ownedBy(uid));
+    }
   }
 
   #hasPods({ namespace, name }: ClusterContext, companion: Companion): boolean {

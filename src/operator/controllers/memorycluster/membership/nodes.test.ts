@@ -18,6 +18,7 @@ test("reads each node's zone, address, labels, taints and cordon, and returns no
       metadata: { name: 'one', labels: { [ZONE]: 'zone-a' } },
       spec: { taints: [taint], unschedulable: true },
       status: {
+        allocatable: { cpu: '2', memory: '8Gi', pods: '110' },
         addresses: [
           { type: 'InternalIP', address: '10.0.0.1' },
           { type: 'ExternalIP', address: '192.0.2.1' },
@@ -30,11 +31,12 @@ test("reads each node's zone, address, labels, taints and cordon, and returns no
       one: {
         zone: 'zone-a',
         address: '192.0.2.1',
+        allocatable: { cpu: '2', memory: '8Gi' },
         labels: { [ZONE]: 'zone-a' },
         taints: [{ ...taint, value: '' }],
         unschedulable: true,
       },
-      two: plain,
+      two: { ...plain, allocatable: { cpu: '', memory: '' } },
     });
     server.fault = (_, response) => {
       response.writeHead(403).end('{}');

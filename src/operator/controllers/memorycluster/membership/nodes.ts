@@ -76,6 +76,10 @@ function observeNode(node: KubeObject): ObservedNode {
   return {
     zone: labels[ZONE] ?? '',
     address: addressOf('ExternalIP') || addressOf('InternalIP'),
+    allocatable: {
+      cpu: stringAt(node, 'status', 'allocatable', 'cpu'),
+      memory: stringAt(node, 'status', 'allocatable', 'memory'),
+    },
     labels,
     taints: listAt(node, 'spec', 'taints').map((taint) => ({
       key: stringAt(taint, 'key'),

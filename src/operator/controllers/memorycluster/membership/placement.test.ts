@@ -14,6 +14,7 @@ import {
   withApplied,
   withChangedClaims,
   withMember,
+  withUnscheduledPods,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
 /** Returns each claim's planned zone, the StatefulSets that are applied and the pods that are restarted. */
@@ -49,7 +50,7 @@ const ZONES = {
 };
 
 test('a member without a volume moves out of an unusable zone, and its pod is recreated', () => {
-  const base = seen(running());
+  const base = withUnscheduledPods(seen(running()));
   expect(placement(base).zones).toEqual(ZONES);
   const { cluster } = created({ spec: { topology: { zones: ['zone-a', 'zone-b', 'zone-d'] } } });
   for (const [observed, zone] of [
@@ -89,7 +90,7 @@ test('a member is reassigned if its volume was provisioned in another zone', () 
     return withMember(observed, { ...observedMember, pod: { ...observedMember.pod, ...pod } });
   };
   const unschedulable = '0/3 nodes are available: 1 node(s) had volume node affinity conflict';
-  const stuck = withPod(base, { zone: '', unschedulable });
+  const stuck = withPod(base, { node: '', zone: '', unschedulable });
   const freed = placement(stuck);
   expect(freed.zones[`${name}-1`]).toBeUndefined();
   expect(freed.restarted).toEqual([`${name}-0`]);
@@ -133,7 +134,7 @@ test("a voter that is bound to a different zone than its volume is reassigned to
   expect(placement(base)).toEqual({ zones: ZONES, sets: [], restarted: [] });
   const { pod, ...observedMember } = changed(base, name, {});
   const unschedulable = "1 node(s) didn't match PersistentVolume's node affinity";
-  const pending = pod && { ...pod, ip: '', ready: false, zone: '', unschedulable };
+  const pending = pod && { ...pod, ip: '', ready: false, node: '', zone: '', unschedulable };
   const stuck = withMember(base, { ...observedMember, status: null, pod: pending });
   const { zones, sets, restarted } = placement(stuck);
   expect(zones).toEqual({ ...ZONES, [`${name}-1`]: 'zone-b' });

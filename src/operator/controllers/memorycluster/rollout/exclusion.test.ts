@@ -106,6 +106,8 @@ test('a migration that fails for lack of memory yields to the restarts that add 
   const failing = { ...IDLE, lastFailure: { reason: 'no room', agoMs: 1 } };
   const simulation = moving().write({ resources: { limits: { memory: '8Gi' } } });
   simulation.setStatus(PRIMARY, { moves: { ...failing, slotsToGo: 99 } });
+  // The migration continues until the larger pods are known to fit.
+  expect(instructions(simulation.reconcile())).toEqual(['move']);
   expect(instructions(simulation.reconcile())).toEqual(['stop']);
   simulation.setStatus(PRIMARY, { moves: failing }).reconcile();
   expect(simulation.disruptions).toEqual([`restart-pod ${REPLICA}-0`]);

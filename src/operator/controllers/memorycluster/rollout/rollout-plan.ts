@@ -5,7 +5,21 @@
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 
+/** Whether the members' next pods can be scheduled; see scheduling/placeholder-plan.ts. */
+export interface SchedulingPlan {
+  readonly actions: readonly Action[];
+  /** Members whose next pod is not known to fit. They keep their running pod. */
+  readonly waiting: ReadonlySet<string>;
+  /** Why one of those pods does not fit; '' if that is not certain yet. */
+  readonly problem: string;
+  /** True if volumes should grow but must wait. */
+  readonly holdsVolumes: boolean;
+  /** True if larger resources are not effective yet, because no pod that has them is scheduled. */
+  readonly holdsResources: boolean;
+}
+
 export interface RolloutPlan {
+  readonly scheduling: SchedulingPlan;
   readonly actions: readonly Action[];
   readonly events: readonly EventInput[];
   /** Members that still have to be restarted, for status. */

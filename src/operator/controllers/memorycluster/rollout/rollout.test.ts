@@ -8,7 +8,7 @@ import {
 
 test('Reconciling lasts until the last member is ready, and is not set again by a later fault', () => {
   const simulation = new SimulatedCluster().write({ resources: { limits: { memory: '1Gi' } } });
-  for (let at = 0; at < 4; at++) simulation.reconcile();
+  for (let at = 0; at < 5; at++) simulation.reconcile();
   expect(simulation.disruptions.at(-1)).toBe(`restart-pod ${PRIMARY}-0`);
   simulation.reconcile();
   const away = simulation.setPod(PRIMARY, { ready: false }).settle();

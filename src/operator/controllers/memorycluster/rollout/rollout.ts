@@ -15,18 +15,20 @@ import {
   wantedClaim,
   wantedHash,
 } from '#operator/controllers/memorycluster/objects.ts';
+import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { nextRolloutStep } from '#operator/topology/rollout.ts';
 import type { RolloutMember } from '#operator/topology/rollout.ts';
 import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
 import { cannotWait, holdsChangesBack } from './maintenance.ts';
-import type { RolloutPlan } from './rollout-plan.ts';
+import type { RolloutPlan, SchedulingPlan } from './rollout-plan.ts';
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
 
 const NOTHING: Turn = { actions: [], events: [], waitingFor: '' };
 const UNTIL_HEALTHY: Turn = { ...NOTHING, waitingFor: 'MembersHealthy' };
+const UNTIL_CAPACITY: Turn = { ...NOTHING, waitingFor: 'Capacity' };
 
 /**
  * @param requested members whose restart an administrator requested
@@ -53,8 +55,10 @@ export function planRollout(
   // A new template may repair a shard without a majority. A requested restart cannot, and an empty disk makes it worse.
   const mayGo = (member: Member): boolean =>
     (due.has(member) && !givesUpDisk(view, member)) || canSpare(view, member);
+  const scheduling = planScheduling(view, changing, outdated, now);
+  const fitting = [...outdated].filter((member) => !waitsForCapacity(view, scheduling, member));
   const going = new Set(
-    [...outdated].filter(mayGo).filter((member) => !stranded.has(member.shard) || isRepair(member)),
+    fitting.filter(mayGo).filter((member) => !stranded.has(member.shard) || isRepair(member)),
   );
   const queue = existing.filter((member) => !stranded.has(member.shard) || going.has(member));
   const away = returning(
@@ -62,8 +66,10 @@ export function planRollout(
     existing.filter((member) => !outdated.has(member)),
   );
   const isBlocked = outdated.size > 0 && going.size === 0;
+  const blocked = fitting.length < outdated.size ? UNTIL_CAPACITY : UNTIL_HEALTHY;
   return {
-    ...(isBlocked ? UNTIL_HEALTHY : nextTurn(view, { existing: queue, going, requested }, now)),
+    scheduling,
+    ...(isBlocked ? blocked : nextTurn(view, { existing: queue, going, requested }, now)),
     outdated: [...outdated].map(({ name }) => name),
     returning: away,
     holdsSlots:
@@ -73,6 +79,17 @@ export function planRollout(
     holdsBack,
     held: changing.filter((member) => !outdated.has(member)).map(({ name }) => name),
   };
+}
+
+/** A primary also waits for the rest of its shard, so that it never holds more data than its replicas can. */
+function waitsForCapacity(
+  { shards }: ClusterView,
+  { waiting }: SchedulingPlan,
+  { name }: Member,
+): boolean {
+  if (waiting.size === 0) return false;
+  const led = shards.find(({ primary }) => primary?.name === name);
+  return waiting.has(name) || led?.members.some((other) => waiting.has(other.name)) === true;
 }
 
 /** Returns true if the member is running on its old claim and would restart with an empty disk. */

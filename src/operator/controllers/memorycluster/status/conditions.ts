@@ -334,6 +334,10 @@ function reconciling(findings: Findings): ClusterIntent | null {
     const message = `a requested ${operation.name} is in progress: ${truncatedList(operation.members.map(({ name }) => name))}`;
     return { type, status: 'True', reason, message };
   }
+  if (rollout.waitingFor === 'Capacity') {
+    const message = `members keep running until their new pods can be scheduled: ${truncatedList([...rollout.scheduling.waiting])}`;
+    return { type, status: 'True', reason: 'RollingOut', message };
+  }
   if (rollout.outdated.length > 0) {
     const message = `members are being restarted one at a time: ${truncatedList(rollout.outdated)}`;
     return { type, status: 'True', reason: 'RollingOut', message };
@@ -360,7 +364,10 @@ function reconciling(findings: Findings): ClusterIntent | null {
   }
   const growing = growingClaims(view);
   if (growing.length > 0) {
-    const message = `volumes are being expanded: ${truncatedList(growing)}`;
+    const state = rollout.scheduling.holdsVolumes
+      ? 'grow once the new pods can be scheduled'
+      : 'are being expanded';
+    const message = `volumes ${state}: ${truncatedList(growing)}`;
     return { type, status: 'True', reason: 'GrowingVolumes', message };
   }
   return awaitingNewVoters(view);
@@ -439,8 +446,15 @@ function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | 
     return { type, status: 'True', reason, message };
   }
   const { reason, message } = evaluated;
-  if (reason !== 'MajorityLost' && reason !== 'VotersDisconnected') return null;
+  if (reason !== 'MajorityLost' && reason !== 'VotersDisconnected') return blockedChange(findings);
   return { type, status: 'True', reason, message };
+}
+
+function blockedChange({ rollout: { scheduling } }: Findings): ClusterIntent | null {
+  if (scheduling.problem === '') return null;
+  const kept = `the member keeps running${scheduling.holdsVolumes ? ' and no volume grows' : ''}`;
+  const message = `${scheduling.problem}; ${kept} until you make room for the pod or revert the change`;
+  return { type: 'Stalled', status: 'True', reason: 'ChangeBlocked', message };
 }
 
 /** Prefixes the object's name if the error lacks it, as an eviction error does. */

@@ -146,15 +146,24 @@ test("a pod whose claim is pending is explained by the claim's Warning", async (
   const name = 'PersistentVolumeClaim/shop-0001-001-1';
   const claim = live.get(name);
   if (claim === undefined) throw new Error('there is no claim');
-  live.set(name, { ...claim, status: { phase: 'Pending' } });
+  const metadata = { ...claim.metadata, uid: 'second' };
+  live.set(name, {
+    ...claim,
+    metadata,
+    spec: { storageClassName: 'absent' },
+    status: { phase: 'Pending' },
+  });
   const volume = { persistentVolumeClaim: { claimName: 'shop-0001-001-1' } };
   const pod = { ...waiting('', ''), spec: { volumes: [volume] } };
   const [podFailure] = await found({ ...observed, live }, new Map([['shop-0001-001-0', pod]]));
   expect(podFailure).toEqual({
     member: 'shop-0001-001',
     reason: 'VolumeUnavailable',
-    message: 'storageclass "absent" not found',
+    message:
+      'claim shop-0001-001-1: storageclass "absent" not found; create the StorageClass, or correct spec.storage.storageClassName',
   });
+  // The Warnings of an earlier claim with that name no longer apply.
+  expect(server.requests[0].query.get('fieldSelector')).toContain('regarding.uid=second');
 });
 
 test('a mount failure is reported only if it persists', async () => {

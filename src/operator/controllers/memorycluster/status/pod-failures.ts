@@ -7,11 +7,14 @@ import { fieldAt, listAt, numberAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Warnings } from '#kube/warnings.ts';
 import type { ObservedMember, PodFailure } from '#operator/controllers/memorycluster/observed.ts';
+import { whyPending } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 
 /** A problem that clears within this time is part of a normal start. */
 export const SETTLED_MS = 10_000;
 /** The same limit for a scheduled pod. The first attempt to mount volumes and Secrets often fails. */
 export const MOUNTED_MS = 30_000;
+/** The same limit for a provisioner. One that is not installed records no Warning. */
+const PROVISIONED_MS = 120_000;
 /** Maximum number of failures to look up. One usually explains the others, and each costs a request. */
 const MAX_LOOKUPS = 3;
 
@@ -80,11 +83,12 @@ export class PodFailureFinder {
       return message === '' ? null : { reason: 'PodRefused', message };
     }
     if (stringAt(pod, 'status', 'phase') !== 'Pending') return null;
-    for (const claim of claimsOf(pod)) {
-      if (stringAt(live.get(`PersistentVolumeClaim/${claim}`), 'status', 'phase') !== 'Pending') {
-        continue;
-      }
-      const message = await this.#warnings.about('PersistentVolumeClaim', namespace, claim);
+    for (const name of claimsOf(pod)) {
+      const claim = live.get(`PersistentVolumeClaim/${name}`);
+      if (claim === undefined || stringAt(claim, 'status', 'phase') !== 'Pending') continue;
+      const { uid } = claim.metadata;
+      const warning = await this.#warnings.about('PersistentVolumeClaim', namespace, name, uid);
+      const message = whyPending(claim, warning, silentMs >= PROVISIONED_MS);
       if (message !== '') return { reason: 'VolumeUnavailable', message };
     }
     if (stringAt(pod, 'spec', 'nodeName') === '' || silentMs < MOUNTED_MS) return null;

@@ -20,6 +20,7 @@ import {
 import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
 import { reportParameterGroup } from '#operator/controllers/memorycluster/groups/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
+import { currentVolumeSizes } from '#operator/controllers/memorycluster/objects.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
@@ -144,6 +145,7 @@ function effective({
   const { context, intent, memory } = view;
   const { spec } = context;
   const { snapshotWindow, snapshotSchedule, snapshotTimeZone } = spec;
+  const { holdsVolumes, holdsResources } = rollout.scheduling;
   const accepted = {
     numShards: spec.numShards,
     numReplicasPerShard: spec.numReplicasPerShard,
@@ -153,18 +155,20 @@ function effective({
     engineVersion: spec.engineVersion,
     resources: intent.resources.data,
     maxmemoryBytes: memory.maxmemoryBytes,
-    storageSize: spec.storage.size,
+    storageSize: (holdsVolumes && currentVolumeSizes(view).data) || spec.storage.size,
     zoneSpread: intent.zoneSpread,
     durability: spec.durability,
     ...intent.groupValues,
   };
-  if (rollout.held.length === 0) return accepted;
   // Deferred values are not effective yet. They can therefore be reverted, and a lower memory limit is validated again
   // until its rollout starts.
   const { image, engineVersion, resources, maxmemoryBytes, durability } = {
     ...accepted,
     ...view.observed.previous?.effective,
   };
+  if (rollout.held.length === 0) {
+    return holdsResources ? { ...accepted, resources, maxmemoryBytes } : accepted;
+  }
   return { ...accepted, image, engineVersion, resources, maxmemoryBytes, durability };
 }
 

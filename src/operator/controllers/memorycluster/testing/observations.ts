@@ -4,7 +4,7 @@ import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { stringAt } from '#kube/object.ts';
+import { fieldAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
   CertificateState,
@@ -14,6 +14,7 @@ import type {
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import { memberResources } from '#operator/controllers/memorycluster/scheduling/pod-resources.ts';
 import { NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
 import { clusterMembers } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -99,6 +100,7 @@ export function created(input: ClusterInput = {}): Observed {
     retired: new Map(),
     isAdopted: false,
     members: new Map(members.map(({ name }) => [name, silent(name)])),
+    placeholders: { pods: new Map(), refusals: new Map(), nodes: [] },
     nodes: new Map(['a', 'b', 'c'].map((name) => [`node-${name}`, `zone-${name}`])),
     nodeAddresses: new Map(),
     zones: ['zone-a', 'zone-b', 'zone-c'],
@@ -132,6 +134,32 @@ export function withApplied(observed: Observed, actions: readonly Action[]): Obs
     live.set(`${manifest.kind}/${manifest.metadata.name}`, manifest);
   }
   return { ...observed, live };
+}
+
+/** Returns the fields that the scheduler sets on the placeholder pod of this name. */
+export type Scheduler = (name: string) => object;
+
+export const SCHEDULED = { spec: { nodeName: 'node-a' } };
+
+/** Creates and deletes placeholder pods as the actions demand. By default, every pod finds a node. */
+export function withPlaceholders(
+  observed: Observed,
+  actions: readonly Action[] = plan(observed, NOW).actions,
+  schedule: Scheduler = () => SCHEDULED,
+): Observed {
+  const names = new Set(observed.placeholders.pods.keys());
+  for (const action of actions) {
+    if (action.type === 'remove-object' && action.kind === 'Pod') names.delete(action.name);
+    if (action.type !== 'create-placeholders') continue;
+    for (const { name } of action.requests) {
+      if (!observed.placeholders.refusals.has(name)) names.add(name);
+    }
+  }
+  const pods = [...names].map((name): [string, KubeObject] => [
+    name,
+    { apiVersion: 'v1', kind: 'Pod', metadata: { name }, ...schedule(name) },
+  ]);
+  return { ...observed, placeholders: { ...observed.placeholders, pods: new Map(pods) } };
 }
 
 /** Applies `change` to every claim. */
@@ -252,6 +280,15 @@ export function changed(
   return { ...observedMember, status: { ...before, ...status } };
 }
 
+/** Removes every pod from its node, as if it had not been scheduled yet. */
+export function withUnscheduledPods(observed: Observed): Observed {
+  const members = [...observed.members].map(([name, member]): [string, ObservedMember] => [
+    name,
+    { ...member, pod: member.pod && { ...member.pod, node: '' } },
+  ]);
+  return { ...observed, members: new Map(members) };
+}
+
 /** Replaces the observed state of one member. */
 export function withMember(observed: Observed, observedMember: ObservedMember): Observed {
   return {
@@ -272,6 +309,9 @@ function podOf(observed: Observed, member: Member, zone: string): ObservedPod {
     specHash: stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash),
     claim: `${member.name}-1`,
     roleLabel: '',
+    image: 'holdfast:1',
+    resources: memberResources(fieldAt(set, 'spec', 'template', 'spec')),
+    node: zone.replace('zone', 'node'),
     zone,
     unschedulable: '',
     unscheduledSince: '',
@@ -365,6 +405,9 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
       case 'mark-retired':
       case 'remove-object':
         return `${action.type} ${action.name}`;
+      case 'delete-unbound-claim':
+        return `${action.type} ${action.claim.metadata.name}`;
+      case 'create-placeholders':
       case 'start-backup-job':
       case 'repair-backup-job':
       case 'delete-backup-job':

@@ -2,12 +2,13 @@
  * Simulates a cluster across reconciles, for rollout tests. Kubernetes and the members execute each plan immediately.
  */
 import { LABELS } from '#api/names.ts';
-import { listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
 import type { Observed, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import { memberResources } from '#operator/controllers/memorycluster/scheduling/pod-resources.ts';
 import {
   changed,
   created,
@@ -17,13 +18,33 @@ import {
   withApplied,
   withChangedClaims,
   withMember,
+  withPlaceholders,
+  SCHEDULED,
+  type Scheduler,
 } from './observations.ts';
 
 export const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
 
+/** Returns the status of a pod for which the scheduler has long found no node. */
+export function unschedulable(message: string): object {
+  const lastTransitionTime = '2025-12-31T00:00:00Z';
+  return {
+    status: {
+      conditions: [{ type: 'PodScheduled', status: 'False', message, lastTransitionTime }],
+    },
+  };
+}
+
+export const NO_ROOM = unschedulable('0/3 nodes are available: 3 Insufficient memory.');
+
+function isPodRemoval(action: Action): boolean {
+  return action.type === 'remove-object' && action.kind === 'Pod';
+}
+
 export class SimulatedCluster {
   observed: Observed;
   now = NOW;
+  scheduler: Scheduler = () => SCHEDULED;
   /** A summary of the disruptive actions so far: restarts, switchovers and claim changes. */
   readonly disruptions: string[] = [];
   readonly #spec: object;
@@ -70,9 +91,13 @@ export class SimulatedCluster {
       ...claim,
       metadata: { ...claim.metadata, uid: `uid-${claim.metadata.name}` },
     }));
+    this.observed = withPlaceholders(this.observed, result.actions, this.scheduler);
     for (const action of result.actions) this.#execute(action);
     this.disruptions.push(
-      ...summarizeActions(result).filter((line) => /^(restart|switchover|mark|remove)/.test(line)),
+      ...summarizeActions({
+        ...result,
+        actions: result.actions.filter((one) => !isPodRemoval(one)),
+      }).filter((line) => /^(restart|switchover|mark|remove)/.test(line)),
     );
     if (!crashes) this.observed = { ...this.observed, previous: result.status };
     return result;
@@ -92,7 +117,8 @@ export class SimulatedCluster {
       const [volume] = listAt(set, 'spec', 'template', 'spec', 'volumes');
       const claim = stringAt(volume, 'persistentVolumeClaim', 'claimName');
       const specHash = set === undefined ? '' : templateHash(set);
-      this.setPod(member, { uid: `${action.uid}+`, ready: false, specHash, claim });
+      const resources = memberResources(fieldAt(set, 'spec', 'template', 'spec'));
+      this.setPod(member, { uid: `${action.uid}+`, ready: false, specHash, claim, resources });
       this.#starting.add(member);
     } else if (action.type === 'switchover') {
       const successor = action.member === PRIMARY ? REPLICA : PRIMARY;

@@ -1,0 +1,205 @@
+/** Tests that no member is stopped and no volume grows until the members' new pods are known to fit. */
+import { expect, test } from 'vitest';
+import type { PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
+import type { PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
+import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import { claimsOf } from '#operator/controllers/memorycluster/storage/adoption.ts';
+import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
+import { reasonOf, SCHEDULED } from '#operator/controllers/memorycluster/testing/observations.ts';
+import type { Scheduler } from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
+  LOG,
+  NO_ROOM,
+  PRIMARY,
+  REPLICA,
+  SimulatedCluster,
+  unschedulable,
+} from '#operator/controllers/memorycluster/testing/reconciles.ts';
+
+const LARGER = { resources: { limits: { memory: '32Gi' } }, storage: { size: '55Gi' } };
+const ROLLED = [`restart-pod ${REPLICA}-0`, `switchover ${PRIMARY}`, `restart-pod ${PRIMARY}-0`];
+
+function changing(spec: object, scheduler: Scheduler = () => NO_ROOM): SimulatedCluster {
+  const simulation = new SimulatedCluster().write(spec);
+  simulation.scheduler = scheduler;
+  return simulation;
+}
+
+function sizes({ observed }: SimulatedCluster): readonly string[] {
+  return [...new Set(claimsOf(observed).map(sizeOf))];
+}
+
+function placeholders({ observed }: SimulatedCluster): readonly string[] {
+  return [...observed.placeholders.pods.keys()].map((name) => name.slice(0, -9)).toSorted();
+}
+
+function requestsOf({ actions }: Plan): readonly PlaceholderRequest[] {
+  return actions.flatMap((action) =>
+    action.type === 'create-placeholders' ? action.requests : [],
+  );
+}
+
+function stalled({ conditions }: Plan['status']): string {
+  return conditions.find(({ type }) => type === 'Stalled')?.message ?? '';
+}
+
+/** Runs two reconciles in which the API server rejects the placeholders of the given kinds. */
+function refuse(simulation: SimulatedCluster, kinds: RegExp, refusal: PodRefusal): void {
+  const refusals = new Map<string, PodRefusal>();
+  for (let at = 0; at < 2; at++) {
+    const before = simulation.observed;
+    const names = requestsOf(simulation.reconcile()).map(({ name }) => name);
+    for (const name of names.filter((one) => kinds.test(one))) refusals.set(name, refusal);
+    const pods = [...simulation.observed.placeholders.pods].filter(([name]) => !refusals.has(name));
+    const observed = { ...before.placeholders, pods: new Map(pods), refusals };
+    simulation.observed = { ...simulation.observed, placeholders: observed };
+  }
+}
+
+test('a change that fits no node stops no member and grows no volume, and a revert leaves no trace', () => {
+  const simulation = changing(LARGER);
+  const before = simulation.observed.previous?.effective;
+  // A limit that is lowered to the old value would be rejected for this much data.
+  simulation.setStatus(PRIMARY, { memoryBytes: before?.maxmemoryBytes ?? 0 });
+  const status = simulation.settle();
+  expect(reasonOf(status, 'Stalled')).toBe('ChangeBlocked');
+  expect(stalled(status)).toMatch(`${REPLICA} fits no node: 0/3 nodes are available`);
+  expect(status).toMatchObject({ effective: before, pendingUpdates: { waitingFor: 'Capacity' } });
+  expect(placeholders(simulation)).toContain(`${PRIMARY}-move`);
+  const reverted = simulation.write({}).settle();
+  expect([reverted.phase, reasonOf(reverted, 'Accepted'), stalled(reverted)]).toEqual([
+    'available',
+    'Accepted',
+    '',
+  ]);
+  expect([simulation.disruptions, placeholders(simulation), sizes(simulation)]).toEqual([
+    [],
+    [],
+    ['1Gi'],
+  ]);
+});
+
+test.for<[string, Scheduler]>([
+  ['on the same nodes', (name) => (name.includes('resize') ? SCHEDULED : NO_ROOM)],
+  ['on nodes that an autoscaler adds', (name) => (name.includes('move') ? SCHEDULED : NO_ROOM)],
+  ["in the old pods' slots", () => unschedulable('0/3 nodes are available: 1 Too many pods.')],
+])('the change proceeds once the new pods fit %s', ([, scheduler]) => {
+  const simulation = changing(LARGER);
+  simulation.settle();
+  simulation.scheduler = scheduler;
+  expect(simulation.settle().effective).toMatchObject({
+    resources: LARGER.resources,
+    storageSize: '55Gi',
+  });
+  expect([simulation.disruptions, placeholders(simulation), sizes(simulation)]).toEqual([
+    ROLLED,
+    [],
+    ['55Gi'],
+  ]);
+});
+
+test('a placeholder first requests only the increase on the same node, and then everything near the volume', () => {
+  const simulation = changing({ resources: { limits: { memory: '2Gi' } } });
+  expect(requestsOf(simulation.reconcile())[0]).toMatchObject({
+    resources: { requests: { cpu: '0m', memory: '1536Mi' } },
+    nodeTerms: [{ matchFields: [{ values: ['node-b'] }] }],
+  });
+  expect(requestsOf(simulation.reconcile())[0].resources.requests).toEqual({
+    cpu: '100m',
+    memory: '2Gi',
+  });
+});
+
+test('if one replica does not fit, its primary is not restarted and no volume grows', () => {
+  const simulation = changing(LARGER, (name) => (name.startsWith(REPLICA) ? NO_ROOM : SCHEDULED));
+  simulation.settle();
+  expect([simulation.disruptions, sizes(simulation)]).toEqual([[], ['1Gi']]);
+});
+
+test.for([
+  { scheduling: { nodeSelector: { pool: 'other' } } },
+  { scheduling: { tolerations: [{ key: 'gpu', operator: 'Exists' }] } },
+  { scheduling: { priorityClassName: 'high' } },
+  { podMetadata: { annotations: { 'sidecar.example/inject': 'true' } } },
+  { serviceAccountName: 'other' },
+])('%j waits for the scheduler, and its placeholders cannot preempt members', (spec) => {
+  const simulation = changing(spec);
+  const requests = requestsOf(simulation.reconcile());
+  expect(requests.map(({ priorityClassName }) => priorityClassName)).toEqual(['', '', '']);
+  expect(reasonOf(simulation.settle(), 'Stalled')).toBe('ChangeBlocked');
+  expect(simulation.disruptions).toEqual([]);
+});
+
+test('a new image and larger volumes need no placeholder', () => {
+  const simulation = changing({ image: 'holdfast:2', storage: { size: '2Gi' } });
+  expect(requestsOf(simulation.reconcile())).toEqual([]);
+  expect([simulation.disruptions, sizes(simulation)]).toEqual([[`restart-pod ${LOG}-0`], ['2Gi']]);
+});
+
+test('a change that waits for the maintenance window reserves capacity only until the volumes grow', () => {
+  const simulation = changing({ ...LARGER, maintenanceWindow: 'sun:05:00-sun:06:00' });
+  simulation.settle();
+  expect(sizes(simulation)).toEqual(['1Gi']);
+  simulation.scheduler = () => SCHEDULED;
+  simulation.settle();
+  expect([simulation.disruptions, placeholders(simulation), sizes(simulation)]).toEqual([
+    [],
+    [],
+    ['55Gi'],
+  ]);
+});
+
+test('members without a node get the new template at once, and volumes grow when one is scheduled', () => {
+  const simulation = changing(LARGER);
+  for (const name of [PRIMARY, REPLICA]) simulation.setPod(name, { node: '', ready: false });
+  simulation.settle();
+  expect(simulation.disruptions).toHaveLength(2);
+  expect(sizes(simulation)).toEqual(['1Gi']);
+  simulation.setPod(PRIMARY, { node: 'node-a' }).reconcile();
+  expect(sizes(simulation)).toEqual(['55Gi']);
+});
+
+test('a member that is added by a blocked change gets a volume of the old size', () => {
+  const simulation = changing({ ...LARGER, numReplicasPerShard: 2 });
+  simulation.reconcile();
+  expect(claimsOf(simulation.observed).map(sizeOf)).toEqual(['1Gi', '1Gi', '1Gi', '1Gi']);
+});
+
+test('a pod that admission would reject blocks the change', () => {
+  const simulation = changing(LARGER, () => SCHEDULED);
+  refuse(simulation, /resize/, { of: 'member', message: 'maximum memory usage is 1Gi' });
+  expect(stalled(simulation.settle())).toMatch('would be rejected: maximum memory usage is 1Gi');
+  expect([simulation.disruptions, sizes(simulation)]).toEqual([[], ['1Gi']]);
+});
+
+test.for([
+  ['64Gi', /resize|move/, ROLLED],
+  ['16Gi', /resize|move/, []],
+  // The scheduler has reported that the member's node is full.
+  ['64Gi', /move/, []],
+] as const)(
+  'with nodes of %s and rejected placeholders (%s), the restarts are %j',
+  ([memory, kinds, restarts]) => {
+    const simulation = changing(LARGER);
+    const nodes = ['zone-a', 'zone-b'].map((zone) => ({
+      zone,
+      labels: {},
+      taints: [],
+      unschedulable: false,
+      allocatable: { cpu: '4', memory },
+    }));
+    const { observed } = simulation;
+    simulation.observed = { ...observed, placeholders: { ...observed.placeholders, nodes } };
+    refuse(simulation, kinds, { of: 'placeholder', message: 'exceeded quota: pods' });
+    expect(stalled(simulation.settle()) === '').toBe(restarts.length > 0);
+    expect(simulation.disruptions).toEqual(restarts);
+  },
+);
+
+test('a placeholder that the kubelet has ended proves nothing and is replaced', () => {
+  const simulation = changing(LARGER, () => ({ ...SCHEDULED, status: { phase: 'Failed' } }));
+  simulation.reconcile();
+  simulation.reconcile();
+  expect([simulation.disruptions, placeholders(simulation)]).toEqual([[], []]);
+  expect(requestsOf(simulation.reconcile())).toHaveLength(2);
+});
