@@ -139,6 +139,15 @@ export class Namespace {
     });
   }
 
+  /** Returns the Warning Events that the operator has recorded in this namespace so far. */
+  async warnings(): Promise<readonly string[]> {
+    const selector = `type=Warning,involvedObject.apiVersion=${API}`;
+    const path =
+      'jsonpath={range .items[*]}{.involvedObject.name} {.reason}: {.message}{"\\n"}{end}';
+    const found = await this.kubectl('get', 'events', '--field-selector', selector, '-o', path);
+    return found.split('\n').filter((line) => line !== '');
+  }
+
   /** Returns the reasons of the Events that an object has so far. */
   async eventReasons(kind: string, name: string): Promise<readonly string[]> {
     const selector = `involvedObject.kind=${kind},involvedObject.name=${name}`;

@@ -7,16 +7,17 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
-import { acl, Namespace, secret } from './cluster.ts';
+import { acl, helm, Namespace, secret } from './cluster.ts';
 import { CONTROL } from './driver.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
-import { install, SYSTEM_NAMESPACE } from './setup.ts';
+import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl, sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const NAMESPACE = 'e2e-gateway';
 const EXAMPLES = join(PROJECT_FOLDER, 'examples', 'aws');
 const PASSWORD = 'GatewayPassword0123456789';
+const GATEWAY_PODS = '--selector=app.kubernetes.io/name=holdfast-gateway';
 /** The permanent key of a ServiceAccount that has no RBAC permissions. */
 const GUEST_KEY = { AWS_ACCESS_KEY_ID: 'GUEST', AWS_SECRET_ACCESS_KEY: 'guest-secret-'.repeat(3) };
 
@@ -46,6 +47,8 @@ def command(connection, *words):
 `;
 
 let namespace: Namespace;
+/** The namespace of a caller, which a test deletes. */
+let doomed: Namespace;
 let pod: ClientPod;
 
 async function python(
@@ -69,6 +72,7 @@ async function caOf(cluster: string): Promise<{ CA: string }> {
 
 beforeAll(async () => {
   namespace = await Namespace.create(NAMESPACE);
+  doomed = await Namespace.create(`${NAMESPACE}-doomed`);
   await namespace.kubectl('create', 'serviceaccount', 'deployer');
   const role = `--clusterrole=${SYSTEM_NAMESPACE}-holdfast-gateway-caller`;
   await namespace.kubectl(
@@ -89,6 +93,7 @@ beforeAll(async () => {
   const callers = [
     { namespace: NAMESPACE, serviceAccount: 'deployer' },
     { namespace: NAMESPACE, serviceAccount: 'guest', keySecretName: 'guest-key' },
+    { namespace: doomed.name, serviceAccount: 'deployer' },
   ];
   await install(holdfastImage(), undefined, [
     `--values=${join(EXAMPLES, 'values.yaml')}`,
@@ -117,7 +122,7 @@ afterAll(async () => {
   if (process.env['E2E_KEEP'] !== undefined) return;
   await install(holdfastImage());
   await kubectl(['-n', SYSTEM_NAMESPACE, 'delete', 'secret', 'guest-key']);
-  await namespace.drop();
+  await Promise.all([namespace.drop(), doomed.drop()]);
 });
 
 test('a cluster from the AWS API is visible to kubectl, and uses its groups', async () => {
@@ -144,6 +149,32 @@ until(lambda: db.describe_clusters()["Clusters"][0]["ParameterGroupStatus"] == "
     python('print(command(login(), "INFO", "memory"))', ca),
   );
   expect(info).toContain('maxmemory_policy:allkeys-lfu');
+  const verified = { type: 'TokenLoginReady', status: 'True', reason: 'KeysApplied' };
+  await namespace.waitFor('memorycluster', 'small', verified);
+});
+
+test("an upgrade succeeds after a caller's namespace is deleted, and the gateway refuses no connection", async () => {
+  await kubectl(['delete', 'namespace', doomed.name, '--wait']);
+  const script = `
+import select, socket, sys
+while not select.select([sys.stdin], [], [], 0.02)[0]:
+    try:
+        socket.create_connection(("holdfast-gateway.${SYSTEM_NAMESPACE}", 443), 10).close()
+        print("connected", flush=True)
+    except OSError as error:
+        print(error, flush=True)`;
+  const program = pod.start(['python3', '-c', script], {});
+  await eventually('the client runs', 60_000, async () => program.lines.at(0));
+  const pods = ['-n', SYSTEM_NAMESPACE, 'get', 'pods', '-o', 'name', GATEWAY_PODS];
+  const before = (await kubectl(pods)).trim().split('\n');
+  const chart = join(PROJECT_FOLDER, 'charts', 'holdfast');
+  const values = ['--reuse-values', '--set=gateway.requestsPerSecond=21', '--wait'];
+  const notes = await helm('upgrade', RELEASE, chart, '-n', SYSTEM_NAMESPACE, ...values);
+  expect(notes).toContain(`the namespace ${doomed.name} is missing`);
+  await kubectl(['-n', SYSTEM_NAMESPACE, 'wait', '--for=delete', '--timeout=60s', ...before]);
+  const lines = await program.stop();
+  console.log(`e2e: ${lines.length} new connections to the gateway`);
+  expect(new Set(lines)).toEqual(new Set(['connected']));
 });
 
 test('CloudWatch returns the metrics of the members', async () => {
@@ -222,8 +253,7 @@ print(error(connection.read_response), error(login))`;
   expect(await python(script, await caOf('small'))).toEqual([
     'ConnectionError AuthenticationError',
   ]);
-  const selector = '--selector=app.kubernetes.io/name=holdfast-gateway';
-  const log = await kubectl(['-n', SYSTEM_NAMESPACE, 'logs', selector, '--tail=-1']);
+  const log = await kubectl(['-n', SYSTEM_NAMESPACE, 'logs', GATEWAY_PODS, '--tail=-1']);
   expect(log).toContain(
     `"memorydb:DeleteUser","caller":"system:serviceaccount:${NAMESPACE}:deployer"`,
   );

@@ -1,4 +1,4 @@
-/** Opens new TLS connections to every data member, again and again, while the certificates change. */
+/** Opens new TLS connections again and again while a cluster changes. */
 import type { Load } from './load.ts';
 import { eventually } from './shell.ts';
 
@@ -13,7 +13,7 @@ const read = () => readFileSync('/ca/ca.crt');
 const first = read();
 const { redis, shards } = await topology();
 redis.disconnect();
-const hosts = [process.env.HOST, ...shards.flatMap(({ nodes }) => nodes.map((one) => one.endpoint))];
+const hosts = process.env.HOSTS?.split(',') ?? [process.env.HOST, ...shards.flatMap(({ nodes }) => nodes.map((one) => one.endpoint))];
 let isStopped = false;
 process.stdin.once('data', () => (isStopped = true));
 for (let count = 0; !isStopped; count++) {
@@ -24,13 +24,14 @@ for (let count = 0; !isStopped; count++) {
   client.on('error', (error) => (cause = error.message));
   console.log(await client.ping().catch((error) => host + ': ' + (cause || error.message)));
   client.disconnect();
-  await sleep(100);
+  await sleep(Number(process.env.PAUSE_MS ?? 100));
 }
 process.stdout.write('', () => process.exit(0));
 `;
 
 /**
- * Runs `change` while a program connects. Returns the errors.
+ * Runs `change` while a program connects. Returns the errors. The program connects to the comma-separated setting
+ * `HOSTS`, or else to `HOST` and every data member.
  *
  * @param caRead whether the program reads the mounted CA only at its start, or for each connection
  */

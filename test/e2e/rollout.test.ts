@@ -11,6 +11,7 @@ import { memoryCluster, Namespace } from './cluster.ts';
 import { farWindow } from './far-window.ts';
 import { PROJECT_FOLDER } from './images.ts';
 import { type Load, underLoad } from './load.ts';
+import { withNewConnections } from './new-connections.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
@@ -92,6 +93,17 @@ test('a memory increase waits for the maintenance window or apply-now, then rest
     'shop-0001-001-0',
     'shop-0001-002-0',
   ]);
+});
+
+// A member that has no other client must also wait for its Services.
+test('the Services refuse no connection while an idle cluster restarts, and no Warning is recorded', async () => {
+  const settings = { ...load.settings, HOSTS: 'shop,shop-primary', PAUSE_MS: '10' };
+  const errors = await withNewConnections({ ...load, settings }, 'once', async () => {
+    await holdfast('restart', 'shop', '--yes');
+    await reconciled();
+  });
+  expect(errors).toEqual([]);
+  expect(await namespace.warnings()).toEqual([]);
 });
 
 test('volumes that cannot be expanded are replaced, each once, without losing a write', async () => {
