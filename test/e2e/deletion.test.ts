@@ -101,6 +101,7 @@ test('suspend removes the pods, and the cluster becomes ready again on resume', 
   await namespace.apply(memoryCluster('nap', { numShards: 1 }));
   await namespace.ready('nap');
   await namespace.settled('nap');
+  expect((await namespace.warnings()).filter((line) => line.startsWith('nap '))).toEqual([]);
 });
 
 test('an adopted cluster needs its own final snapshot, and a namespace deletion does not wait for one', async () => {

@@ -155,6 +155,7 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
       return restore?.backups === undefined ? restore?.recoveryPoint : undefined;
     });
     await gone('job', 'app.kubernetes.io/managed-by');
+    expect(await namespace.warnings()).toEqual([]);
   });
 
   test.runIf(IS_FULL)(
