@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
-import { type FileResult, namesOf, section, slowestFiles } from './results.ts';
+import { describeSkips, type FileResult, section, slowestFiles } from './results.ts';
 
 const OTHER_TIERS = [
   'npm run test:system  slow unit tests, simulator, fuzzers, conformance, crashes, client libraries',
@@ -29,7 +29,7 @@ export class TierReporter implements Reporter {
     const path = process.env['HOLDFAST_TEST_RESULTS'];
     if (path !== undefined) writeFileSync(path, JSON.stringify(files));
     // Vitest reports the tests that `-t` leaves out as skipped.
-    const skipped = this.#isFilteredByName ? [] : namesOf(files, 'skipped');
+    const skipped = this.#isFilteredByName ? [] : describeSkips(files);
     const lines = [
       ...(files.length > 1 ? slowestFiles(files) : []),
       ...section('Skipped tests (docs/internals/test-tiers.md lists what they need)', skipped),
@@ -69,5 +69,5 @@ function oneLine(message: string): string {
 function nameOf(test: TestCase): string {
   const result = test.result();
   const reason = result.state === 'skipped' ? result.note : undefined;
-  return reason === undefined ? test.fullName : `${test.fullName} (${reason})`;
+  return oneLine(reason === undefined ? test.fullName : `${test.fullName} (${reason})`);
 }

@@ -11,6 +11,8 @@ export interface FileResult {
 }
 
 const SLOWEST_FILES = 10;
+const LISTED_SKIPS = 3;
+const REASON = /\((?:needs|skipped if) [^)]*\)/g;
 
 /** A titled list; no lines if there are no items. */
 export function section(title: string, items: readonly string[]): string[] {
@@ -27,6 +29,16 @@ export function slowestFiles(files: readonly FileResult[]): string[] {
     ({ path, durationMs }) => `${formatSeconds(durationMs / 1000)}  ${path}`,
   );
   return section('Slowest files', items);
+}
+
+/** Lists the skipped tests, or only their number and reasons for a file that skips many. */
+export function describeSkips(files: readonly FileResult[]): string[] {
+  return files.flatMap((file) => {
+    const { path, skipped } = file;
+    if (skipped.length <= LISTED_SKIPS) return namesOf([file], 'skipped');
+    const reasons = new Set(skipped.flatMap((name) => name.match(REASON) ?? []));
+    return [[`${path} > ${skipped.length} tests`, ...reasons].join(' ')];
+  });
 }
 
 export function namesOf(files: readonly FileResult[], state: 'failed' | 'skipped'): string[] {

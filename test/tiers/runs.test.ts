@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { callsIn, callsNotExecuted, LOG_VARIABLE, logCall } from '../docs/excerpt-calls.ts';
 import { GATE } from './levels.ts';
 import { digestOf, Progress } from './progress.ts';
-import type { FileResult, PartResult } from './results.ts';
+import { describeSkips, type FileResult, type PartResult } from './results.ts';
 import { runPart } from './run-part.ts';
 import { summarize } from './summary.ts';
 import { EXPECTED_SKIPS, failuresOf } from './failures.ts';
@@ -28,6 +28,14 @@ test('an unexpected skip fails the full run, but not the gate', () => {
   const files = [{ ...FILE, skipped: ['needs a tool', `${EXPECTED_SKIPS.certManager} > renewal`] }];
   expect(failuresOf({ ...OBSERVED, files })).toEqual(['unexpected skip: a.test.ts > needs a tool']);
   expect(failuresOf({ ...OBSERVED, files, isComplete: false })).toEqual([]);
+});
+
+test('many skips in one file are listed as their number and reasons', () => {
+  const many = ['a', 'b', 'c', 'd'].map((name) => `${name} (needs lua.wasm)`);
+  expect(describeSkips([many, many.slice(3)].map((skipped) => ({ ...FILE, skipped })))).toEqual([
+    'a.test.ts > 4 tests (needs lua.wasm)',
+    'a.test.ts > d (needs lua.wasm)',
+  ]);
 });
 
 test('a part fails if a planned file runs no test, or if the command fails outside a test', () => {

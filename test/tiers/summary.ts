@@ -1,5 +1,11 @@
 /** Formats the end of the log of the gate or the full run. The last line is `N passed, N failed`. */
-import { type FileResult, namesOf, type PartResult, section, slowestFiles } from './results.ts';
+import {
+  describeSkips,
+  type FileResult,
+  type PartResult,
+  section,
+  slowestFiles,
+} from './results.ts';
 
 function countPassed(files: readonly FileResult[]): number {
   return files.reduce((sum, file) => sum + file.passed, 0);
@@ -26,7 +32,7 @@ export function summarize(parts: readonly PartResult[]): string {
   const total = `${describeTime(sum('seconds'), sum('budgetMinutes'))}  total`;
   return [
     ...slowestFiles(files),
-    ...section('Skipped tests', namesOf(files, 'skipped')),
+    ...section('Skipped tests', describeSkips(files)),
     ...section('Time and budget', [...parts.map(describePart), total]),
     ...section('Failures', failures),
     '',
