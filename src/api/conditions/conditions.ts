@@ -4,6 +4,7 @@
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { ARCHIVE_HEALTHY } from './archive.ts';
+import { BACKUP_HEALTHY } from './backups.ts';
 import { FOLLOWING } from './following.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
@@ -287,35 +288,7 @@ export const CLUSTER_CONDITIONS = {
       Suspended: SUSPENDED,
     },
   },
-  BackupHealthy: {
-    meaning: 'Automatic snapshots and their copies succeed.',
-    reasons: {
-      NotConfigured: 'Automatic snapshots are disabled.',
-      NotYet: 'The first automatic snapshot is not due yet.',
-      Succeeding: 'The last automatic snapshot is complete.',
-      NoPlace: ['No backup location is configured.', 'Set `spec.backups`.'],
-      LastFailed: [
-        'The last automatic snapshot failed. The operator makes three attempts for each scheduled backup.',
-        'Fix the error in the message. Run `kubectl describe snapshot` for details.',
-      ],
-      Blocked: [
-        'The current automatic snapshot reports a problem after ten minutes. No further one starts until it has ended.',
-        'Fix the error in the message. Run `kubectl describe snapshot` for details.',
-      ],
-      Overdue: [
-        'No automatic snapshot was created in the last two days or, with `snapshotSchedule`, for two runs and an hour.',
-        'Check that the operator is running and that the cluster is available at the scheduled times.',
-      ],
-      NotWhole: [
-        'The last verified snapshot is damaged or could not be read.',
-        'Fix the error in the message, and create another Snapshot with `verify`. The next automatic snapshot is verified immediately.',
-      ],
-      CopyFailed: [
-        'The last automatic snapshot is complete, but copying it to `backupCopies` failed. The operator makes three attempts.',
-        'Fix the error in the message. Run `kubectl describe snapshot` for details.',
-      ],
-    },
-  },
+  BackupHealthy: BACKUP_HEALTHY,
   ArchiveHealthy: ARCHIVE_HEALTHY,
   Following: FOLLOWING,
   Paused: {
