@@ -35,8 +35,9 @@ async function dryRun(sample: RuleSample, at: number): Promise<string> {
     kubectl(['-n', namespace.name, ...words, '-f', '-'], {
       input: JSON.stringify(manifestOf(sample, at, spec)),
     });
-  if (sample.previous !== undefined) await send(sample.previous, 'create');
-  const verb = sample.previous === undefined ? 'create' : 'replace';
+  // Unlike `replace`, `apply` does not conflict with the operator's changes to the status.
+  if (sample.previous !== undefined) await send(sample.previous, 'apply');
+  const verb = sample.previous === undefined ? 'create' : 'apply';
   return send(sample.spec, verb, '--dry-run=server').catch((error: Error) => error.message);
 }
 
