@@ -26,6 +26,7 @@ jobs:
         part:
         - kubernetes-features
         - kubernetes-faults
+        - kubernetes-reshape
         - kubernetes-changes
         - kubernetes-backups
         - kubernetes-installation

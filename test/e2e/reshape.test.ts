@@ -15,12 +15,12 @@ import { cutPower, withoutPower } from './power-cut.ts';
 import { expectShards } from './shape.ts';
 import { eventually } from './shell.ts';
 
-/** The members of a shard for each replica count. A shard keeps at least three voters. */
+/** The members of a shard for each replica count. A shard has an odd number of voters, and at least three. */
 const MEMBERS: Readonly<Record<number, readonly string[]>> = {
   0: ['001', 'l01', 'l02'],
   1: ['001', '002', 'l01'],
   2: ['001', '002', '003'],
-  3: ['001', '002', '003', '004'],
+  3: ['001', '002', '003', '004', 'l01'],
 };
 
 let namespace: Namespace;

@@ -122,8 +122,9 @@ export function fullRun(seed: number): Level {
       kubernetes('features', E2E_IN_OWN_NAMESPACE),
       kubernetes(
         'faults',
-        filesIn('e2e', 'failover', 'standalone', 'reshape', 'gone-node', 'alerts'),
+        filesIn('e2e', 'failover', 'standalone', 'gone-node', 'alerts', 'scheduling'),
       ),
+      kubernetes('reshape', filesIn('e2e', 'reshape')),
       kubernetes('changes', filesIn('e2e', 'changes', 'rollout', 'operator-killed', 'upgrade')),
       kubernetes('backups', filesIn('e2e', 'backup', 'backup-pods', 'follow-standby', 'gateway')),
       kubernetes('installation', ['**']),
