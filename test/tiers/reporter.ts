@@ -24,6 +24,12 @@ export class TierReporter implements Reporter {
     this.#isFilteredByName = config.testNamePattern !== undefined;
   }
 
+  /** Vitest prints errors only at the end, which a long run may not reach. */
+  onTestCaseResult(test: TestCase): void {
+    if (test.result().state !== 'failed') return;
+    process.stdout.write(`failed: ${test.module.relativeModuleId} > ${failureOf(test)}\n`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[]): void {
     const files = modules.map(resultOf);
     const path = process.env['HOLDFAST_TEST_RESULTS'];
