@@ -123,7 +123,12 @@ test('volumes that cannot be expanded are replaced, each once, without losing a 
 /** Restarts all members, and deletes the operator's pods once the restart has begun. */
 async function restartAll(): Promise<void> {
   const before = await countEvents('RestartingMember');
-  await namespace.kubectl('annotate', 'memorycluster', 'shop', 'holdfast.dev/restart=@1');
+  await namespace.kubectl(
+    'annotate',
+    'memorycluster/shop',
+    '--overwrite',
+    'holdfast.dev/restart=@1',
+  );
   await eventually('the restart has begun', 60_000, async () =>
     (await countEvents('RestartingMember')) > before ? true : undefined,
   );
