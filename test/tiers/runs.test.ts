@@ -47,11 +47,11 @@ test('a part fails if a planned file runs no test, or if the command fails outsi
 });
 
 test('each command of a part runs, even after one that fails', async () => {
-  const commands = [['false'], ['true']];
+  const commands = [1, 0].map((status) => ['node', '--eval', `process.exit(${status})`]);
   const only = { name: 'x', budgetMinutes: 1, tier: 'system', files: [], commands } as const;
   const { files, failures } = await runPart({ ...GATE, parts: [only] }, only, '', {});
   expect(files.map(({ passed }) => passed)).toEqual([0, 1]);
-  expect(failures).toEqual(['false failed']);
+  expect(failures).toEqual(['node --eval process.exit(1) failed']);
 });
 
 test('a code block counts as run only after its call has been executed', () => {
