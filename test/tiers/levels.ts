@@ -117,6 +117,7 @@ export function fullRun(seed: number): Level {
       system('crashes', ...testsIn('test/crash', 'test/released')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
       system('aws', ...testsIn('test/aws')),
+      system('first-run', ...filesIn('package', 'first-run', 'first-run-matrix')),
       system('installation', ...testsIn('test/package')),
       system('programs', '**'),
       kubernetes('features', E2E_IN_OWN_NAMESPACE),
