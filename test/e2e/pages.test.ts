@@ -245,13 +245,15 @@ test('monitoring: the chart installs rules, dashboards, and monitors whose selec
   );
   await administrator.paste(blockOf('docs/how-to/monitor.md', 'helm upgrade'));
   const get = (what: string): Promise<string> => administrator.paste(`kubectl get ${what}`);
-  const selectorOf = async (kind: string): Promise<string> => {
-    const labels = await get(`${kind} -o 'jsonpath={.items[-1].spec.selector.matchLabels}'`);
+  const selectorOf = async (kind: string, suffix = ''): Promise<string> => {
+    const names = (await get(`${kind} -o name`)).trim().split('\n');
+    const name = names.find((one) => one.endsWith(suffix));
+    const labels = await get(`${name} -o 'jsonpath={.spec.selector.matchLabels}'`);
     return Object.entries(JSON.parse(labels) as object)
       .map((pair) => pair.join('='))
       .join();
   };
-  const members = `${await selectorOf('podmonitors')},holdfast.dev/cluster=shop`;
+  const members = `${await selectorOf('podmonitors', '-members')},holdfast.dev/cluster=shop`;
   expect(await namespace.list('pod', members)).toHaveLength(3);
   expect(await get(`services -l ${await selectorOf('servicemonitors')}`)).toContain('-metrics');
   expect(await get('prometheusrules -o yaml')).toContain('alert: HoldfastOperatorDown');
