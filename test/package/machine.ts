@@ -11,8 +11,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify, stripVTControlCharacters } from 'node:util';
 import { cachedPath, pathOf, PROGRAMS, readSums } from '../../tools/build/wasm/programs.ts';
+import { REPOSITORY_FILES, ROOT } from '../tiers/test-files.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
 const NOBODY = 65_534;
 const IS_ROOT = process.getuid?.() === 0;
 
@@ -70,7 +70,7 @@ export class Machine {
     symlinkSync('private', this.temporary);
     this.#linkPrograms();
     await this.#installNode(versions);
-    await this.#copyCheckout();
+    for (const file of REPOSITORY_FILES) cpSync(join(ROOT, file), join(this.repository, file));
     await this.#giveToUser();
     const author = '-c user.name=test -c user.email=test@localhost';
     const commit = `git init --quiet && git add --all && git ${author} commit --quiet --message copy`;
@@ -131,17 +131,6 @@ export class Machine {
         if (process.versions.node !== '${node}') throw new Error("the system's npm needs the system's Node");
         require(${JSON.stringify(join(prefix, `node_modules/npm/bin/${program}-cli.js`))});`;
       writeFileSync(join(this.folder, 'bin', program), script, { mode: 0o755 });
-    }
-  }
-
-  async #copyCheckout(): Promise<void> {
-    const list = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-    const { stdout } = await promisify(execFile)('git', list, { cwd: ROOT });
-    for (const file of stdout.split('\0')) {
-      // A file may be deleted but not yet committed.
-      if (file !== '' && existsSync(join(ROOT, file))) {
-        cpSync(join(ROOT, file), join(this.repository, file));
-      }
     }
   }
 

@@ -4,16 +4,16 @@
  * archives of 3872238 end with a torn write. The poisoned ones ran `MULTI`, `GET string:2`, `EVAL "return
  * redis.call('SADD','list','m')" 0`, `EXEC`.
  */
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import { NODE_MAIN } from '#local/programs.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { unpack } from './unpack.ts';
 
 /** The offset of the version in the file that stores the term and vote. */
 const VERSION_AT = 8;
@@ -22,16 +22,6 @@ const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
-
-/** Unpacks an archive into a temporary folder. */
-function unpack(name: string): string {
-  const parent = mkdtempSync(join(tmpdir(), 'holdfast-released-'));
-  cleanups.push(() => rmSync(parent, { recursive: true, force: true }));
-  const folder = join(parent, name);
-  mkdirSync(folder);
-  execFileSync('tar', ['-xzf', join(import.meta.dirname, `${name}.tgz`), '-C', folder]);
-  return folder;
-}
 
 /** Runs the member on `folder`. Returns a client, a function that stops the member, and its log up to now. */
 async function run(folder: string) {

@@ -1,6 +1,6 @@
 /** Unpacks the archives of this folder for a test. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -12,9 +12,10 @@ export function temporaryFolder(): string {
   return folder;
 }
 
-/** Returns a temporary folder with the contents of `NAME.tgz`. */
+/** Returns a temporary folder named `name` with the contents of `NAME.tgz`. */
 export function unpack(name: string): string {
-  const folder = temporaryFolder();
+  const folder = join(temporaryFolder(), name);
+  mkdirSync(folder);
   execFileSync('tar', ['-xzf', join(import.meta.dirname, `${name}.tgz`), '-C', folder]);
   return folder;
 }

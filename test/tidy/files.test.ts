@@ -1,5 +1,4 @@
 /** Checks conventions that apply to every source file, and that generated files are up to date. */
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,16 +10,14 @@ import { renderMetrics } from '#node/admin/metrics/registry.ts';
 import { renderOptions } from '#node/config/arguments.ts';
 import { renderMetrics as renderOperatorMetrics } from '#operator/runtime/metrics.ts';
 import { renderReplicatorMetrics } from '#replicator/runtime/generate.ts';
+import { REPOSITORY_FILES, ROOT } from '../tiers/test-files.ts';
 
-const root = join(import.meta.dirname, '..', '..');
-const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-  cwd: root,
-  encoding: 'utf8',
-}).split('\n');
-const sources = tracked.filter((file) => /^(?:src|test|bench|tools)\/.*\.tsx?$/.test(file));
+const sources = REPOSITORY_FILES.filter((file) =>
+  /^(?:src|test|bench|tools)\/.*\.tsx?$/.test(file),
+);
 
 function read(file: string): string {
-  return readFileSync(join(root, file), 'utf8');
+  return readFileSync(join(ROOT, file), 'utf8');
 }
 
 test('the options reference is up to date (npm run generate)', () => {
@@ -47,7 +44,7 @@ test("docs/ALERTS.md and the chart's alert rules are up to date (npm run generat
 test("the chart's dashboards are up to date (npm run generate)", () => {
   const folder = 'charts/holdfast/files/dashboards';
   const files = DASHBOARDS.map(({ uid }) => `${folder}/${uid}.json`);
-  expect(tracked.filter((file) => file.startsWith(folder))).toEqual(files.toSorted());
+  expect(REPOSITORY_FILES.filter((file) => file.startsWith(folder))).toEqual(files.toSorted());
   expect(files.map(read)).toEqual(DASHBOARDS.map(renderDashboard));
 });
 
@@ -76,7 +73,7 @@ test('comment lines, which the formatter does not wrap, are at most 120 columns'
 });
 
 test('every Markdown file has one title', () => {
-  const files = tracked.filter((file) => file.endsWith('.md'));
+  const files = REPOSITORY_FILES.filter((file) => file.endsWith('.md'));
   const untitled = files.filter((file) => (read(file).match(/^# /gm) ?? []).length !== 1);
   expect(untitled.filter((file) => !hasCodeTitle(file))).toEqual([]);
 });
