@@ -266,6 +266,35 @@ test("changing a member's client host does not change its peer host", () => {
   expect(hosts()).toEqual(['pod.nodes', 'pod.nodes']);
 });
 
+test('a primary that resumes after a pause does not mark its replicas offline for their silence during the pause', () => {
+  const shard = new SimShard({ seed: 16 });
+  const { id, member } = shard.ready();
+  const directory = new Directory({
+    shard: '0001',
+    ownership: new Ownership([]),
+    clientTls: false,
+    offlineMs: 1000,
+  });
+  const address = { host: 'pod', peerPort: 1, clientPort: 2, pulsePort: 3 };
+  for (const { id: memberId, kind } of shard.members) {
+    directory.learn({ memberId, name: memberId, kind, ...address });
+  }
+  let states: string[] = [];
+  /** The simulation stands still, so the primary receives no further messages. */
+  const statesAfter = (fromMs: number, toMs = fromMs): string[] => {
+    for (let ms = fromMs; ms <= toMs; ms += 100) {
+      const changed = directory.changed((member as Member).raft, shard.world.nowMs + ms);
+      const others = changed?.members.filter(({ memberId }) => memberId !== id);
+      states = others?.map(({ state }) => state) ?? states;
+    }
+    return states;
+  };
+  expect(statesAfter(0)).toEqual(['online', 'online']);
+  expect(statesAfter(2000, 3000)).toEqual(['online', 'online']);
+  expect(statesAfter(3100, 3300)).toEqual(['offline', 'offline']);
+  expect(statesAfter(9000)).toEqual(['offline', 'offline']);
+});
+
 /** Returns the admin API of a simulated member. `gone` collects the memberIds whose data was archived. */
 function adminOf(node: SimMember): { admin: MemberAdmin; gone: string[] } {
   const gone: string[] = [];

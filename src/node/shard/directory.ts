@@ -79,6 +79,11 @@ export class Directory {
   #checkedTerm = 0;
   #checkedConfigIndex = 0;
   #checkedSlots: Ownership['ranges'] = [];
+  /** The time of the last tick, and of the first tick after this process was paused or stalled. */
+  #tickedAtMs = Number.POSITIVE_INFINITY;
+  #resumedAtMs = Number.NEGATIVE_INFINITY;
+  /** The memberIds that the last check marked offline. */
+  #offline = new Set<string>();
 
   constructor(options: DirectoryOptions) {
     this.#options = options;
@@ -126,8 +131,10 @@ export class Directory {
     return this.#descriptor(0, '', voters, () => ({ role: 'unknown', state: 'loading' }));
   }
 
-  /** The shard's new descriptor if this member leads and something has changed since the last one. */
+  /** The shard's new descriptor if this member leads and something has changed since the last one. Call it at each tick. */
   changed(raft: Raft, nowMs: number): ShardDescriptor | null {
+    if (nowMs - this.#tickedAtMs > this.#options.offlineMs / 2) this.#resumedAtMs = nowMs;
+    this.#tickedAtMs = nowMs;
     if (raft.role !== 'leader') {
       this.#published = '';
       this.#checkedTerm = 0;
@@ -142,18 +149,15 @@ export class Directory {
     this.#checkedTerm = term;
     this.#checkedConfigIndex = configIndex;
     this.#checkedSlots = ranges;
-    const contact = new Map(raft.progress().map(({ id, lastContactMs }) => [id, lastContactMs]));
+    this.#offline = this.#findOffline(raft, nowMs);
     const { voters, learners } = raft.membership;
     const statusOf = (
       id: string,
       kind: 'data' | 'log',
     ): Pick<MemberDescriptor, 'role' | 'state'> => {
       if (id === raft.id) return { role: kind === 'log' ? 'log' : 'primary', state: 'online' };
-      const silentMs = nowMs - (contact.get(id) ?? 0);
       const role = learners.includes(id) ? 'learner' : kind === 'log' ? 'log' : 'replica';
-      const { offlineMs, linksDown } = this.#options;
-      const isGone = silentMs > offlineMs || linksDown?.().has(id) === true;
-      return { role, state: isGone ? 'offline' : 'online' };
+      return { role, state: this.#offline.has(id) ? 'offline' : 'online' };
     };
     const next = this.#descriptor(raft.term, raft.id, [...voters, ...learners], statusOf);
     const content = JSON.stringify(next);
@@ -161,6 +165,20 @@ export class Directory {
     this.#published = content;
     this.#version++;
     return { ...next, version: this.#version };
+  }
+
+  /**
+   * Silence during this member's own pause does not count. Clients refresh their slot maps right after such a pause,
+   * and a client that sees no replica has nobody to ask when the primary fails.
+   */
+  #findOffline(raft: Raft, nowMs: number): Set<string> {
+    const { offlineMs, linksDown } = this.#options;
+    const hasResumed = nowMs - this.#resumedAtMs <= offlineMs;
+    const gone = raft.progress().filter(({ id, lastContactMs }) => {
+      const isSilent = nowMs - lastContactMs > offlineMs && (!hasResumed || this.#offline.has(id));
+      return isSilent || linksDown?.().has(id) === true;
+    });
+    return new Set(gone.map(({ id }) => id));
   }
 
   #descriptor(
