@@ -279,19 +279,21 @@ test('a primary that resumes after a pause does not mark its replicas offline fo
   for (const { id: memberId, kind } of shard.members) {
     directory.learn({ memberId, name: memberId, kind, ...address });
   }
+  const { raft } = member as Member;
+  const contactMs = Math.max(...raft.progress().map(({ lastContactMs }) => lastContactMs));
   let states: string[] = [];
   /** The simulation stands still, so the primary receives no further messages. */
   const statesAfter = (fromMs: number, toMs = fromMs): string[] => {
     for (let ms = fromMs; ms <= toMs; ms += 100) {
-      const changed = directory.changed((member as Member).raft, shard.world.nowMs + ms);
+      const changed = directory.changed(raft, contactMs + ms);
       const others = changed?.members.filter(({ memberId }) => memberId !== id);
       states = others?.map(({ state }) => state) ?? states;
     }
     return states;
   };
   expect(statesAfter(0)).toEqual(['online', 'online']);
-  expect(statesAfter(2000, 3000)).toEqual(['online', 'online']);
-  expect(statesAfter(3100, 3300)).toEqual(['offline', 'offline']);
+  expect(statesAfter(2000, 2900)).toEqual(['online', 'online']);
+  expect(statesAfter(3000, 3300)).toEqual(['offline', 'offline']);
   expect(statesAfter(9000)).toEqual(['offline', 'offline']);
 });
 
