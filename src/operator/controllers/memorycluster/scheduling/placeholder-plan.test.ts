@@ -1,11 +1,16 @@
 /** Tests that no member is stopped and no volume grows until the members' new pods are known to fit. */
 import { expect, test } from 'vitest';
 import type { PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
-import type { PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
-import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import type { ObservedPod, PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
+import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import { claimsOf } from '#operator/controllers/memorycluster/storage/adoption.ts';
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
-import { reasonOf, SCHEDULED } from '#operator/controllers/memorycluster/testing/observations.ts';
+import {
+  changed,
+  reasonOf,
+  SCHEDULED,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
 import type { Scheduler } from '#operator/controllers/memorycluster/testing/observations.ts';
 import {
   LOG,
@@ -149,9 +154,45 @@ test('a change that waits for the maintenance window reserves capacity only unti
   ]);
 });
 
-test('members without a node get the new template at once, and volumes grow when one is scheduled', () => {
+test.for<[string, Partial<ObservedPod> | null]>([
+  ['terminating', { deleting: true, ready: false }],
+  ['gone', null],
+  ['not scheduled yet', { node: '', ready: false }],
+])('members whose pods are %s during a blocked change keep their templates', ([, pod]) => {
   const simulation = changing(LARGER);
-  for (const name of [PRIMARY, REPLICA]) simulation.setPod(name, { node: '', ready: false });
+  const { effective } = simulation.settle();
+  const templates = (): readonly unknown[] =>
+    [PRIMARY, REPLICA].map((name) => simulation.observed.live.get(`StatefulSet/${name}`));
+  const before = templates();
+  for (const name of [PRIMARY, REPLICA]) {
+    const member = changed(simulation.observed, name, {});
+    if (pod === null) simulation.observed = withMember(simulation.observed, { ...member, pod });
+    else simulation.setPod(name, pod);
+  }
+  expect(simulation.settle().effective).toEqual(effective);
+  expect([templates(), simulation.disruptions, sizes(simulation)]).toEqual([before, [], ['1Gi']]);
+});
+
+test('a revert is accepted if the only data member loses its room during the restart', () => {
+  const simulation = new SimulatedCluster({ numReplicasPerShard: 0 });
+  simulation.write({ resources: LARGER.resources });
+  const { pod } = changed(simulation.observed, PRIMARY, {});
+  while (simulation.disruptions.length === 0) simulation.reconcile();
+  // The operator observes the new template beside the old pod, and then the new pod without a node.
+  const member = changed(simulation.observed, PRIMARY, {});
+  simulation.observed = withMember(simulation.observed, { ...member, pod });
+  const { status } = plan(simulation.observed, simulation.now);
+  const pending = member.pod && { ...member.pod, node: '', unschedulable: 'no room' };
+  const observed = { ...simulation.write({}).observed, previous: status };
+  const reverted = plan(withMember(observed, { ...member, pod: pending, status: null }), simulation.now);
+  expect(reasonOf(reverted.status, 'Accepted')).toBe('Accepted');
+});
+
+test('unschedulable members get the new template at once, and volumes grow when one is scheduled', () => {
+  const simulation = changing(LARGER);
+  for (const name of [PRIMARY, REPLICA]) {
+    simulation.setPod(name, { node: '', ready: false, unschedulable: 'no room' });
+  }
   simulation.settle();
   expect(simulation.disruptions).toHaveLength(2);
   expect(sizes(simulation)).toEqual(['1Gi']);

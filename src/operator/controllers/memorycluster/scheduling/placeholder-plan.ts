@@ -60,8 +60,10 @@ export function planScheduling(
 ): SchedulingPlan {
   const isGrowing = view.members.some((member) => needsLargerClaim(view, member));
   // A change that waits for the maintenance window reserves no capacity, except until its volumes start to grow.
-  const changes = changing
-    .filter((member) => isGrowing || restarting.has(member))
+  const rescheduled = changing.filter(
+    (member) => (isGrowing || restarting.has(member)) && changesConstraints(view, member),
+  );
+  const changes = rescheduled
     .flatMap((member) => changeOf(view, member))
     .toSorted((one, other) => Number(isPrimary(view, one)) - Number(isPrimary(view, other)));
   const priorityClassName = changes.length === 0 ? '' : placeholderPriority(view);
@@ -69,7 +71,12 @@ export function planScheduling(
     name: change.member.name,
     ...decide(view, change, requestsOf(view, change, priorityClassName), now),
   }));
-  const waiting = decisions.filter(({ fits }) => !fits);
+  const waiting = [
+    ...decisions.filter(({ fits }) => !fits),
+    ...rescheduled
+      .filter((member) => isBetweenPods(view, member))
+      .map(({ name }) => ({ name, problem: '' })),
+  ];
   const isResizeUnproven = isUnprovenResize(view);
   const lacksPod = view.members.some(
     (member) => member.kind === 'data' && runsOrRan(view, member) && !hasNode(view, member),
@@ -82,7 +89,7 @@ export function planScheduling(
     waiting: new Set(waiting.map(({ name }) => name)),
     problem: waiting.find(({ problem }) => problem !== '')?.problem ?? '',
     holdsVolumes: isGrowing && (waiting.length > 0 || (isResizeUnproven && lacksPod)),
-    holdsResources: isResizeUnproven && (waiting.length > 0 || lacksPod || changes.length > 0),
+    holdsResources: isResizeUnproven && (lacksPod || changing.some(({ kind }) => kind === 'data')),
   };
 }
 
@@ -97,7 +104,22 @@ function runsOrRan({ observed }: ClusterView, { shard, leaving = false }: Member
 }
 
 function hasNode({ observed }: ClusterView, { name }: Member): boolean {
-  return (observed.members.get(name)?.pod?.node ?? '') !== '';
+  const pod = observed.members.get(name)?.pod ?? null;
+  return pod !== null && !pod.deleting && pod.node !== '';
+}
+
+/**
+ * Returns true if the member's pod was deleted or evicted, and nothing shows that its successor cannot start. The
+ * member keeps its template, which is known to work, and gets placeholders when it has a node again.
+ */
+function isBetweenPods(view: ClusterView, member: Member): boolean {
+  if (!runsOrRan(view, member) || hasNode(view, member)) return false;
+  const { members, podFailures } = view.observed;
+  const pod = members.get(member.name)?.pod ?? null;
+  if (pod?.deleting === true) return true;
+  return (
+    (pod?.unschedulable ?? '') === '' && podFailures.every((one) => one.member !== member.name)
+  );
 }
 
 function isPrimary({ observed }: ClusterView, { member }: Change): boolean {
@@ -118,10 +140,12 @@ function isUnprovenResize({ observed, intent, members }: ClusterView): boolean {
 
 function changeOf(view: ClusterView, member: Member): readonly Change[] {
   const pod = view.observed.members.get(member.name)?.pod ?? null;
-  // A member without a node loses nothing, and its next pod is as good as a placeholder.
-  if (pod === null || pod.deleting || pod.node === '') return [];
-  const isSame = constraintsOf(liveSet(view, member)) === constraintsOf(desiredSet(view, member));
-  return isSame ? [] : [{ member, pod }];
+  // A member that cannot get a node loses nothing, and its next pod is as good as a placeholder.
+  return pod !== null && hasNode(view, member) ? [{ member, pod }] : [];
+}
+
+function changesConstraints(view: ClusterView, member: Member): boolean {
+  return constraintsOf(liveSet(view, member)) !== constraintsOf(desiredSet(view, member));
 }
 
 function podSpecOf(set: KubeObject | undefined): unknown {
