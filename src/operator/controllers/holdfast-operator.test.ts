@@ -244,3 +244,24 @@ test('only a Secret of the gateway that its User has stopped using is deleted', 
     'shared',
   ]);
 }, 60_000);
+
+test('the missing Secret of a new User is reported only after a few seconds', async () => {
+  await operator.start();
+  const createdMs = Date.now();
+  server.put(pathOf('User', 'app'), {
+    apiVersion: API_VERSION,
+    kind: 'User',
+    metadata: {
+      name: 'ann',
+      namespace: 'app',
+      creationTimestamp: new Date(createdMs).toISOString(),
+    },
+    spec: {
+      accessString: 'on',
+      authenticationMode: { type: 'password', passwords: [{ name: 'absent', key: 'key' }] },
+    },
+  });
+  const status = (): unknown => server.object(pathOf('User', 'app', 'ann'))?.['status'];
+  await expect.poll(status, SOON).toMatchObject({ phase: 'failed' });
+  expect(Date.now() - createdMs).toBeGreaterThanOrEqual(5000);
+}, 60_000);

@@ -15,6 +15,8 @@ import { planUser } from './plan.ts';
 const POLL_INTERVAL_MS = 30_000;
 /** A new User is polled faster while its Secret is missing, because the gateway creates the Secret after the User. */
 const NEW_USER_POLL_MS = 1000;
+/** For the same reason, a missing Secret is not reported until the User is this old. */
+const SECRET_GRACE_MS = 5000;
 
 export class UserController {
   readonly #env: ControllerEnv;
@@ -34,6 +36,12 @@ export class UserController {
       return null;
     }
     const evaluation = await observeUser(this.#env, object);
+    // The clocks of the operator and the API server may differ in either direction.
+    const ageMs = Math.abs(Date.now() - Date.parse(object.metadata.creationTimestamp ?? ''));
+    const lacksSecret = evaluation.ready.reason === 'SecretNotFound';
+    if (lacksSecret && ageMs < SECRET_GRACE_MS && object['status'] === undefined) {
+      return jittered(NEW_USER_POLL_MS);
+    }
     const user = parsed('User', object);
     const clusters = clustersOfUser(this.#env, key).flatMap((one) => appliedUsers.get(one) ?? []);
     const { status, events } = planUser(
@@ -60,10 +68,7 @@ export class UserController {
       gatewaySecrets.length === 0 ? status : { ...status, gatewaySecrets },
     );
     for (const event of events) await recorder.record(object, event);
-    const isNew =
-      Date.now() - Date.parse(object.metadata.creationTimestamp ?? '') < POLL_INTERVAL_MS;
-    const awaitsSecret = isNew && evaluation.ready.reason === 'SecretNotFound';
-    return jittered(awaitsSecret ? NEW_USER_POLL_MS : POLL_INTERVAL_MS);
+    return jittered(lacksSecret && ageMs < POLL_INTERVAL_MS ? NEW_USER_POLL_MS : POLL_INTERVAL_MS);
   }
 
   /** Enqueues the ACLs that report the user's state and the clusters that apply the user. */
