@@ -36,12 +36,10 @@ import { votersToProtect } from './membership/membership.ts';
 import { leftovers } from './resharding/migration.ts';
 import { allClaimsOf, claimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 import {
-  classOf,
-  hasExplicitClass,
   isReplaceable,
   largestSize,
   needsRecreation,
-  sizeOf,
+  withAllowedChanges,
 } from './storage/unbound-claims.ts';
 
 /**
@@ -269,12 +267,5 @@ function claimAction(view: ClusterView, member: Member, size: string, now: strin
   });
   if (live === undefined) return { type: 'apply', manifest: claim };
   if (needsRecreation(live, claim, now)) return { type: 'delete-unbound-claim', claim: live };
-  // A claim never shrinks, and Kubernetes refuses to expand it before it is bound.
-  const isLarger = (parseQuantity(sizeOf(live)) ?? 0) > (parseQuantity(size) ?? 0);
-  const storage = isLarger || stringAt(live, 'status', 'phase') === 'Pending' ? sizeOf(live) : size;
-  // The class is immutable, even if its field was removed from the spec.
-  const { storageClassName: _, ...spec } = claim['spec'] as Record<string, unknown>;
-  const kept = hasExplicitClass(live) ? { storageClassName: classOf(live) } : {};
-  const manifest = { ...claim, spec: { ...spec, ...kept, resources: { requests: { storage } } } };
-  return { type: 'apply', manifest };
+  return { type: 'apply', manifest: withAllowedChanges(live, claim) };
 }

@@ -238,3 +238,28 @@ test('a replicator has its own identity, and keeps its spool and key until it is
   await objects.delete(context, 'replicator');
   expect(existing()).toEqual([]);
 });
+
+test('a bound spool claim keeps its StorageClass if the spec names another', async () => {
+  const cluster = new FollowingCluster(1);
+  cluster.spec = { ...REDIS_SPEC, storage: { storageClassName: 'new' } };
+  const { context, actions } = cluster.reconcile();
+  const action = actions.find((one) => one.type === 'apply-replicator');
+  if (context === null || action === undefined) throw new Error('no replicator is planned');
+  await objects.apply(context, action);
+  const claim = at('PersistentVolumeClaim', 'shop-replicator');
+  if (claim === null) throw new Error('no spool claim is created');
+  const fieldsV1 = { 'f:spec': { 'f:storageClassName': {} } };
+  env.caches.PersistentVolumeClaim.set(
+    server.put(pathOf('PersistentVolumeClaim', 'app'), {
+      ...claim,
+      metadata: { ...claim.metadata, managedFields: [{ operation: 'Apply', fieldsV1 }] },
+      spec: { ...(claim['spec'] as object), storageClassName: 'old' },
+      status: { phase: 'Bound' },
+    }),
+  );
+  nowMs += 20_000;
+  await objects.apply(context, action);
+  expect(at('PersistentVolumeClaim', 'shop-replicator')).toMatchObject({
+    spec: { storageClassName: 'old' },
+  });
+});

@@ -16,7 +16,10 @@ import type {
   ApplyReplicator,
 } from '#operator/controllers/memorycluster/actions.ts';
 import type { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
-import { needsRecreation } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
+import {
+  needsRecreation,
+  withAllowedChanges,
+} from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
 import { archiverSpec } from '#operator/resources/archiver.ts';
 import {
@@ -134,7 +137,8 @@ export class CompanionObjects {
       // The next apply creates the claim again.
       await client.deleteUnchanged(live);
     } else {
-      await applier.apply(claim, undefined, ownedBy(uid));
+      const manifest = live === undefined ? claim : withAllowedChanges(live, claim);
+      await applier.apply(manifest, undefined, ownedBy(uid));
     }
   }
 

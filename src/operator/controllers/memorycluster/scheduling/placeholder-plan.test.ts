@@ -184,7 +184,10 @@ test('a revert is accepted if the only data member loses its room during the res
   const { status } = plan(simulation.observed, simulation.now);
   const pending = member.pod && { ...member.pod, node: '', unschedulable: 'no room' };
   const observed = { ...simulation.write({}).observed, previous: status };
-  const reverted = plan(withMember(observed, { ...member, pod: pending, status: null }), simulation.now);
+  const reverted = plan(
+    withMember(observed, { ...member, pod: pending, status: null }),
+    simulation.now,
+  );
   expect(reasonOf(reverted.status, 'Accepted')).toBe('Accepted');
 });
 

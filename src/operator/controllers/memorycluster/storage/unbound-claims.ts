@@ -6,6 +6,7 @@
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { fieldAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
+import type { Manifest } from '#operator/resources/manifest.ts';
 
 /** Kubernetes binds a claim, or hands it to a provisioner, within this time if it can. */
 const BINDING_MS = 10_000;
@@ -44,6 +45,19 @@ export function needsRecreation(live: KubeObject, desired: KubeObject, now: stri
   const hasOtherClass =
     classOf(desired) === '' ? hasExplicitClass(live) : classOf(desired) !== classOf(live);
   return hasOtherClass || parseQuantity(sizeOf(live)) !== parseQuantity(sizeOf(desired));
+}
+
+/** Returns `desired` without the changes to `live` that Kubernetes would reject. */
+export function withAllowedChanges(live: KubeObject, desired: Manifest): Manifest {
+  // A claim never shrinks, and Kubernetes refuses to expand it before it is bound.
+  const isLarger = (parseQuantity(sizeOf(live)) ?? 0) > (parseQuantity(sizeOf(desired)) ?? 0);
+  const storage = sizeOf(
+    isLarger || stringAt(live, 'status', 'phase') === 'Pending' ? live : desired,
+  );
+  // The class is immutable, even if its field was removed from the spec.
+  const { storageClassName: _, ...spec } = desired['spec'] as Record<string, unknown>;
+  const kept = hasExplicitClass(live) ? { storageClassName: classOf(live) } : {};
+  return { ...desired, spec: { ...spec, ...kept, resources: { requests: { storage } } } };
 }
 
 /**
@@ -88,7 +102,7 @@ export function largestSize(claims: readonly KubeObject[]): string {
 }
 
 /** Returns true if the class was applied by the operator, and not filled in by Kubernetes as the default. */
-export function hasExplicitClass({ metadata }: KubeObject): boolean {
+function hasExplicitClass({ metadata }: KubeObject): boolean {
   return (metadata.managedFields ?? []).some(
     ({ operation, fieldsV1 }) =>
       operation === 'Apply' && fieldAt(fieldsV1, 'f:spec', 'f:storageClassName') !== undefined,
