@@ -131,7 +131,7 @@ export class Directory {
     return this.#descriptor(0, '', voters, () => ({ role: 'unknown', state: 'loading' }));
   }
 
-  /** The shard's new descriptor if this member leads and something has changed since the last one. Call it at each tick. */
+  /** The new descriptor if this member leads and something has changed since the last one. Call it at each tick. */
   changed(raft: Raft, nowMs: number): ShardDescriptor | null {
     if (nowMs - this.#tickedAtMs > this.#options.offlineMs / 2) this.#resumedAtMs = nowMs;
     this.#tickedAtMs = nowMs;
