@@ -169,6 +169,13 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   );
   const silent = plan({ ...asked(400), members }, NOW);
   expect(reasonOf(silent.status, 'Accepted')).toBe('DataTooLarge');
+  // Members that fit no node can never report their size.
+  const pending = [...members].map(([name, member]) => {
+    const pod = member.pod && { ...member.pod, node: '', unschedulable: 'Insufficient memory' };
+    return [name, { ...member, pod }] as const;
+  });
+  const unscheduled = plan({ ...asked(400), members: new Map(pending) }, NOW);
+  expect(reasonOf(unscheduled.status, 'Accepted')).toBe('Accepted');
 });
 
 test('existing volumes that are larger than the spec do not block a new cluster', () => {

@@ -292,7 +292,7 @@ function evaluateResources(
   const why =
     sets.length === 0
       ? ''
-      : whyMemoryCannotShrink(observed, data, before.limits.memory ?? '', spec);
+      : whyMemoryCannotShrink(observed, sets, data, before.limits.memory ?? '', spec);
   if (why === '') return { resources: { data, log }, refusals };
   refusals.push({ reason: 'DataTooLarge', message: why });
   const kept = dataResources({ resources: before, nodeType: '' }, nodeTypes);
@@ -305,6 +305,7 @@ function evaluateResources(
  */
 function whyMemoryCannotShrink(
   observed: Observed,
+  sets: readonly KubeObject[],
   { limits }: ContainerResources,
   before: string,
   spec: MemoryClusterSpec,
@@ -316,6 +317,7 @@ function whyMemoryCannotShrink(
   const statuses = [...observed.members.values()].flatMap(({ status }) => status ?? []);
   const unmeasured = [...observed.records.keys()].filter(
     (shard) =>
+      !fitsNoNode(observed, sets, shard) &&
       !statuses.some(
         (status) =>
           status.shard === shard && status.kind === 'data' && status.isBuildingIndexes !== true,
@@ -329,6 +331,18 @@ function whyMemoryCannotShrink(
   if (is >= was) return '';
   const why = whyTooSmall(statuses, is);
   return why === '' ? '' : `${stays}: ${why}`;
+}
+
+/** Returns true if no data member of the shard can be scheduled. A lower limit may be the only way to start one. */
+function fitsNoNode({ members }: Observed, sets: readonly KubeObject[], shard: string): boolean {
+  const own = sets.filter(
+    ({ metadata: { labels = {} } }) =>
+      labels[LABELS.shard] === shard && labels[LABELS.component] === 'data',
+  );
+  return (
+    own.length > 0 &&
+    own.every(({ metadata }) => (members.get(metadata.name)?.pod?.unschedulable ?? '') !== '')
+  );
 }
 
 /** An invalid name would block the whole certificate, so it is omitted and the other names are still issued. */
