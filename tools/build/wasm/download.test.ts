@@ -106,3 +106,14 @@ test('a download fails if the server or the proxy stays silent', async () => {
   vi.stubEnv('HTTPS_PROXY', `http://${address}`);
   await expect(download(`https://${address}/file`, 50)).rejects.toThrow(/50 ?ms/);
 });
+
+test.each(['http://user:secret@[proxy', 'socks5://user:secret@127.0.0.1:1'])(
+  'the unusable proxy %s is an error that does not quote its password',
+  async (proxy) => {
+    const origin = await listen(createServer(serveFile));
+    vi.stubEnv('HTTPS_PROXY', proxy);
+    await expect(download(`http://${origin}/file`)).rejects.toThrow(
+      /^the proxy setting of npm or HTTPS_PROXY is not a valid http:\/\/ or https:\/\/ URL$/,
+    );
+  },
+);

@@ -32,12 +32,21 @@ export function proxyVariables(): ProxyVariables {
   };
 }
 
+/** Node would ignore another kind of proxy, and would quote a malformed URL with its password. */
+function checkProxy(proxy: string): void {
+  if (proxy === '' || /^https?:$/.test(URL.parse(proxy)?.protocol ?? '')) return;
+  throw new Error('the proxy setting of npm or HTTPS_PROXY is not a valid http:// or https:// URL');
+}
+
 function get(address: URL, timeout: number): Promise<IncomingMessage> {
   const client = address.protocol === 'https:' ? https : http;
   // A proxy that inspects TLS has a CA of its own.
   const caFile = firstOf('npm_config_cafile');
   const ca = caFile === '' ? undefined : readFileSync(caFile);
-  const agent = new client.Agent({ proxyEnv: proxyVariables(), timeout });
+  const proxyEnv = proxyVariables();
+  checkProxy(proxyEnv.https_proxy);
+  checkProxy(proxyEnv.http_proxy);
+  const agent = new client.Agent({ proxyEnv, timeout });
   return new Promise((resolve, reject) => {
     const request = client.get(address, { agent, ca, timeout }, resolve);
     request.on('error', reject);
