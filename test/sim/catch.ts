@@ -1,7 +1,7 @@
 /** Runs simulator seeds with a mutant (a planted bug) until one seed fails. */
 import { MAX_SEEDS, MUTANTS } from './mutants.ts';
 import { patchedSources } from './plant.ts';
-import { runSeeds, StuckError } from './pool.ts';
+import { runSeeds } from './pool.ts';
 
 export interface Caught {
   /** The number of seeds up to and including the failing one. */
@@ -15,24 +15,19 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
   patchedSources(mutant); // Throws if a patch no longer matches, which must not count as a catch.
   const { workload = 'shard' } = MUTANTS.find(({ name }) => name === mutant) ?? {};
   let caught: { readonly seed: number; readonly by: string } | null = null;
-  try {
-    await runSeeds({
-      first,
-      seeds: MAX_SEEDS,
-      jobs,
-      mutant,
-      workload,
-      onResult: ({ seed, failure }) => {
-        if (failure === null) return true;
-        caught = { seed, by: brief(failure) };
-        return false;
-      },
-    });
-  } catch (error) {
-    // An overloaded machine also stalls a seed, so that is no evidence against the mutant.
-    if (error instanceof StuckError) throw error;
-    return { seeds: MAX_SEEDS, by: brief(String(error)) };
-  }
+  // A thread that stalls or fails to load rejects, because that is no evidence against the mutant.
+  await runSeeds({
+    first,
+    seeds: MAX_SEEDS,
+    jobs,
+    mutant,
+    workload,
+    onResult: ({ seed, failure }) => {
+      if (failure === null) return true;
+      caught = { seed, by: brief(failure) };
+      return false;
+    },
+  });
   // The compiler does not see that the callback assigns `caught`.
   const found = caught as { readonly seed: number; readonly by: string } | null;
   if (found === null) return { seeds: MAX_SEEDS, by: null };

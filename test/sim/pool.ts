@@ -8,8 +8,6 @@ const SEEDS_PER_REQUEST = 4;
 /** A seed normally takes a fraction of a second. One that takes this long is in an endless loop. */
 const STUCK_MS = 120_000;
 
-export class StuckError extends Error {}
-
 export interface PoolOptions {
   readonly first: number;
   readonly seeds: number;
@@ -62,7 +60,7 @@ function runThread(
     clearTimeout(timer);
     running = `seed ${seed}`;
     timer = setTimeout(() => {
-      failure = new StuckError(`${running} does not end`);
+      failure = new Error(`${running} does not end`);
       stop();
     }, STUCK_MS);
   };
