@@ -50,6 +50,12 @@ function specOf(manifest: string): object {
   return (parse(manifest) as { spec: object }).spec;
 }
 
+async function setPaused(paused: boolean): Promise<void> {
+  const patch = JSON.stringify({ spec: { paused } });
+  await namespace.kubectl('patch', 'memorycluster', 'shop', '--type=merge', '-p', patch);
+  await namespace.kubectl('wait', 'memorycluster/shop', `--for=condition=Paused=${paused}`);
+}
+
 async function memberIds(): Promise<ReadonlyMap<string, string | undefined>> {
   const [{ members }] = (await namespace.cluster('shop')).status.shards;
   return new Map(
@@ -183,12 +189,14 @@ test('operations: recover a shard that lost its majority from the surviving memb
   const read = blockOf('docs/how-to/recover-from-quorum-loss.md', 'QuorumHealthy');
   const recover = blockOf('docs/how-to/recover-from-quorum-loss.md', 'unsafe-recover');
   await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
-    // Delete both at once. Otherwise the first member is replaced before the second is lost.
+    // A deleted member votes for a few more seconds, which is enough for the operator to replace the other one.
+    await setPaused(true);
     await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
     const entry = await eventually('the message has the recovery command', 120_000, async () => {
       const message = await terminal.paste(read);
       return /unsafe-recover=0001\/shop-0001-001:(\d+)@1/.exec(message)?.[1];
     });
+    await setPaused(false);
     await terminal.paste(withReal(recover, { 1234: entry }));
   });
   const { commands } = (await namespace.cluster('shop')).status;

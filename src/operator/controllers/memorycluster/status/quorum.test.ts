@@ -37,6 +37,19 @@ test('voters that respond but elect no leader are reported as disconnected after
   expect(quorumOf(healed)).toMatchObject({ status: 'True', reason: 'AllVotersHealthy' });
 });
 
+test('two of four voters are no majority, although only three members exist', () => {
+  let observed: Observed = serving();
+  const voters = [...(changed(observed, 'shop-0001-001', {}).status?.voters ?? []), 'replaced'];
+  for (const name of observed.members.keys()) {
+    const isNew = name === 'shop-0001-l01' ? { memberId: 'new' } : {};
+    observed = withMember(observed, changed(observed, name, { ...ALONE, voters, ...isNew }));
+  }
+  expect(quorumOf(plan(observed, NOW))).toMatchObject({
+    reason: 'MajorityLost',
+    message: expect.stringMatching(/of 4 voters .* holdfast.dev\/unsafe-recover=0001\//),
+  });
+});
+
 test('a voter that only the operator can reach is reported as missing', () => {
   const observed = withMember(serving(), changed(serving(), 'shop-0001-002', ALONE));
   expect(quorumOf(plan(observed, NOW))).toMatchObject({

@@ -45,8 +45,9 @@ function disconnectedVoters(shard: ShardView): readonly string[] {
     .map(({ name }) => name);
 }
 
-function isMajority({ present }: ShardView, count: number): boolean {
-  return count > present.length / 2;
+/** During a replacement, a member's old and new memberIds both count as voters. */
+function isMajority({ present, voters }: ShardView, count: number): boolean {
+  return count > Math.max(present.length, voters.length) / 2;
 }
 
 /** Returns true if enough voters exist to elect a leader, whether or not they can reach each other. */
