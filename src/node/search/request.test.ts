@@ -171,10 +171,11 @@ test('groups, rows and computed values are bounded', () => {
 test('FT.TAGVALS, FT.PROFILE and FT.EXPLAIN', () => {
   expect(shared.call('FT.TAGVALS', 'g')).toEqual(['', 'a-b', 'new york', 'x']);
   const profile = [
-    'Shards',
-    expect.any(Array),
-    'Coordinator',
-    ['Total profile time', '1', 'Matches', '1'],
+    ['Total profile time', '1'],
+    ['Parsing time', '0'],
+    ['Pipeline creation time', '0'],
+    ['Iterators profile', ['Counter', 1]],
+    ['Shards', expect.any(Array)],
   ];
   expect(shared.call('FT.PROFILE', 'SEARCH', 'QUERY dogs NOCONTENT')).toEqual([[1, 'b'], profile]);
   expect(explain(['FT.EXPLAIN', 'index', '@t:runs @n>1'], shared.schema)).toEqual([

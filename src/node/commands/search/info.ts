@@ -1,4 +1,7 @@
-/** Implements FT.INFO. The reply has the names that RediSearch uses, followed by those of MemoryDB and Valkey. */
+/**
+ * Implements FT.INFO. The first 24 fields have the names and the order of RediSearch 2.4, because node-redis 4 reads them
+ * by position. Fields of later versions, of MemoryDB and of Valkey follow.
+ */
 import { latin1, utf8 } from '#base/bytes.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
@@ -11,6 +14,8 @@ type Value = string | number | readonly Value[] | Section;
 interface Section {
   readonly [name: string]: Value;
 }
+
+type Counter = Exclude<keyof IndexStatistics, 'lastError' | 'lastErrorKey'>;
 
 const MIB = 1024 * 1024;
 
@@ -25,13 +30,23 @@ export const ftInfo = searchCommand({
     const shards = yield* call.coordinator.statistics(call.job, index);
     return (context) => {
       const usesMaps = context.session.protocol === 3 && replyDialect(context) === 'redis';
-      write(context.reply, { ...definitionOf(index, usesMaps), ...totalsOf(shards) }, usesMaps);
+      const { keyType, prefixes, fields, stopWords } = index.schema;
+      const info = {
+        ...definitionOf(index, usesMaps),
+        ...positionalTotalsOf(shards),
+        ...(stopWords !== null && { stopwords_list: stopWords }),
+        ...otherTotalsOf(shards),
+        key_type: keyType,
+        key_prefixes: prefixes,
+        fields: fields.map(memoryDbFieldOf),
+      };
+      write(context.reply, info, usesMaps);
     };
   },
 });
 
 function definitionOf({ name, schema }: IndexDefinition, usesMaps: boolean): Section {
-  const { keyType, prefixes, fields, stopWords } = schema;
+  const { keyType, prefixes, fields } = schema;
   return {
     index_name: name,
     index_options: [],
@@ -47,10 +62,6 @@ function definitionOf({ name, schema }: IndexDefinition, usesMaps: boolean): Sec
         ? { ...attribute, flags: [...field.flags] }
         : [...Object.entries(attribute).flat(), ...field.flags];
     }),
-    ...(stopWords !== null && { stopwords_list: stopWords }),
-    key_type: keyType,
-    key_prefixes: prefixes,
-    fields: fields.map(memoryDbFieldOf),
   };
 }
 
@@ -58,8 +69,13 @@ function optionsOf(field: Field): Section {
   if (field.type === 'TAG') return { SEPARATOR: field.separator };
   if (field.type === 'TEXT') return { WEIGHT: String(field.weight) };
   if (field.type !== 'VECTOR') return {};
-  const { algorithm, dimensions, metric, m, efConstruction } = field;
-  const graph = algorithm === 'HNSW' && { M: m, ef_construction: efConstruction };
+  const { algorithm, dimensions, metric, m, efConstruction, efRuntime, epsilon } = field;
+  const graph = algorithm === 'HNSW' && {
+    M: m,
+    ef_construction: efConstruction,
+    ef_runtime: efRuntime,
+    epsilon: String(epsilon),
+  };
   return { algorithm, data_type: 'FLOAT32', dim: dimensions, distance_metric: metric, ...graph };
 }
 
@@ -83,33 +99,70 @@ function memoryDbFieldOf(field: Field): Section {
   };
 }
 
-function totalsOf(shards: readonly IndexStatistics[]): Section {
-  const sum = (read: (shard: IndexStatistics) => number): number =>
-    shards.reduce((total, shard) => total + read(shard), 0);
-  const [scanned, toScan] = [sum((one) => one.backfillScanned), sum((one) => one.backfillTotal)];
-  const isBackfilling = scanned < toScan;
-  const failures = sum((one) => one.failures);
+function sumOf(shards: readonly IndexStatistics[], name: Counter): number {
+  return shards.reduce((total, shard) => total + shard[name], 0);
+}
+
+function backfilledFraction(shards: readonly IndexStatistics[]): number {
+  const [scanned, toScan] = [sumOf(shards, 'backfillScanned'), sumOf(shards, 'backfillTotal')];
+  return scanned < toScan ? scanned / toScan : 1;
+}
+
+/** Structures that only RediSearch has are reported as empty, so that later fields keep their positions. */
+function positionalTotalsOf(shards: readonly IndexStatistics[]): Section {
+  const [documents, records] = [sumOf(shards, 'documents'), sumOf(shards, 'records')];
+  const vectorBytes = sumOf(shards, 'vectorBytes');
+  const otherBytes = sumOf(shards, 'memoryBytes') - vectorBytes;
+  const fraction = backfilledFraction(shards);
+  return {
+    num_docs: documents,
+    max_doc_id: documents,
+    num_terms: sumOf(shards, 'terms'),
+    num_records: records,
+    inverted_sz_mb: String(otherBytes / MIB),
+    vector_index_sz_mb: String(vectorBytes / MIB),
+    total_inverted_index_blocks: 0,
+    offset_vectors_sz_mb: '0',
+    doc_table_size_mb: '0',
+    sortable_values_size_mb: '0',
+    key_table_size_mb: '0',
+    records_per_doc_avg: String(documents === 0 ? 0 : records / documents),
+    bytes_per_record_avg: String(records === 0 ? 0 : otherBytes / records),
+    offsets_per_term_avg: '0',
+    offset_bits_per_record_avg: '0',
+    hash_indexing_failures: sumOf(shards, 'failures'),
+    indexing: Number(fraction < 1),
+    percent_indexed: String(fraction),
+    gc_stats: {
+      bytes_collected: '0',
+      total_ms_run: '0',
+      total_cycles: '0',
+      average_cycle_time_ms: '0',
+      last_run_time_ms: '0',
+      gc_numeric_trees_missed: '0',
+      gc_blocks_denied: '0',
+    },
+    cursor_stats: { global_idle: 0, global_total: 0, index_capacity: 0, index_total: 0 },
+  };
+}
+
+function otherTotalsOf(shards: readonly IndexStatistics[]): Section {
+  const isBackfilling = backfilledFraction(shards) < 1;
+  const failures = sumOf(shards, 'failures');
   const failed = shards.find((one) => one.failures > 0);
   return {
-    num_docs: sum((one) => one.documents),
-    num_terms: sum((one) => one.terms),
-    num_records: sum((one) => one.records),
-    total_index_memory_sz_mb: String(sum((one) => one.memoryBytes) / MIB),
-    vector_index_sz_mb: String(sum((one) => one.vectorBytes) / MIB),
-    hash_indexing_failures: failures,
-    indexing: Number(isBackfilling),
-    percent_indexed: String(isBackfilling ? scanned / toScan : 1),
+    total_index_memory_sz_mb: String(sumOf(shards, 'memoryBytes') / MIB),
     'Index Errors': {
       'indexing failures': failures,
       'last indexing error': latin1(utf8(failed?.lastError ?? 'N/A')),
       'last indexing error key': failed?.lastErrorKey ?? 'N/A',
     },
-    num_indexed_vectors: sum((one) => one.vectors),
-    num_unlinked_vectors: sum((one) => one.unlinkedVectors),
-    space_usage: sum((one) => one.memoryBytes),
-    vector_space_usage: sum((one) => one.vectorBytes),
+    num_indexed_vectors: sumOf(shards, 'vectors'),
+    num_unlinked_vectors: sumOf(shards, 'unlinkedVectors'),
+    space_usage: sumOf(shards, 'memoryBytes'),
+    vector_space_usage: sumOf(shards, 'vectorBytes'),
     index_status: isBackfilling ? 'BACKFILLING' : 'AVAILABLE',
-    mutation_queue_size: sum((one) => one.pendingKeys),
+    mutation_queue_size: sumOf(shards, 'pendingKeys'),
     backfill_in_progress: Number(isBackfilling),
     state: isBackfilling ? 'backfill_in_progress' : 'ready',
   };

@@ -81,6 +81,23 @@ test('FT.ALTER indexes the new fields of existing keys', () => {
   expect(send('FT.INFO docs')).toContain('+num_docs\r\n:2\r\n');
 });
 
+test('FT.INFO has its fields at the positions that node-redis 4 reads', () => {
+  const { send } = start();
+  send('FT.CREATE words STOPWORDS 1 the SCHEMA n NUMERIC');
+  const names = [...send('FT.INFO words').matchAll(/^\+(.*)\r$/gm)].map(([, name]) => name);
+  const expected =
+    `index_name index_options index_definition key_type prefixes default_score attributes num_docs
+    max_doc_id num_terms num_records inverted_sz_mb vector_index_sz_mb total_inverted_index_blocks offset_vectors_sz_mb
+    doc_table_size_mb sortable_values_size_mb key_table_size_mb records_per_doc_avg bytes_per_record_avg
+    offsets_per_term_avg offset_bits_per_record_avg hash_indexing_failures indexing percent_indexed gc_stats
+    bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms gc_numeric_trees_missed
+    gc_blocks_denied cursor_stats global_idle global_total index_capacity index_total stopwords_list`.split(
+      /\s+/,
+    );
+  expect(names.slice(0, expected.length)).toEqual(expected);
+  expect(send('FT.INFO docs')).toContain('NUMERIC\r\n+num_docs\r\n:1\r\n');
+});
+
 test('a search in a transaction sees the writes before it', () => {
   const { send } = start();
   for (const line of ['MULTI', 'HSET doc:2 n 2', 'FT.SEARCH docs * LIMIT 0 0']) send(line);

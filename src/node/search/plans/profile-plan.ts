@@ -25,7 +25,8 @@ export function profiled(plan: Plan): Plan {
           ['Matches', total],
         ];
         if (dialect === 'valkey') writePairs(reply, metrics);
-        else writeSections(reply, rowCounts, metrics);
+        else if (hasNames) writeSections(reply, rowCounts, metrics);
+        else writeStages(reply, rowCounts, total, tookMs);
       };
     },
   };
@@ -38,6 +39,32 @@ function writePairs(reply: ReplyWriter, metrics: Metrics): void {
     reply.simple(name);
     reply.integer(Math.round(value));
   }
+}
+
+/** The first four rows are those of RediSearch 2, which node-redis 4 reads by position. Only the total is timed. */
+function writeStages(
+  reply: ReplyWriter,
+  rowCounts: readonly number[],
+  matches: number,
+  tookMs: number,
+): void {
+  const row = (name: string): void => {
+    reply.array(2);
+    reply.simple(name);
+  };
+  reply.array(5);
+  row('Total profile time');
+  reply.double(tookMs);
+  for (const name of ['Parsing time', 'Pipeline creation time']) {
+    row(name);
+    reply.double(0);
+  }
+  row('Iterators profile');
+  row('Counter');
+  reply.integer(matches);
+  row('Shards');
+  reply.array(rowCounts.length);
+  for (const count of rowCounts) writeMetrics(reply, [['Rows', count]]);
 }
 
 function writeSections(reply: ReplyWriter, rowCounts: readonly number[], metrics: Metrics): void {
