@@ -2,7 +2,7 @@
  * Writes, reads and compares byte arrays without Node's Buffer, for use in modules that do no I/O. Integers are
  * little-endian. Lengths are in bytes.
  */
-import { copyBytes, viewOf } from './copy.ts';
+import { copyBytes, sameBytes, viewOf } from './copy.ts';
 import { invariant } from './invariant.ts';
 import { writeLeb } from './leb.ts';
 
@@ -250,6 +250,16 @@ export class ByteWriter {
   /** A {@link block} of the UTF-8 bytes of `value`. */
   string(value: string): void {
     this.block(utf8(value));
+  }
+
+  /** Overwrites the uint16 at `at`. */
+  setUint16(at: number, value: number): void {
+    this.#view.setUint16(at, value, true);
+  }
+
+  /** True if the bytes at `at` equal those from `start` to `end` of a view. */
+  hasAt(at: number, source: DataView, start: number, end: number): boolean {
+    return sameBytes(this.#view, at, source, start, end - start);
   }
 
   /** Overwrites the uint32 at `at`. */

@@ -7,9 +7,10 @@
  * names, taken after the command has run.
  */
 import type { ByteWriter } from '#base/bytes.ts';
-import { ByteReader, latin1 } from '#base/bytes.ts';
+import { latin1 } from '#base/bytes.ts';
 import { clientNameOf } from '#node/keyspace/databases.ts';
-import { EFFECT, OPERANDS } from '#node/keyspace/effects/effects.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import type { Member } from '#node/shard/member.ts';
 import { effectsFlags, EFFECTS_HEADER_BYTES, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
@@ -45,27 +46,15 @@ class Stream {
 
   /** Parses the effects recorded since the last call. */
   follow(effects: ByteWriter): void {
-    const reader = new ByteReader(effects.bytes, this.read, effects.length);
-    while (reader.left > 0) {
-      const op = reader.uint8();
-      if (op === EFFECT.flushAll || op === EFFECT.dropSlot) {
-        if (op === EFFECT.dropSlot) readInteger(reader);
-        this.#note(null, reader.at);
-        continue;
-      }
-      const key = readBytes(reader, effects.bytes);
-      const operands = OPERANDS[op] ?? [];
-      const second = op === EFFECT.rename || op === EFFECT.copy;
-      for (const operand of operands) {
-        if (operand === 'bytes') {
-          const bytes = readBytes(reader, effects.bytes);
-          if (second) this.#note(bytes, reader.at);
-        } else if (operand === 'integer') readInteger(reader);
-        else if (operand === 'uint8') reader.uint8();
-        else if (operand === 'float64') reader.float64();
-        else if ((reader.uint8() & 1) === 1) reader.float64();
-      }
-      this.#note(key, reader.at);
+    const effect = new EffectReader();
+    for (effect.open(effects.bytes, this.read, effects.length); effect.next(); ) {
+      const { op, bytes, keyStart, keyEnd, end } = effect;
+      const hasKey = op !== EFFECT.flushAll && op !== EFFECT.dropSlot;
+      this.#note(hasKey ? nameOf(bytes, keyStart, keyEnd) : null, end);
+      if (op !== EFFECT.rename && op !== EFFECT.copy) continue;
+      effect.openOperands();
+      effect.readBytes();
+      this.#note(nameOf(bytes, effect.valueStart, effect.valueEnd), end);
     }
     this.read = effects.length;
   }
@@ -272,19 +261,8 @@ function keysOfCommand(words: readonly string[]): readonly string[] | null {
   return MANY.has(words[0]) ? words.slice(1) : words.slice(1, 2);
 }
 
-function readInteger(reader: ByteReader): number {
-  let value = 0;
-  for (let scale = 1; ; scale *= 0x80) {
-    const byte = reader.uint8();
-    value += (byte & 0x7f) * scale;
-    if (byte < 0x80) return value;
-  }
-}
-
-function readBytes(reader: ByteReader, bytes: Uint8Array): string {
-  const length = readInteger(reader);
-  const start = reader.skip(length);
-  const text = latin1(bytes, start, start + length);
+function nameOf(bytes: Uint8Array, start: number, end: number): string {
+  const text = latin1(bytes, start, end);
   // All clients use the same database.
   return clientNameOf(text) ?? text;
 }

@@ -55,6 +55,7 @@ export class BatchScanner {
     const reader = this.#reader;
     const { op, keyStart, keyEnd } = reader;
     if (this.#equals(this.#storedName, keyStart, keyEnd)) {
+      if (op === EFFECT.series) reader.enterSeries();
       const detail = DESCRIPTIONS[op];
       const isRemoval = op === EFFECT.delete || op === EFFECT.expired || op === EFFECT.rename;
       if (detail !== null) this.#add(isRemoval ? 'delete' : 'change', detail);

@@ -2,6 +2,7 @@
 import { unreachable } from '#base/invariant.ts';
 import { FollowingRefusal, REFUSAL_STATUS } from '#node/following/refusals.ts';
 import type { FollowingReport } from '#node/following/state.ts';
+import { maxUnitBytes } from '#node/shard/following/limits.ts';
 import type { Operation } from '#node/shard/following/requests.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { Answer, FollowingRequest } from './handler.ts';
@@ -46,7 +47,7 @@ async function reportAfter(
       ...answer.ok,
       index: raft.commitIndex,
       formatLevel,
-      maxUnitBytes: host.limits.writeBytes,
+      maxUnitBytes: maxUnitBytes(host),
     },
   };
 }

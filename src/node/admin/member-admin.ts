@@ -4,6 +4,7 @@
  */
 import { generationOf } from '#base/generation.ts';
 import { NEVER_FOLLOWED } from '#node/following/state.ts';
+import { maxUnitBytes } from '#node/shard/following/limits.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { FeedLog } from '#node/shard/ports.ts';
 import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
@@ -160,7 +161,8 @@ export class MemberAdmin implements AdminHandler {
   }
 
   get maxUnitBytes(): number {
-    return this.#node.member?.host.limits.writeBytes ?? 0;
+    const { member } = this.#node;
+    return member === null ? 0 : maxUnitBytes(member.host);
   }
 
   following(request: FollowingRequest): Promise<Answer<object>> {

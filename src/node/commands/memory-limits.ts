@@ -5,6 +5,7 @@
  * reached. That is enough for most commands, because the size of their request bounds what they add. A command that can
  * create much more data than its request contains must call the checks in this file before it changes anything.
  */
+import { MAX_SERIES_COUNT } from '#node/keyspace/effects/effects.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
@@ -35,6 +36,23 @@ const EFFECT_BYTES = 12;
 /** Admission's check of `maxmemory` is enough for a command that adds less than this. */
 const SMALL_BYTES = 64 * 1024;
 
+/** The copies of a log record or an intermediate result that exist while buffers grow and entries are sent. */
+const COPIES = 3;
+const MAX_BUFFER_BYTES = 1 << 30;
+
+/**
+ * Raises the limit on a log record or an intermediate result by a share of the `maxmemory` that keys are not using.
+ * @param growthBytes the memory that the command's keys will take.
+ */
+export function withUnusedMemory(
+  limitBytes: number,
+  { unusedBytes }: Pick<Keyspace, 'unusedBytes'>,
+  growthBytes = 0,
+): number {
+  const shareBytes = Math.floor(Math.max(0, unusedBytes - growthBytes) / COPIES);
+  return Math.min(MAX_BUFFER_BYTES, limitBytes + shareBytes);
+}
+
 type Context = Pick<CommandContext, 'keyspace' | 'node' | 'session'>;
 
 /**
@@ -59,7 +77,11 @@ function sizeError(
   addedBytes: number,
 ): string | null {
   const { writeBytes, overshootBytes } = session.limits;
-  if (keyspace.effects.length + effectBytes > writeBytes) return MEMORY_ERRORS.write(writeBytes);
+  const recordBytes = keyspace.effects.length + effectBytes;
+  if (recordBytes > writeBytes) {
+    const limitBytes = withUnusedMemory(writeBytes, keyspace, growthBytes - addedBytes);
+    if (recordBytes > limitBytes) return MEMORY_ERRORS.write(limitBytes);
+  }
   const { maxmemoryBytes } = node.settings;
   if (growthBytes < SMALL_BYTES || maxmemoryBytes === 0) return null;
   const excessBytes = growthBytes - addedBytes - overshootBytes;
@@ -121,9 +143,15 @@ export function replyIsLost({ reply, session }: CommandContext): boolean {
   return reply.overflowed && !session.inTransaction;
 }
 
-/** Size of the effects that add or remove `count` elements with `bytes` of content. Each effect repeats the key. */
-export function effectBytesOf(keyBytes: number, count: number, bytes: number): number {
-  return bytes + count * (keyBytes + EFFECT_BYTES);
+/** Size of the effects on `count` elements with `bytes` of content, in the key in argument `keyAt`. */
+export function effectBytesOf(
+  { args, keyspace }: Pick<CommandContext, 'args' | 'keyspace'>,
+  keyAt: number,
+  count: number,
+  bytes: number,
+): number {
+  const keys = keyspace.hasCompactEffects ? 1 + Math.ceil((count - 1) / MAX_SERIES_COUNT) : count;
+  return bytes + count * EFFECT_BYTES + keys * args.length(keyAt);
 }
 
 /**
@@ -135,7 +163,7 @@ export function mayStore(
   count: number,
   bytes: number,
 ): boolean {
-  const effectBytes = effectBytesOf(context.args.length(keyAt), count, bytes);
+  const effectBytes = effectBytesOf(context, keyAt, count, bytes);
   return mayWrite(context, bytes + count * ELEMENT_BYTES, effectBytes);
 }
 

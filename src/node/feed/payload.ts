@@ -34,8 +34,17 @@ export const KIND_LEVEL_4 = 0x40;
 export const KIND_LEVEL_5 = 0x50;
 /** Announces format level 6. */
 export const KIND_LEVEL_6 = 0x60;
+/** Announces format level 7. */
+export const KIND_LEVEL_7 = 0x70;
 /** The kinds that announce a format level. Newest first, because each level includes the lower ones. */
-export const LEVEL_KINDS = [KIND_LEVEL_6, KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
+export const LEVEL_KINDS = [
+  KIND_LEVEL_7,
+  KIND_LEVEL_6,
+  KIND_LEVEL_5,
+  KIND_LEVEL_4,
+  KIND_LEVEL_3,
+  KIND_LEVEL_2,
+];
 /** Starts a new generation with one surviving member, and lists the shard's slots (`#node/migration/entries.ts`). */
 export const KIND_GENERATION = 0x51;
 /** A state change of a slot migration (`#node/migration/entries.ts`). */

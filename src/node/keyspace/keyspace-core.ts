@@ -58,6 +58,8 @@ export class KeyspaceCore {
   readonly statistics = { hits: 0, misses: 0, expired: 0, evicted: 0 };
   /** Number of times that changes were undone or the keyspace was cleared for a rebuild. */
   rewinds = 0;
+  /** `maxmemory`, less what connections have borrowed; 0 for no limit. */
+  limitBytes = 0;
   readonly hashes: Hashes;
   readonly lists: Lists;
   readonly sets: Sets;
@@ -183,6 +185,21 @@ export class KeyspaceCore {
     return this.store.effects;
   }
 
+  /** Sets the format level of the effects of one command. Set it to 0 afterward (`EffectWriter.setLevel`). */
+  setEffectLevel(formatLevel: number): void {
+    this.store.recorder.setLevel(formatLevel);
+  }
+
+  /** The running command logs a key once for all its elements, and a range of a sorted set as its bounds. */
+  get hasCompactEffects(): boolean {
+    return this.store.recorder.isCompact;
+  }
+
+  /** A batch with more undo data than this cannot be undone. */
+  set maxUndoBytes(bytes: number) {
+    this.store.undo.maxOpenBytes = bytes;
+  }
+
   /** The number of the batch to which new effects belong. */
   get openBatch(): number {
     return this.store.openBatch;
@@ -225,6 +242,11 @@ export class KeyspaceCore {
   /** Like {@link memoryBytes}, but includes deleted data that is not freed yet. */
   get heldBytes(): number {
     return this.store.memory.heldBytes;
+  }
+
+  /** The part of {@link limitBytes} that nothing holds. A command may borrow it for its buffers. */
+  get unusedBytes(): number {
+    return Math.max(0, this.limitBytes - this.heldBytes);
   }
 
   /** Number of records that compaction has moved. */

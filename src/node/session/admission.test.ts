@@ -117,8 +117,9 @@ for (const [name, input] of [
   });
 }
 
-test('a command is refused if key length times element count is too large, alone and in MULTI', () => {
+test('below format level 7, a command is refused if key length times element count is too large, alone and in MULTI', () => {
   const host = new TestHost();
+  host.formatLevel = 6;
   const client = host.connect();
   const elements = Array.from({ length: 1000 }, (_, i) => i);
   const long = 'k'.repeat(2000);

@@ -127,7 +127,7 @@ export function admitKnown<S extends Client>(
     refuse(session, host, entry, host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory);
   } else if (growsLongKey(entry, args, host.limits)) {
     refuse(session, host, entry, MEMORY_ERRORS.keyName(host.limits.keyBytes));
-  } else if (keyBytesInEffects(entry, args) > host.limits.queryBufferBytes) {
+  } else if (keyBytesInEffects(entry, args, host.formatLevel) > host.limits.queryBufferBytes) {
     refuse(session, host, entry, ERRORS.tooManyForKey);
   } else if (session.inSubscribedMode && !entry.inSubscribedMode) {
     refuse(session, host, entry, ERRORS.onlySubscribing(entry.fullName));
@@ -245,7 +245,7 @@ function queue<S extends Client>(
 ): void {
   const { transaction, output } = session;
   // A transaction that will be aborted does not store its commands.
-  if (!transaction.broken) transaction.add(entry, args);
+  if (!transaction.broken) transaction.add(entry, args, host.formatLevel);
   if (transaction.bytes > host.limits.queryBufferBytes) {
     endByError(session, host, ERRORS.transactionTooBig);
     return;

@@ -37,14 +37,11 @@ test.each([
   ['COPY list new', '-OOM'],
   ['SUNIONSTORE small set', '-ERR result exceeds'],
   ['ZUNIONSTORE small 1 zset', '-ERR result exceeds'],
-  ['SUNIONSTORE <long> small', '-ERR write exceeds'],
-  ['ZRANGESTORE <long> zset 0 20', '-ERR write exceeds'],
-  ['SORT small STORE <long>', '-ERR write exceeds'],
-  ['SPOP set 299', '-ERR write exceeds'],
+  ['ZRANGESTORE new zset 0 170', '-ERR write exceeds'],
+  ['SPOP set 299', '-ERR reply exceeds'],
   ['SPOP set 300', '-ERR reply exceeds'],
-  ['ZPOPMAX zset 299', '-ERR write exceeds'],
-  ['ZMPOP 1 zset MIN COUNT 299', '-ERR write exceeds'],
-  ['ZREMRANGEBYRANK zset 1 -1', '-ERR write exceeds'],
+  ['ZPOPMAX zset 299', '-ERR reply exceeds'],
+  ['ZMPOP 1 zset MIN COUNT 299', '-ERR reply exceeds'],
   ['LMPOP 1 list LEFT COUNT 299', '-ERR reply exceeds'],
   ['MGET string string string', '-ERR reply exceeds'],
   ['ZRANDMEMBER zset -100000', '-ERR reply exceeds'],
@@ -59,8 +56,45 @@ test.each([
   expect(client.send('PING')).toBe('+PONG\r\n');
 });
 
+test.each([
+  ['SUNIONSTORE <long> small', 45 * KIB],
+  ['ZRANGESTORE <long> zset 0 20', 65 * KIB],
+  ['SORT small STORE <long>', 45 * KIB],
+  ['SPOP set 170', 175 * KIB],
+  ['ZPOPMAX zset 170', 3 * KIB],
+  ['ZMPOP 1 zset MIN COUNT 170', 3 * KIB],
+  ['ZREMRANGEBYRANK zset 1 -1', 3 * KIB],
+  ['ZREMRANGEBYSCORE zset -inf 280', 3 * KIB],
+])('%s is refused at format level 6, and logs at most %i bytes at level 7', (line, maxBytes) => {
+  const { host, client } = start();
+  const words = line.replace('<long>', LONG_KEY).split(' ');
+  host.node.settings.set('maxmemory', '0');
+  host.formatLevel = 6;
+  expect(client.send(...words)).toMatch(/^-ERR write exceeds/);
+  host.formatLevel = 7;
+  let loggedBytes = 0;
+  const endUnit = host.endUnit.bind(host);
+  host.endUnit = (batch) => {
+    loggedBytes = host.keyspace.effects.length;
+    endUnit(batch);
+  };
+  expect(client.send(...words)).toMatch(/^[:*]/);
+  expect(loggedBytes).toBeGreaterThan(0);
+  expect(loggedBytes).toBeLessThan(maxBytes);
+});
+
+test('a result and its log record may borrow the maxmemory that keys are not using', () => {
+  const { host, client } = start();
+  host.node.settings.set('maxmemory', '0');
+  host.keyspace.limitBytes = host.keyspace.heldBytes + 500 * KIB;
+  expect(client.send('SUNIONSTORE', 'new', 'set')).toMatch(/^-ERR write exceeds/);
+  host.keyspace.limitBytes += 500 * KIB;
+  expect(client.send('SUNIONSTORE', 'new', 'set')).toBe(':300\r\n');
+});
+
 test('RESTORE stops when the effects of its elements exceed the limit', () => {
-  const { client } = start();
+  const { host, client } = start();
+  host.formatLevel = 6;
   const dumped = client.send('DUMP', 'small');
   const payload = fromLatin1(dumped.slice(dumped.indexOf('\n') + 1, -2));
   expect(client.send('RESTORE', LONG_KEY, 0, payload)).toMatch(/^-ERR write exceeds/);

@@ -395,6 +395,7 @@ export class Runner implements CommandContext {
       this.args = withStoredNames(entry, given, keyspace.databaseMap.physicalDbOf(database));
     }
     if (!entry.mayTouchAnyKey) admitKeys(entry, given, this.args, keyspace.admitted);
+    keyspace.setEffectLevel(this.#host.formatLevel);
     try {
       run(this);
     } catch (error) {
@@ -404,6 +405,7 @@ export class Runner implements CommandContext {
     } finally {
       // A script survives a stack overflow inside a command that it calls.
       keyspace.admitted.end();
+      keyspace.setEffectLevel(0);
       this.args = given;
       this.#given = null;
     }

@@ -4,6 +4,7 @@ import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { storedNameIn, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';
+import { COMPACT_LEVEL } from '#node/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 
@@ -88,10 +89,11 @@ export class Transaction {
   }
 
   /** Queues a copy of the command. */
-  add(entry: CommandEntry, args: Arguments): void {
+  add(entry: CommandEntry, args: Arguments, formatLevel: number): void {
     this.entries.push(entry);
     (this.#args ??= new PackedArguments()).add(args);
-    this.bytes += args.totalBytes + args.count * ARGUMENT_BYTES + keyBytesInEffects(entry, args);
+    this.bytes +=
+      args.totalBytes + args.count * ARGUMENT_BYTES + keyBytesInEffects(entry, args, formatLevel);
   }
 
   /** Ends MULTI; watched keys stay. */
@@ -166,9 +168,14 @@ export class Transaction {
 const FEW_ARGUMENTS = 4;
 
 /**
- * Estimates the bytes that the key takes in the effects of a command with many elements. Each element's effect repeats
- * the key, so a request of 1 MB could produce 100 GB of log.
+ * Estimates the bytes that the key takes in the effects of a command with many elements. Below format level 7, each
+ * element's effect repeats the key, so a request of 1 MB could produce 100 GB of log.
  */
-export function keyBytesInEffects({ isWrite, keyAt }: CommandEntry, args: Arguments): number {
+export function keyBytesInEffects(
+  { isWrite, keyAt }: CommandEntry,
+  args: Arguments,
+  formatLevel: number,
+): number {
+  if (formatLevel >= COMPACT_LEVEL) return 0;
   return isWrite && keyAt > 0 && args.count > FEW_ARGUMENTS ? args.length(keyAt) * args.count : 0;
 }

@@ -86,7 +86,7 @@ export class Member implements MemberState {
   settings: Settings | null = null;
   /** The member has reached its leader's commit index at least once since startup. Readiness requires this. */
   caughtUpOnce = false;
-  /** The format level that log entries may use, because every member reads it: 0, 2 or 3. */
+  /** The format level that log entries may use, because every member reads it. */
   formatLevel = 0;
   /** Monotonic time of the last message from the leader; 0 when there was none. */
   leaderContactMs = 0;

@@ -17,7 +17,8 @@ export class LimitedValue implements ValueVisitor {
   readonly #context: CommandContext;
   readonly #value: NewValue;
   readonly #heldBytesBefore: number;
-  #effectBytes = 0;
+  #count = 0;
+  #bytes = 0;
   #fieldsExpire = false;
 
   constructor(context: CommandContext) {
@@ -73,10 +74,11 @@ export class LimitedValue implements ValueVisitor {
   }
 
   #check(bytes: number): void {
-    const { args, keyspace } = this.#context;
-    this.#effectBytes += effectBytesOf(args.length(1), 1, bytes);
+    const { keyspace } = this.#context;
+    this.#bytes += bytes;
+    const effectBytes = effectBytesOf(this.#context, 1, ++this.#count, this.#bytes);
     const addedBytes = keyspace.heldBytes - this.#heldBytesBefore;
-    this.refusal = writeRefusal(this.#context, addedBytes + bytes, this.#effectBytes, addedBytes);
+    this.refusal = writeRefusal(this.#context, addedBytes + bytes, effectBytes, addedBytes);
     if (this.refusal !== null) throw new TooLargeError(this.refusal);
   }
 }

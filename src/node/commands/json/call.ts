@@ -124,9 +124,10 @@ export class JsonCall {
     let growthBytes = 0;
     let effectBytes = 0;
     for (const { keyAt, patches } of changes) {
+      effectBytes += effectBytesOf(this.context, keyAt, patches.length, 0);
       for (const { start, end, bytes } of patches) {
         growthBytes += bytes.length - (end - start);
-        effectBytes += effectBytesOf(this.args.length(keyAt), 1, bytes.length);
+        effectBytes += bytes.length;
       }
     }
     const refusal = writeRefusal(this.context, growthBytes, effectBytes);

@@ -16,7 +16,10 @@ test('the buffer behaves like a set and preserves insertion order', () => {
   const buffer = new MemberBuffer();
   for (let seed = 1; seed <= 10; seed++) {
     const random = new Prng(seed);
-    buffer.clear({ keyspace: { random: random }, session: { limits: { replyBytes: 1 << 30 } } });
+    buffer.clear({
+      keyspace: { random, unusedBytes: 0 },
+      session: { limits: { replyBytes: 1 << 30 } },
+    });
     const model = new Set<string>();
     for (let i = 0; i < 3000; i++) {
       const text = `m${random.below(1 + seed * 200)}`;
@@ -36,7 +39,10 @@ test('the buffer behaves like a set and preserves insertion order', () => {
 
 test('append does not check for duplicates', () => {
   const buffer = new MemberBuffer();
-  buffer.clear({ keyspace: { random: new Prng(1) }, session: { limits: { replyBytes: 1 << 30 } } });
+  buffer.clear({
+    keyspace: { random: new Prng(1), unusedBytes: 0 },
+    session: { limits: { replyBytes: 1 << 30 } },
+  });
   const bytes = fromLatin1('abc');
   for (let i = 0; i < 200; i++) buffer.append(bytes, 0, i % 4);
   expect(buffer.count).toBe(200);

@@ -9,6 +9,7 @@
  */
 import { ByteWriter, discardLarge, equalBytes } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
+import { withUnusedMemory } from '#node/commands/memory-limits.ts';
 import { halfSipHash } from '#node/data/half-sip-hash.ts';
 
 const INITIAL_MEMBERS = 64;
@@ -20,7 +21,7 @@ const MEMBER_BYTES = 32;
 
 /** The parts of a command's context that are needed here. */
 interface Context {
-  readonly keyspace: { readonly random: Prng };
+  readonly keyspace: { readonly random: Prng; readonly unusedBytes: number };
   readonly session: { readonly limits: { readonly replyBytes: number } };
 }
 
@@ -68,9 +69,10 @@ export class MemberBuffer {
   }
 
   /** Starts a new result. The hash gets a random key, so that clients cannot choose members that collide. */
-  clear({ keyspace: { random }, session }: Context): void {
+  clear({ keyspace, session }: Context): void {
+    const { random } = keyspace;
     this.release();
-    this.#maxBytes = session.limits.replyBytes;
+    this.#maxBytes = withUnusedMemory(session.limits.replyBytes, keyspace);
     this.#key0 = random.uint32() | 0;
     this.#key1 = random.uint32() | 0;
   }

@@ -2,7 +2,7 @@
 import { effectBytesOf, mayWrite, replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { findSet, replyAllMembers } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -47,7 +47,14 @@ function popMembers(context: CommandContext): void {
   }
   // Members are drawn at random, so their mean size is a good estimate.
   const bytes = count > 1 ? (keyspace.memoryOfFound() * count) / keyspace.sets.size : 0;
-  if (!mayWrite(context, 0, effectBytesOf(args.length(1), count, bytes))) return;
+  const { replyBytes } = context.session.limits;
+  if (bytes > replyBytes) {
+    reply.error(MEMORY_ERRORS.reply(replyBytes));
+    return;
+  }
+  // Compact effects are smaller than the reply.
+  if (!keyspace.hasCompactEffects && !mayWrite(context, 0, effectBytesOf(context, 1, count, bytes)))
+    return;
   reply.set(count);
   for (let left = count; left > 0; left--) popMember(context);
   raiseShrunk(context, 'spop');

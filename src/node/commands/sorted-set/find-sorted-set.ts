@@ -37,35 +37,22 @@ export function replyMember({ keyspace, reply }: CommandContext, withScores: boo
 }
 
 /**
- * Replaces the content of `keyspace.scratch` with the current member. A change must not refer to the member by its
- * stored bytes, because the change may move them.
- */
-export function copyMember({ keyspace }: CommandContext): void {
-  const { scratch } = keyspace;
-  const { bytes, start, end } = keyspace.sortedSets.member;
-  scratch.clear();
-  scratch.raw(bytes, start, end);
-}
-
-/**
  * Checks that the effects of removing `count` members, starting at rank `first` of the most recently found sorted set,
- * fit the memory budget. Each removal is logged. Writes an error and returns false otherwise.
- * @param replyBytesEach the reply size per member, excluding the member itself.
+ * fit the memory budget. They always do at format level 7. Writes an error and returns false otherwise.
  */
 export function mayRemoveRanks(
   context: CommandContext,
   keyAt: number,
   first: number,
   count: number,
-  replyBytesEach: number,
 ): boolean {
-  if (count <= 1) return true;
+  if (count <= 1 || context.keyspace.hasCompactEffects) return true;
   const { sortedSets } = context.keyspace;
-  let bytes = count * replyBytesEach;
+  let bytes = 0;
   sortedSets.seek(first);
   for (let left = count; left > 0; left--) {
     bytes += sortedSets.member.length;
     sortedSets.next();
   }
-  return mayWrite(context, 0, effectBytesOf(context.args.length(keyAt), count, bytes));
+  return mayWrite(context, 0, effectBytesOf(context, keyAt, count, bytes));
 }

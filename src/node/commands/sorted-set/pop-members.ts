@@ -1,11 +1,9 @@
 /** Pops the lowest- or highest-scoring members of a sorted set, for ZPOPMIN, ZPOPMAX and ZMPOP. */
+import { replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
-
-/** The reply size of one score and its headers. */
-const REPLY_BYTES_EACH = 32;
+import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
 /** Runs ZPOPMIN or ZPOPMAX. In RESP3, members and scores are nested in pairs if a count is given. */
 export function popFromKey(context: CommandContext, highest: boolean): void {
@@ -40,7 +38,7 @@ export function mayPop(
   count: number,
 ): boolean {
   const first = highest && count > 0 ? context.keyspace.sortedSets.size - count : 0;
-  return mayRemoveRanks(context, keyAt, first, count, REPLY_BYTES_EACH);
+  return mayRemoveRanks(context, keyAt, first, count);
 }
 
 /**
@@ -55,15 +53,19 @@ export function popMembers(
   nested: boolean,
 ): void {
   const { args, keyspace, reply } = context;
-  const { scratch, sortedSets } = keyspace;
+  const { sortedSets } = keyspace;
+  if (count === 0) return;
+  const { size } = sortedSets;
+  sortedSets.seek(highest ? size - 1 : 0);
   for (let left = count; left > 0; left--) {
-    sortedSets.seek(highest ? sortedSets.size - 1 : 0);
     if (nested) reply.array(2);
     reply.bulkRange(sortedSets.member);
     reply.double(sortedSets.score);
-    copyMember(context);
-    const { bytes, length } = scratch;
-    sortedSets.remove(args.bytes, args.start(keyAt), args.end(keyAt), bytes, 0, length);
+    if (highest) sortedSets.previous();
+    else sortedSets.next();
   }
-  if (count > 0) raiseShrunk(context, highest ? 'zpopmax' : 'zpopmin', keyAt);
+  if (replyIsLost(context)) return;
+  const first = highest ? size - count : 0;
+  sortedSets.removeRanks(args.bytes, args.start(keyAt), args.end(keyAt), first, count);
+  raiseShrunk(context, highest ? 'zpopmax' : 'zpopmin', keyAt);
 }

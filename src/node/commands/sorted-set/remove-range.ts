@@ -4,7 +4,7 @@ import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { Bounds } from './bounds.ts';
-import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
+import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
 /**
  * Parses `bounds` from arguments 2 and 3 and removes the members in range. `malformed` is the error for invalid bounds.
@@ -41,7 +41,7 @@ export function removeRanks(
   event: KeyEvent,
 ): void {
   const { args, keyspace, reply } = context;
-  const { scratch, sortedSets } = keyspace;
+  const { sortedSets } = keyspace;
   const { bytes } = args;
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
@@ -49,12 +49,8 @@ export function removeRanks(
   if (count > 0 && count === sortedSets.size) {
     keyspace.delete(bytes, keyStart, keyEnd);
   } else {
-    if (!mayRemoveRanks(context, 1, first, count, 0)) return;
-    for (let left = count; left > 0; left--) {
-      sortedSets.seek(first);
-      copyMember(context);
-      sortedSets.remove(bytes, keyStart, keyEnd, scratch.bytes, 0, scratch.length);
-    }
+    if (!mayRemoveRanks(context, 1, first, count)) return;
+    sortedSets.removeRanks(bytes, keyStart, keyEnd, first, count);
   }
   if (count > 0) raiseShrunk(context, event);
   reply.integer(count);

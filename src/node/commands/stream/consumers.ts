@@ -37,7 +37,8 @@ export function maxPendingChanges(
   keyAt: number,
   groupAt: number,
 ): number {
-  const nameBytes = args.length(keyAt) + args.length(groupAt) + args.length(groupAt + 1);
+  const keyBytes = keyspace.hasCompactEffects ? 0 : args.length(keyAt);
+  const nameBytes = keyBytes + args.length(groupAt) + args.length(groupAt + 1);
   return Math.max(
     1,
     Math.floor((session.limits.writeBytes - keyspace.effects.length) / (nameBytes + EFFECT_BYTES)),

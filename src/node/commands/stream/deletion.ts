@@ -76,8 +76,10 @@ export class Deletion {
     for (let i = 0; i < this.idCount; i++) {
       if (!readId(context, this.#idsAt + i, this.id)) return false;
     }
-    const perEffect = args.length(1) + EFFECT_BYTES;
-    let effectBytes = this.idCount * (2 * perEffect + groupBytes);
+    const isCompact = keyspace.hasCompactEffects;
+    const perEffect = (isCompact ? 0 : args.length(1)) + EFFECT_BYTES;
+    // The limit on the request already bounds the compact effects of the IDs themselves.
+    let effectBytes = this.idCount * ((isCompact ? 0 : 2 * perEffect) + groupBytes);
     const visitsGroups = this.#policy === 'ACKED' || this.#policy === 'DELREF';
     if (visitsGroups && this.idCount * groups.count > MAX_LOOKUPS) {
       reply.error(ERRORS.tooManyGroupLookups(MAX_LOOKUPS));

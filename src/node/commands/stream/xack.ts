@@ -18,7 +18,10 @@ function run(context: CommandContext): void {
     return;
   }
   if (!checkIds(context, 3, id)) return;
-  if (args.count - 3 > maxPendingChanges(context, 1, 2)) {
+  // Compact effects exceed the request only by the repeated name of the group.
+  const isSmall =
+    keyspace.hasCompactEffects && args.length(2) * args.count <= context.session.limits.writeBytes;
+  if (!isSmall && args.count - 3 > maxPendingChanges(context, 1, 2)) {
     reply.error(ERRORS.tooManyForKey);
     return;
   }

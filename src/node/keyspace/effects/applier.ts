@@ -81,9 +81,20 @@ export class EffectApplier {
       return;
     }
     this.#readKey();
+    if (op !== EFFECT.series) {
+      this.#applyToKey(op);
+      return;
+    }
+    for (let left = this.#reader.uint16(); left > 0; left--) this.#applyToKey(this.#reader.uint8());
+  }
+
+  /** Checks and applies the operands that follow to the key that was read. */
+  #applyToKey(op: number): void {
+    const store = this.#store;
     const keyStart = this.#keyStart;
     const keyEnd = this.#keyEnd;
     const reader = this.#reader;
+    const operandsAt = reader.at;
     const owner = this.#owners[op];
     let conflict: string | null = null;
     if (op === EFFECT.set) {
@@ -109,7 +120,7 @@ export class EffectApplier {
     }
     const operands = new LebReader();
     operands.bytes = this.#bytes;
-    operands.at = keyEnd;
+    operands.at = operandsAt;
     skipOperands(operands, op);
     reader.at = operands.at;
     const reason = conflict ?? 'the value does not have the expected elements';

@@ -32,10 +32,11 @@ export class EffectCheck {
 
   /** Checks a `set`, which replaces a value of any type and is the only effect allowed on the database map. */
   ofSet(reader: ByteReader, keyStart: number, keyEnd: number): string | null {
+    const operandsAt = reader.at;
     const store = this.#store;
     store.locate(reader.bytes, keyStart, keyEnd);
     const fits = store.slot === DATABASE_MAP_TABLE ? isDatabaseMap(reader) : setFits(reader);
-    reader.at = keyEnd;
+    reader.at = operandsAt;
     return fits ? null : OUT_OF_RANGE;
   }
 
@@ -47,6 +48,7 @@ export class EffectCheck {
     keyStart: number,
     keyEnd: number,
   ): string | null {
+    const operandsAt = reader.at;
     const store = this.#store;
     const record = store.locate(reader.bytes, keyStart, keyEnd);
     if (record === 0) {
@@ -56,17 +58,18 @@ export class EffectCheck {
       if (found !== type) return `the key holds a ${TYPE_NAMES[found]}`;
     }
     const fits = store.slot !== DATABASE_MAP_TABLE && handler.fits(op, reader, record);
-    reader.at = keyEnd;
+    reader.at = operandsAt;
     return fits ? null : OUT_OF_RANGE;
   }
 
   /** Checks an effect that applies to a key of any type. */
   ofKeyEffect(op: number, reader: ByteReader, keyStart: number, keyEnd: number): string | null {
+    const operandsAt = reader.at;
     const store = this.#store;
     const record = store.locate(reader.bytes, keyStart, keyEnd);
     if (record === 0) return NO_KEY;
     const fits = store.slot !== DATABASE_MAP_TABLE && this.#operandsFit(op, reader, record);
-    reader.at = keyEnd;
+    reader.at = operandsAt;
     return fits ? null : OUT_OF_RANGE;
   }
 

@@ -100,19 +100,31 @@ function randomEffects(random: Prng): Uint8Array {
     writer.leb128(value.length);
     writer.raw(fromLatin1(value));
   };
-  for (let left = 1 + random.below(8); left > 0; left--) {
-    const op = pick(KEY_OPS);
-    const isStream = op >= EFFECT.streamAdd && op < EFFECT.hashSetUntil && random.chance(0.7);
-    writer.uint8(op);
-    text(random.chance(0.02) ? latin1(prefixOf(0)) : isStream ? 'stream' : pick(NAMES));
+  const series = (): void => {
+    const ops = Array.from({ length: random.below(4) }, () => pick(KEY_OPS));
+    writer.uint16(ops.length + Number(random.chance(0.1)));
+    for (const op of ops) {
+      writer.uint8(op);
+      operands(op);
+    }
+  };
+  const operands = (op: number): void => {
     for (const operand of OPERANDS[op] ?? []) {
       const flags = random.below(8);
       if (operand === 'bytes') text(pick(STRINGS));
+      else if (operand === 'series') series();
       else if (operand === 'integer') writer.leb128(pick([0, 1, 2, 3, 100, 2 ** 40]));
       else if (operand !== 'float64') writer.uint8(flags);
       if (operand === 'float64' || (operand === 'flags' && flags % 2 === 1))
         writer.float64(pick(NUMBERS));
     }
+  };
+  for (let left = 1 + random.below(8); left > 0; left--) {
+    const op = random.chance(0.1) ? EFFECT.series : pick(KEY_OPS);
+    const isStream = op >= EFFECT.streamAdd && op < EFFECT.hashSetUntil && random.chance(0.7);
+    writer.uint8(op);
+    text(random.chance(0.02) ? latin1(prefixOf(0)) : isStream ? 'stream' : pick(NAMES));
+    operands(op);
   }
   if (random.chance(0.05)) writer.uint8(pick([0, 99, 255]));
   const effects = writer.copy();

@@ -110,7 +110,21 @@ export const EFFECT = {
    * key if necessary, and deletes them when they become empty. Format level 6.
    */
   jsonPatch: 64,
+  /**
+   * key, count (u16), and that many effects on elements of the key's collection, each as its op and its operands
+   * without the key. Format level 7.
+   */
+  series: 70,
+  /**
+   * key, score and member, score and member: removes the members from the first pair to the second, inclusive. Neither
+   * they nor the key need exist, so the effect also fits a partial copy of the sorted set. Format level 7.
+   */
+  sortedSetRemoveRange: 71,
 } as const;
+
+/** The format level of `series` and `sortedSetRemoveRange`. */
+export const COMPACT_LEVEL = 7;
+export const MAX_SERIES_COUNT = 0xffff;
 
 /** Operations that occur only in undo rows. Their numbers do not overlap with those of effects. */
 export const UNDO = {
@@ -133,7 +147,7 @@ export const UNDO = {
 export type EffectOp = (typeof EFFECT)[keyof typeof EFFECT];
 
 /** `flags`: a byte, and a 64-bit float if its last bit is set. */
-type Operand = 'bytes' | 'integer' | 'uint8' | 'float64' | 'flags';
+type Operand = 'bytes' | 'integer' | 'uint8' | 'float64' | 'flags' | 'series';
 
 /** The operands after the key, by op. */
 const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
@@ -172,6 +186,8 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   streamGive: ['bytes', 'bytes', 'bytes', 'float64', 'integer'],
   streamAcknowledge: ['bytes', 'bytes'],
   jsonPatch: ['bytes', 'integer', 'integer', 'bytes'],
+  series: ['series'],
+  sortedSetRemoveRange: ['float64', 'bytes', 'float64', 'bytes'],
   libraryPut: ['bytes'],
   libraryDelete: [],
   scriptPut: ['bytes'],
@@ -184,8 +200,11 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
 
 /** The operands after the key, by op number. */
 export const OPERANDS: (readonly Operand[] | undefined)[] = [[]];
+/** By op number: 1 for the effects on the elements of a collection, which may be part of a series. */
+const IS_ELEMENT_OP = new Uint8Array(256);
 for (const [name, op] of Object.entries(EFFECT)) {
   OPERANDS[op] = OPERANDS_OF[name as keyof typeof EFFECT];
+  if (/^(hash|setAdd|setRemove|sortedSet|list|stream|json)/.test(name)) IS_ELEMENT_OP[op] = 1;
 }
 
 /** True if this release knows the op. */
@@ -203,26 +222,83 @@ export function skipOperands(reader: LebReader, op: number): void {
     if (operand === 'bytes') reader.skip();
     else if (operand === 'integer') reader.read();
     else if (operand === 'flags') reader.at += (reader.bytes[reader.at] & 1) === 1 ? 9 : 1;
+    else if (operand === 'series') skipSeries(reader);
     else reader.at += operand === 'uint8' ? 1 : 8;
+  }
+}
+
+/** A malformed series leaves the reader beyond the end of its bytes, as a truncated effect does. */
+function skipSeries(reader: LebReader): void {
+  const { bytes } = reader;
+  let left = bytes[reader.at] | (bytes[reader.at + 1] << 8);
+  for (reader.at += 2; left > 0; left--) {
+    const op = bytes[reader.at++];
+    if (IS_ELEMENT_OP[op] !== 1) {
+      reader.at = bytes.length + 1;
+      return;
+    }
+    skipOperands(reader, op);
   }
 }
 
 /** Writes effects; one method for each op. Byte strings are given as ranges. */
 export class EffectWriter {
   readonly writer: ByteWriter;
+  /** The effects of {@link COMPACT_LEVEL} may be written. */
+  isCompact = false;
+  /** The position of the last effect's key if another effect may join it in a series. Otherwise the length is -1. */
+  #keyAt = 0;
+  #keyLength = -1;
+  /** The number of effects in the open series; 0 if the last effect is not in one. */
+  #count = 0;
 
   constructor(writer: ByteWriter) {
     this.writer = writer;
   }
 
+  /**
+   * Ends the open series, and sets the format level of the next effects. A series changes bytes that are already
+   * written, so call this with 0 before anyone may read, cut or clear them.
+   */
+  setLevel(formatLevel: number): void {
+    this.isCompact = formatLevel >= COMPACT_LEVEL;
+    this.#keyLength = -1;
+  }
+
   /** Writes an op and its key. The methods below write the remaining operands. */
   begin(op: number, key: Uint8Array, start: number, end: number): void {
-    this.writer.taggedBlock(op, viewOf(key), start, end);
+    this.#begin(op, viewOf(key), start, end);
   }
 
   /** Like {@link begin}, for a key given as a `ByteRange`. */
   beginRange(op: number, { view, start, end }: ByteRange): void {
-    this.writer.taggedBlock(op, view, start, end);
+    this.#begin(op, view, start, end);
+  }
+
+  #begin(op: number, key: DataView, start: number, end: number): void {
+    if (this.isCompact && IS_ELEMENT_OP[op] === 1) {
+      this.#beginElement(op, key, start, end);
+    } else {
+      this.#keyLength = -1;
+      this.writer.taggedBlock(op, key, start, end);
+    }
+  }
+
+  /** The first effect on a key is an ordinary one. Those that follow it directly form a series. */
+  #beginElement(op: number, key: DataView, start: number, end: number): void {
+    const { writer } = this;
+    const length = end - start;
+    const isSameKey = length === this.#keyLength && writer.hasAt(this.#keyAt, key, start, end);
+    if (!isSameKey || this.#count === 0 || this.#count === MAX_SERIES_COUNT) {
+      writer.taggedBlock(isSameKey ? EFFECT.series : op, key, start, end);
+      this.#keyAt = writer.length - length;
+      this.#keyLength = length;
+      this.#count = 0;
+      if (!isSameKey) return;
+      writer.uint16(0);
+    }
+    writer.setUint16(this.#keyAt + length, ++this.#count);
+    writer.uint8(op);
   }
 
   /** Writes a byte string. */
@@ -274,10 +350,12 @@ export class EffectWriter {
   }
 
   flushAll(): void {
+    this.#keyLength = -1;
     this.writer.uint8(EFFECT.flushAll);
   }
 
   dropSlot(slot: number): void {
+    this.#keyLength = -1;
     this.writer.uint8(EFFECT.dropSlot);
     this.integer(slot);
   }

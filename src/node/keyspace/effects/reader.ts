@@ -20,7 +20,11 @@ export class EffectReader {
   /** The range of the byte string that {@link readBytes} read last. */
   valueStart = 0;
   valueEnd = 0;
+  /** The operands are bytes[operandsStart, end). */
+  operandsStart = 0;
   #last = 0;
+  /** The effects that remain in the series that was entered. */
+  #leftInSeries = 0;
   readonly #reader = new LebReader();
 
   /** Starts iterating over bytes[start, end) with {@link next}. */
@@ -28,6 +32,7 @@ export class EffectReader {
     this.bytes = bytes;
     this.end = start;
     this.#last = end;
+    this.#leftInSeries = 0;
     this.#reader.bytes = bytes;
   }
 
@@ -41,12 +46,17 @@ export class EffectReader {
     const op = bytes[this.start];
     invariant(isEffect(op), 'a forwarded effect has a known op');
     this.op = op;
-    if (op === EFFECT.dropSlot) {
+    if (this.#leftInSeries > 0) {
+      this.#leftInSeries--;
+      this.operandsStart = reader.at;
+      skipOperands(reader, op);
+    } else if (op === EFFECT.dropSlot) {
       this.slot = reader.read();
     } else if (op !== EFFECT.flushAll) {
       const length = reader.read();
       this.keyStart = reader.at;
       this.keyEnd = reader.at + length;
+      this.operandsStart = this.keyEnd;
       reader.at = this.keyEnd;
       skipOperands(reader, op);
     }
@@ -54,10 +64,20 @@ export class EffectReader {
     return true;
   }
 
+  /**
+   * Makes {@link next} continue with the effects inside the current series. They have its key, which is then not
+   * between `start` and `end`.
+   */
+  enterSeries(): void {
+    const { bytes, keyEnd } = this;
+    this.#leftInSeries = bytes[keyEnd] | (bytes[keyEnd + 1] << 8);
+    this.end = keyEnd + 2;
+  }
+
   // The following methods read the operands after the key, in order (effects.ts).
 
   openOperands(): void {
-    this.#reader.at = this.keyEnd;
+    this.#reader.at = this.operandsStart;
   }
 
   integer(): number {

@@ -70,6 +70,8 @@ export class UndoLog {
   possible = true;
   /** Batches with a FLUSHALL whose old keys could not be kept. May include batches that are already committed. */
   lostFlushes: number[] = [];
+  /** Limit on the rows of the open batch. A short effect can need many rows, as when it removes a range. */
+  maxOpenBytes = MAX_ROW_BYTES;
   /** The key's encoding before the change that is recorded next. */
   encoding = 0;
   readonly #writer = new ByteWriter(4096);
@@ -164,7 +166,7 @@ export class UndoLog {
 
   end(): void {
     const writer = this.#writer;
-    if (this.#tooLong || writer.length > MAX_ROW_BYTES) {
+    if (this.#tooLong || writer.length > MAX_ROW_BYTES || this.openRowBytes > this.maxOpenBytes) {
       this.markNotUndoable();
       return;
     }

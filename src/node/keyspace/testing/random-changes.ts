@@ -4,6 +4,7 @@ import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { prefixOf, tableOf } from '#node/keyspace/databases.ts';
+import { COMPACT_LEVEL } from '#node/keyspace/effects/effects.ts';
 import type { Driver } from './driver.ts';
 import { copyOf, type Model, type ModelHash, type ModelKey } from './model.ts';
 import { addEntry, changeStream, emptyStream } from './stream-model.ts';
@@ -54,7 +55,32 @@ export class RandomChanges {
     else if (choice < 20) this.#changeWhole(key, held);
     else if (choice < 21 && this.#options.drops) this.#drop(key);
     else if (held === undefined) this.#create(key);
-    else this.#changeValue(key, held);
+    else if (choice < 80) this.#changeValue(key, held);
+    else this.#changeCompactly(key, held);
+  }
+
+  /** Changes several elements as one command does at format level 7. */
+  #changeCompactly(key: string, { value }: ModelKey): void {
+    const { keyspace } = this.#driver;
+    keyspace.setEffectLevel(COMPACT_LEVEL);
+    if (value.type === 'zset') this.#removeRanks(key, value.scores);
+    for (let left = 1 + this.#random.below(4); left > 0; left--) {
+      this.#lookUp(key);
+      const held = this.model.get(key);
+      if (held !== undefined) this.#changeValue(key, held);
+    }
+    keyspace.setEffectLevel(0);
+  }
+
+  #removeRanks(key: string, scores: Map<string, number>): void {
+    const first = this.#random.below(scores.size);
+    const removed = [...scores]
+      .toSorted(([one, a], [other, b]) => a - b || (one < other ? -1 : 1))
+      .slice(first, first + this.#random.below(6));
+    const { sortedSets } = this.#driver.keyspace;
+    sortedSets.removeRanks(fromLatin1(key), 0, key.length, first, removed.length);
+    for (const [member] of removed) scores.delete(member);
+    if (scores.size === 0) this.model.delete(key);
   }
 
   #name(): string {

@@ -41,7 +41,9 @@ export abstract class PartCopy {
    */
   abstract forward(effect: EffectReader): boolean;
 
-  protected forwardWhole({ bytes, start, end }: EffectReader): void {
-    this.copying.out.raw(bytes, start, end);
+  protected forwardWhole({ op, bytes, operandsStart, end }: EffectReader): void {
+    const { recorder, key, out } = this.copying;
+    recorder.begin(op, key, 0, key.length);
+    out.raw(bytes, operandsStart, end);
   }
 }

@@ -18,7 +18,7 @@ import { isLibraryOp } from '#node/keyspace/libraries.ts';
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
-import { EFFECT, EffectWriter } from '#node/keyspace/effects/effects.ts';
+import { COMPACT_LEVEL, EFFECT, EffectWriter } from '#node/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { JSON_LEVEL, TYPE_JSON, type ValueType } from '#node/keyspace/record.ts';
@@ -108,6 +108,7 @@ export class SlotCopy {
       else if (!this.#isMissing(bytes, keyStart, keyEnd)) this.#forwardWhole();
       else this.#forwardToMissing();
     }
+    this.#recorder.setLevel(0);
     // A script may have renamed a key into the range from a slot that is not copied.
     while (this.#isDone && this.#missing.size > 0) this.#copyMissing(Infinity);
   }
@@ -168,7 +169,7 @@ export class SlotCopy {
   /** Returns the recorder of the value's type, set to the value's key. */
   #beginElements({ type, key, encoding, expiresAtMs }: RecordReader): ElementRecorder {
     const elements = (this.#elements[type] ??= DECLARATIONS[type].createRecorder(this.#recorder));
-    if (type === TYPE_JSON) this.formatLevel = JSON_LEVEL;
+    if (type === TYPE_JSON) this.#needs(JSON_LEVEL);
     elements.begin(key, encoding, expiresAtMs);
     return elements;
   }
@@ -247,8 +248,14 @@ export class SlotCopy {
 
   #forwardWhole(): void {
     const { op, bytes, start, end } = this.#effects;
-    if (op === EFFECT.jsonPatch) this.formatLevel = JSON_LEVEL;
+    if (op === EFFECT.jsonPatch) this.#needs(JSON_LEVEL);
+    if (isCompact(op)) this.#needs(COMPACT_LEVEL);
+    this.#recorder.setLevel(0);
     this.#out.raw(bytes, start, end);
+  }
+
+  #needs(level: number): void {
+    this.formatLevel = Math.max(this.formatLevel, level);
   }
 
   /** Handles an effect on a missing key. */
@@ -262,7 +269,12 @@ export class SlotCopy {
       return;
     }
     if (op === EFFECT.setExpiry || !this.#isBegun(bytes, keyStart, keyEnd)) return;
-    if (
+    if (isCompact(op)) this.#needs(COMPACT_LEVEL);
+    if (op === EFFECT.series) {
+      // The forwarded part of the series is a series too.
+      this.#recorder.setLevel(COMPACT_LEVEL);
+      effects.enterSeries();
+    } else if (
       op === EFFECT.delete ||
       op === EFFECT.expired ||
       this.#begun?.parts.forward(effects) === false
@@ -315,6 +327,10 @@ export class SlotCopy {
     this.#recorder.dropSlot(slot);
     if (this.#begun !== null && this.slot === slot) this.#begun = null;
   }
+}
+
+function isCompact(op: number): boolean {
+  return op === EFFECT.series || op === EFFECT.sortedSetRemoveRange;
 }
 
 function isLarge(reader: RecordReader): boolean {

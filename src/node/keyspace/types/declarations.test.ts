@@ -24,7 +24,7 @@ test('every operation belongs to a type or is handled by the applier', () => {
       (name) => !Object.values(DECLARATIONS).some(({ effects }) => ops[name] in effects),
     );
   expect(undeclared(EFFECT).join(' ')).toBe(
-    'set delete expired setExpiry rename copy flushAll dropSlot libraryPut libraryDelete scriptPut scriptDelete catalogPut catalogDelete followingPut followingDelete',
+    'set delete expired setExpiry rename copy flushAll dropSlot libraryPut libraryDelete scriptPut scriptDelete catalogPut catalogDelete followingPut followingDelete series',
   );
   expect(undeclared(UNDO)).toEqual(['restore', 'flushAll', 'drop']);
 });

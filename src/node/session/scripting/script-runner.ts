@@ -505,7 +505,8 @@ export class ScriptRunner implements LuaHost {
     if (entry.formatLevel > this.#host.formatLevel) return ERRORS.olderMembers;
     const { limits } = this.#host;
     if (growsLongKey(entry, args, limits)) return MEMORY_ERRORS.keyName(limits.keyBytes);
-    if (keyBytesInEffects(entry, args) > limits.queryBufferBytes) return ERRORS.tooManyForKey;
+    if (keyBytesInEffects(entry, args, this.#host.formatLevel) > limits.queryBufferBytes)
+      return ERRORS.tooManyForKey;
     const tooLarge = refusalOfSize(args, this.#host.limits);
     if (tooLarge !== null) return tooLarge;
     if ((entry.isWrite || entry.mayReplicate) && this.#mayOnlyRead) return ERRORS.readOnlyScript;

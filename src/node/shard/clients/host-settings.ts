@@ -36,6 +36,7 @@ export function applySettings(
   host.budget = budget;
   host.replies.maxBytes = budget.replyBytes;
   host.maxmemoryBytes = settings.number('maxmemory');
+  keyspace.maxUndoBytes = budget.writeBytes / 2;
   keyspace.eviction.rules = evictionRules(settings);
   host.slowCommands.settingsChanged(settings);
   host.aclLog.maxEntries = settings.number('acllog-max-len');
@@ -58,6 +59,7 @@ export function applySettings(
 export function updateMemoryLimits(host: SettingsHost): void {
   const { budget, clientMemory, relays, replies } = host;
   clientMemory.refresh();
+  host.keyspace.limitBytes = Math.max(0, host.maxmemoryBytes - clientMemory.borrowedBytes);
   replies.maxBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
   const replyBytes = replies.maxBytes;
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };

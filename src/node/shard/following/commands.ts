@@ -58,7 +58,8 @@ export class ReplicatedCommands {
     const reply = this.#reply;
     const entry = this.#find(args);
     this.#checkKeys(entry, args);
-    if (keyBytesInEffects(entry, args) > host.limits.writeBytes) throw writeTooLarge(host);
+    if (keyBytesInEffects(entry, args, host.formatLevel) > host.limits.writeBytes)
+      throw writeTooLarge(host);
     reply.clear();
     this.#session.exceededLimits = false;
     host.runner.runReplicated(this.#session, entry, withOptionsFirst(entry, args), reply);

@@ -68,7 +68,13 @@ function applyAlone(host: ServingView, effect: EffectReader): void {
 
 function applyRun(host: ServingView, bytes: Uint8Array, start: number, end: number): void {
   if (start === end) return;
-  host.keyspace.applyAndRecord(bytes, start, end, refuse);
+  const { keyspace } = host;
+  keyspace.setEffectLevel(host.formatLevel);
+  try {
+    keyspace.applyAndRecord(bytes, start, end, refuse);
+  } finally {
+    keyspace.setEffectLevel(0);
+  }
   checkGrowth(host);
 }
 

@@ -1,12 +1,18 @@
 /** Keeps replicated changes within the member's memory and disk. The checks throw a FollowingRefusal. */
+import { withUnusedMemory } from '#node/commands/memory-limits.ts';
 import { FollowingRefusal } from '#node/following/refusals.ts';
 import { MAX_STATE_BYTES } from '#node/following/state.ts';
 import { bytesOf, type Library } from '#node/keyspace/libraries.ts';
 import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 
-export function writeTooLarge({ limits }: ServingView): FollowingRefusal {
-  const message = `the unit exceeds ${limits.writeBytes} bytes of log`;
+/** The limit on a unit and on its log record. */
+export function maxUnitBytes({ limits, keyspace }: ServingView): number {
+  return withUnusedMemory(limits.writeBytes, keyspace);
+}
+
+export function writeTooLarge(host: ServingView): FollowingRefusal {
+  const message = `the unit exceeds ${maxUnitBytes(host)} bytes of log`;
   return new FollowingRefusal('TooLarge', message);
 }
 
@@ -31,7 +37,7 @@ export function checkCapacity(host: ServingView, hasItems: boolean): void {
 /** Checks that the running unit may continue. */
 export function checkGrowth(host: ServingView): void {
   const { keyspace, limits, maxmemoryBytes } = host;
-  if (keyspace.effects.length > limits.writeBytes) throw writeTooLarge(host);
+  if (keyspace.effects.length > maxUnitBytes(host)) throw writeTooLarge(host);
   if (maxmemoryBytes === 0) return;
   if (keyspace.heldBytes > maxHeldBytes(maxmemoryBytes) + limits.overshootBytes)
     throw outOfMemory();

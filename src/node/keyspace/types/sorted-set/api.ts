@@ -6,17 +6,23 @@
  * set open.
  */
 import type { ByteRange } from '#base/byte-range.ts';
+import { ByteWriter, compareBytes } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
 import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ENCODING_LARGE, TYPE_SORTED_SET } from '#node/keyspace/record.ts';
 import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
+/** Fewer members are logged one by one, because the bounds of their range would be no smaller. */
+const MIN_RANGE_COUNT = 3;
+
 export class SortedSets {
   /** The current member. */
   readonly member: ByteRange;
   readonly #store: TypeStore;
   readonly #set: SortedSet;
+  /** A copy of the member that is being removed, because the removal may move the original. */
+  readonly #removed = new ByteWriter();
 
   constructor(store: TypeStore) {
     this.#store = store;
@@ -86,6 +92,27 @@ export class SortedSets {
     return this.#set.countBelowMember(bytes, start, end, inclusive);
   }
 
+  /** Counts the members that precede the given one, which need not exist. If `inclusive`, counts that member too. */
+  countBefore(
+    score: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    inclusive: boolean,
+  ): number {
+    const { member } = this;
+    let low = this.countBelow(score, false);
+    let high = this.countBelow(score, true);
+    while (low < high) {
+      const middle = low + ((high - low) >> 1);
+      this.seek(middle);
+      const order = compareBytes(member.bytes, member.start, member.end, bytes, start, end);
+      if (order < 0 || (inclusive && order === 0)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
   /** Moves to a random member, chosen almost uniformly. */
   random(random: Prng): boolean {
     return this.#set.random(random);
@@ -147,6 +174,58 @@ export class SortedSets {
     memberStart: number,
     memberEnd: number,
   ): boolean {
+    if (!this.#remove(key, keyStart, keyEnd, member, memberStart, memberEnd)) return false;
+    const { recording, recorder } = this.#store;
+    if (recording) {
+      recorder.begin(EFFECT.sortedSetRemove, key, keyStart, keyEnd);
+      recorder.bytes(member, memberStart, memberEnd);
+    }
+    return true;
+  }
+
+  /** Removes `count` members from rank `first` of the open sorted set, which has this key and these ranks. */
+  removeRanks(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    first: number,
+    count: number,
+  ): void {
+    const { recording, recorder } = this.#store;
+    const { member } = this;
+    const removed = this.#removed;
+    const isRange = recording && recorder.isCompact && count >= MIN_RANGE_COUNT;
+    if (isRange) {
+      recorder.begin(EFFECT.sortedSetRemoveRange, key, keyStart, keyEnd);
+      this.#recordBound(first);
+      this.#recordBound(first + count - 1);
+    }
+    for (let left = count; left > 0; left--) {
+      this.seek(first);
+      removed.view(member.view, member.start, member.end);
+      if (isRange) this.#remove(key, keyStart, keyEnd, removed.bytes, 0, removed.length);
+      else this.remove(key, keyStart, keyEnd, removed.bytes, 0, removed.length);
+      removed.clear();
+    }
+  }
+
+  #recordBound(rank: number): void {
+    const { recorder } = this.#store;
+    const { member } = this;
+    this.seek(rank);
+    recorder.float64(this.score);
+    recorder.view(member.view, member.start, member.end);
+  }
+
+  /** Like {@link remove}, but records no effect. */
+  #remove(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    member: Uint8Array,
+    memberStart: number,
+    memberEnd: number,
+  ): boolean {
     const store = this.#store;
     const set = this.#set;
     const root = store.locateRoot(key, keyStart, keyEnd);
@@ -155,7 +234,7 @@ export class SortedSets {
     set.open(root);
     if (set.size === 1) {
       if (!set.find(member, memberStart, memberEnd)) return false;
-      if (!store.removeLocated()) return true;
+      store.removeLocated();
     } else {
       if (store.large.any) store.large.beforeElement(root, member, memberStart, memberEnd);
       if (!set.remove(root, member, memberStart, memberEnd)) return false;
@@ -167,10 +246,8 @@ export class SortedSets {
         store.undo.bytes(member, memberStart, memberEnd);
         store.undo.end();
       }
-      if (!store.changed(changed)) return true;
+      store.changed(changed);
     }
-    store.recorder.begin(EFFECT.sortedSetRemove, key, keyStart, keyEnd);
-    store.recorder.bytes(member, memberStart, memberEnd);
     return true;
   }
 }

@@ -5,6 +5,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import type { Copying } from '#node/keyspace/transfer/part-copy.ts';
 import { TableCopy, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
 
@@ -15,6 +16,12 @@ export class SortedSetCopy extends TableCopy {
   constructor(copying: Copying) {
     const { sortedSet: set } = copying.store.reader.values;
     super(copying, set, OFFSETS, () => copying.elements.addScored(set.score, set.member));
+  }
+
+  override forward(effect: EffectReader): boolean {
+    if (effect.op !== EFFECT.sortedSetRemoveRange) return super.forward(effect);
+    this.forwardWhole(effect);
+    return true;
   }
 }
 

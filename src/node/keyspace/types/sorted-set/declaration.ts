@@ -16,7 +16,7 @@ export const sortedSetType: CollectionDeclaration<SortedSets> = {
   extraWords: [],
   createCollection: (arena, hashSeed) => new SortedSet(arena, hashSeed),
   createApi: (store) => new SortedSets(store),
-  createEffectHandler: (_store, api) => new SortedSetEffects(api),
+  createEffectHandler: (store, api) => new SortedSetEffects(store, api),
   createBuilder: (store) => new SortedSetBuilder(store),
 
   encodingName: (encoding) => (encoding === ENCODING_LARGE ? 'skiplist' : 'listpack'),
