@@ -13,12 +13,14 @@ const CHANNEL = /^__key(space|event)@(\d+)__:(.*)$/s;
 const CONSEQUENCE = 'the final comparison will copy the changes that were missed';
 
 export class Changes {
-  /** The number of notifications, other than for expiry. */
+  /** The number of notifications, other than for the expiry of keys and hash fields. */
   writeCount = 0;
   readonly #source: Client;
   readonly #warn: (message: string) => void;
   readonly #subscribers = new Map<string, Connection>();
   readonly #onPong = new WeakMap<Connection, () => void>();
+  /** The hash whose fields expired in the last notification of each primary. */
+  readonly #expiringHashes = new Map<string, string>();
   readonly #backlog = new Map<string, Key>();
   #backlogBytes = 0;
 
@@ -86,35 +88,36 @@ export class Changes {
   }
 
   async #listen(address: string, connection: Connection): Promise<void> {
-    try {
-      for (;;) {
-        const [kind, , channel, message] = (await connection.receive()) as string[];
-        if (kind === 'pmessage') this.#add(channel, message);
-        else this.#onPong.get(connection)?.();
-      }
-    } catch {
-      connection.close();
-      this.#onPong.get(connection)?.();
-      if (this.#subscribers.delete(address))
-        this.#warn(`lost the notifications of ${address}; ${CONSEQUENCE}`);
-    }
+    await connection.listen((reply) => {
+      const [kind, , channel, message] = reply as string[];
+      if (kind === 'pmessage') this.#add(address, channel, message);
+      else this.#onPong.get(connection)?.();
+    });
+    this.#onPong.get(connection)?.();
+    if (this.#subscribers.delete(address))
+      this.#warn(`lost the notifications of ${address}; ${CONSEQUENCE}`);
   }
 
-  #add(channel: string, message: string): void {
+  #add(address: string, channel: string, message: string): void {
     const match = CHANNEL.exec(channel);
     if (match === null) return;
     const [, form, database, suffix] = match;
     const [name, event] = form === 'space' ? [suffix, message] : [message, suffix];
     // A read of an absent key must not delete the target's key of that name.
     if (event === 'keymiss') return;
-    if (!event.endsWith('expired')) this.writeCount++;
     const id = `${database}/${name}`;
+    // The expiry of a hash's last field also sends `del`.
+    const isEmptied = event === 'del' && this.#expiringHashes.get(address) === id;
+    if (!isEmptied) this.#expiringHashes.set(address, event === 'hexpired' ? id : '');
+    if (!isEmptied && !event.endsWith('expired')) this.writeCount++;
     if (this.#backlog.has(id)) return;
     if (this.#backlogBytes > MAX_BACKLOG_BYTES) {
       this.#warn(`the source changes faster than it is copied; ${CONSEQUENCE}`);
       return;
     }
-    this.#backlog.set(id, { database: Number(database), name });
+    // A substring would keep the whole received chunk in memory.
+    const detached = Buffer.from(name, 'latin1').toString('latin1');
+    this.#backlog.set(`${database}/${detached}`, { database: Number(database), name: detached });
     this.#backlogBytes += id.length + ENTRY_OVERHEAD_BYTES;
   }
 }

@@ -1,15 +1,30 @@
-/** Compares all keys and function libraries of two sides by their logical value. It sends only reads. */
-import { escapeBytes } from '#management/model/data/escapes.ts';
-import { type Key, refreshBoth, retrying, type Sides, withSides } from './client/client.ts';
+/**
+ * Compares all keys, function libraries and indexes of two sides by their logical value. It sends only reads. A scan is
+ * not a snapshot, so the result counts only if the counters of both sides show that nothing changed meanwhile.
+ */
+import { type Activity, activityOf, type Calls, callsBeyond, disturbancesOf } from './activity.ts';
+import {
+  type Client,
+  type Key,
+  refreshBoth,
+  retrying,
+  type Sides,
+  withSides,
+} from './client/client.ts';
 import type { Endpoint } from './client/endpoint.ts';
-import { CopyError } from './errors.ts';
+import { describeKey, type Difference, quote } from './difference.ts';
+import { CopyError, orNull } from './errors.ts';
 import { compareLibraries } from './functions.ts';
+import { compareIndexes } from './indexes/indexes.ts';
 import { DEFAULT_PARALLEL, scanKeys } from './scan.ts';
-import { compareKey, type DifferenceKind, isAbsent, transferOf } from './values/key.ts';
+import { compareKey, transferOf } from './values/key.ts';
+import { withoutEqualSmallKeys } from './values/small.ts';
+import { EXPIRY_TOLERANCE_MS } from './values/value-type.ts';
 import { Workers } from './workers.ts';
 
 const MAX_EXAMPLES = 100;
-const MAX_NAME_BYTES = 200;
+/** The writes that invalidate a comparison even if other clients may use the target. */
+const FLUSHES = ['flushall', 'flushdb', 'swapdb'];
 
 export interface Comparison {
   /** The number of source keys that were compared. */
@@ -17,15 +32,30 @@ export interface Comparison {
   missing: number;
   different: number;
   extra: number;
-  /** The first differences. Empty if the sides are equal. */
-  readonly examples: { readonly kind: DifferenceKind; readonly subject: string }[];
+  /** The first differences. */
+  readonly examples: (Difference & { readonly subject: string })[];
+  /** Writes and evictions that may have changed a key after it was compared. */
+  readonly disturbances: string[];
 }
 
 export interface CompareOptions {
   readonly parallel?: number;
+  readonly skipsIndexes?: boolean;
   readonly onProgress?: (line: string) => void;
-  /** Receives differing keys before they are compared a second time. */
+  readonly onWarning?: (message: string) => void;
+  /** Receives the source's keys that differ, before they are compared a second time. */
   readonly repair?: (keys: readonly Key[]) => Promise<void>;
+  /** The same for the keys that only the target has. */
+  readonly repairExtra?: (keys: readonly Key[]) => Promise<void>;
+  /** No other client may write to the target. */
+  readonly ownsTarget?: boolean;
+}
+
+interface Observation {
+  readonly layout: string;
+  readonly source: Activity;
+  readonly target: Activity;
+  readonly sent: Calls;
 }
 
 export function compareEndpoints(
@@ -37,65 +67,119 @@ export function compareEndpoints(
 }
 
 export async function compareSides(sides: Sides, options: CompareOptions): Promise<Comparison> {
-  const { source, target } = sides;
-  const workers = new Workers(sides, options.parallel ?? DEFAULT_PARALLEL);
-  const result: Comparison = { keys: 0, missing: 0, different: 0, extra: 0, examples: [] };
-  const layout = await slotLayout(sides);
-  for (const [name, kind] of await retrying(sides, () => compareLibraries(sides))) {
-    record(result, kind, `function library ${quote(name)}`);
+  const result: Comparison = {
+    keys: 0,
+    missing: 0,
+    different: 0,
+    extra: 0,
+    examples: [],
+    disturbances: [],
+  };
+  const before = await observe(sides);
+  for (const side of ['source', 'target'] as const) {
+    if (before[side].writes === null)
+      options.onWarning?.(`the ${side} has no INFO commandstats, so a write may go unnoticed`);
   }
-  for await (const keys of scanKeys(sides, source)) {
-    // A key that expires between the two reads differs only the first time.
-    const suspects = (await differences(workers, keys)).map(([key]) => key);
-    await options.repair?.(suspects);
-    for (const [key, kind] of await differences(workers, suspects)) {
-      if (kind !== 'extra') record(result, kind, describeKey(key));
-    }
-    result.keys += keys.length;
-    options.onProgress?.(`compared ${result.keys} of about ${source.keyCount} keys`);
+  for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
+    record(result, difference, `function library ${quote(name)}`);
+  if (options.skipsIndexes !== true) {
+    for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
+      record(result, difference, `index ${quote(name)}`);
   }
-  const isExtra = async (key: Key): Promise<boolean> =>
-    (await isAbsent(source.key(key))) && !(await isAbsent(target.key(key)));
-  for await (const keys of scanKeys(sides, target)) {
-    for (const key of await workers.filter(keys, isExtra))
-      record(result, 'extra', describeKey(key));
-    options.onProgress?.(`scanning the target: ${result.extra} extra keys`);
-  }
-  if (layout !== (await slotLayout(sides))) {
+  await compareKeys(sides, options, result);
+  const after = await observe(sides);
+  if (before.layout !== after.layout) {
     throw new CopyError(
       'slots moved during the comparison, so it may have skipped keys: run it again',
     );
   }
+  const foreign = (writes: Calls): Calls =>
+    options.ownsTarget === true
+      ? callsBeyond(writes, callsBeyond(after.sent, before.sent))
+      : Object.fromEntries(Object.entries(writes).filter(([name]) => FLUSHES.includes(name)));
+  result.disturbances.push(
+    ...disturbancesOf('source', before.source, after.source, (writes) => writes),
+    ...disturbancesOf('target', before.target, after.target, foreign),
+  );
   return result;
 }
 
-async function slotLayout(sides: Sides): Promise<string> {
-  await retrying(sides, () => refreshBoth(sides));
-  return [sides.source, sides.target]
-    .flatMap(({ topology }) => topology.ranges.map(({ last }) => last))
-    .join();
+async function compareKeys(
+  sides: Sides,
+  options: CompareOptions,
+  result: Comparison,
+): Promise<void> {
+  const { source, target } = sides;
+  const workers = new Workers(sides, options.parallel ?? DEFAULT_PARALLEL);
+  // A key that changes or expires between two reads differs only the first time.
+  const confirmed = async (
+    keys: readonly Key[],
+    isExtra: boolean,
+    repair: CompareOptions['repair'],
+  ): Promise<void> => {
+    const suspects = (await differences(workers, keys, isExtra, 0)).map(([key]) => key);
+    if (suspects.length > 0) await repair?.(suspects);
+    for (const [key, difference] of await differences(
+      workers,
+      suspects,
+      isExtra,
+      EXPIRY_TOLERANCE_MS,
+    ))
+      record(result, difference, describeKey(key));
+  };
+  for await (const keys of scanKeys(sides, source)) {
+    const unproven = await workers.inBatches(keys, (batch) => withoutEqualSmallKeys(sides, batch));
+    await confirmed(unproven, false, options.repair);
+    result.keys += keys.length;
+    options.onProgress?.(`compared ${result.keys} of about ${source.keyCount} keys`);
+  }
+  for await (const keys of scanKeys(sides, target)) {
+    const unknown = await workers.inBatches(keys, (batch) => source.withoutExisting(batch));
+    await confirmed(unknown, true, options.repairExtra);
+    options.onProgress?.(`scanning the target: ${result.extra} extra keys`);
+  }
 }
 
+function observe(sides: Sides): Promise<Observation> {
+  return retrying(sides, async () => {
+    await refreshBoth(sides);
+    const clients = [sides.source, sides.target];
+    await Promise.all(clients.map(checkNoOpenSlot));
+    const [source, target] = await Promise.all(clients.map(activityOf));
+    const layout = clients.flatMap(({ topology }) => topology.ranges.map(({ last }) => last));
+    return { layout: layout.join(), source, target, sent: sides.target.sent };
+  });
+}
+
+/** The keys of a slot that is migrating can be on a node that has no slots yet, and that no scan visits. */
+async function checkNoOpenSlot(client: Client): Promise<void> {
+  for (const { address } of client.topology.primaries) {
+    const nodes = await orNull(client.call(address, 0, ['CLUSTER', 'NODES']));
+    const slot = /\[(\d+)->-/.exec(nodes ?? '')?.[1];
+    if (slot === undefined) continue;
+    throw new CopyError(
+      `slot ${slot} of ${client.endpoint.label} is migrating: finish the migration and run the command again`,
+    );
+  }
+}
+
+/** Each scan reports only its own kinds of differences, so that no key is counted twice. */
 async function differences(
   workers: Workers,
   keys: readonly Key[],
-): Promise<(readonly [Key, DifferenceKind])[]> {
-  const kinds = await workers.mapValues(keys, (key, size) =>
-    compareKey(transferOf(workers.sides, key, size)),
+  isExtra: boolean,
+  graceMs: number,
+): Promise<(readonly [Key, Difference])[]> {
+  const found = await workers.mapValues(keys, (key, size) =>
+    compareKey(transferOf(workers.sides, key, size, graceMs)),
   );
-  return kinds.flatMap((kind, index) => (kind === null ? [] : [[keys[index], kind] as const]));
+  return found.flatMap((one, index) =>
+    one === null || (one.kind === 'extra') !== isExtra ? [] : [[keys[index], one] as const],
+  );
 }
 
-function record(result: Comparison, kind: DifferenceKind, subject: string): void {
+function record(result: Comparison, difference: Difference, subject: string): void {
+  const { kind } = difference;
   result[kind === 'missing' || kind === 'extra' ? kind : 'different']++;
-  if (result.examples.length < MAX_EXAMPLES) result.examples.push({ kind, subject });
-}
-
-function quote(name: string): string {
-  const start = escapeBytes(Buffer.from(name.slice(0, MAX_NAME_BYTES), 'latin1'));
-  return `"${start}"${name.length > MAX_NAME_BYTES ? '…' : ''}`;
-}
-
-export function describeKey({ database, name }: Key): string {
-  return `key ${quote(name)} in database ${database}`;
+  if (result.examples.length < MAX_EXAMPLES) result.examples.push({ ...difference, subject });
 }

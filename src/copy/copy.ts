@@ -3,14 +3,18 @@
  * that remains when writes stop. The result rests on the final comparison, which copies every key that still differs.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Activity, activityOf } from './activity.ts';
 import { Changes } from './changes.ts';
 import { type Key, retrying, type Sides, withSides } from './client/client.ts';
 import type { Endpoint } from './client/endpoint.ts';
-import { compareSides, type Comparison, describeKey } from './compare.ts';
-import { ReplyError } from './errors.ts';
+import { compareSides, type Comparison } from './compare.ts';
+import { describeKey } from './difference.ts';
+import { CopyError, RefusedError, ReplyError } from './errors.ts';
 import { copyLibraries } from './functions.ts';
+import { copyIndexes } from './indexes/indexes.ts';
 import { Journal } from './journal.ts';
-import { preflight } from './preflight.ts';
+import { isEmpty, preflight } from './preflight.ts';
+import { checkSource, checkTarget } from './resume.ts';
 import { type Cursors, scanKeys } from './scan.ts';
 import { copyKey, isAbsent, transferOf } from './values/key.ts';
 import { Workers } from './workers.ts';
@@ -19,13 +23,17 @@ const IDLE_MS = 50;
 const REFRESH_INTERVAL_MS = 10_000;
 const MAX_WARNINGS = 100;
 const EXTRA_KEYS_WARNING =
-  'the target keeps data that the source does not have; if an earlier copy wrote it, empty the target and copy again';
+  'the target keeps data that the source does not have; to delete it, copy again with --mirror';
 
 export interface CopyOptions {
   readonly stateFile: string;
   readonly parallel: number;
-  /** Permits a target that already has data. */
-  readonly replace: boolean;
+  /**
+   * How to treat data that the target already has: `refuse` it, `replace` the keys that the source also has, or
+   * `mirror` the source, which also deletes all other keys.
+   */
+  readonly existing: 'refuse' | 'replace' | 'mirror';
+  readonly skipsIndexes?: boolean;
   /** Called after the scan. Changes are copied until it settles. */
   readonly untilWritesStop: () => Promise<void>;
   readonly onProgress: (line: string) => void;
@@ -54,6 +62,7 @@ class Copy {
   readonly #changes: Changes;
   readonly #warnings = new Set<string>();
   #refreshedAtMs = performance.now();
+  #targetAtStart: Activity | null = null;
 
   constructor(sides: Sides, options: CopyOptions) {
     this.#sides = sides;
@@ -64,19 +73,77 @@ class Copy {
   }
 
   async run(): Promise<CopyResult> {
-    const cursors = await this.#journal.load();
-    await preflight(this.#sides, cursors === null && !this.#options.replace);
-    if (cursors === null) this.#journal.create();
-    else this.#warn('resuming; the final comparison will copy the changes since the last run');
+    const { source, target } = this.#sides;
+    const cursors = await this.#checkStart();
+    // A missing permission must not appear only after writes have stopped.
+    [, this.#targetAtStart] = await Promise.all([source, target].map(activityOf));
+    if (cursors === null) {
+      await preflight(this.#sides);
+      this.#journal.create();
+    }
+    let isComplete = false;
     try {
-      await copyLibraries(this.#sides);
-      await this.#changes.subscribe();
+      if (cursors !== null) await preflight(this.#sides);
+      this.#saveCheckpoint();
+      await this.#copyDefinitions();
+      await retrying(this.#sides, () => this.#changes.subscribe());
       await this.#scan(cursors ?? {});
       await this.#follow();
-      return await this.#finish();
+      const result = await this.#finish();
+      ({ isComplete } = result);
+      return result;
     } finally {
       this.#changes.close();
+      if (isComplete) this.#journal.remove();
+      else this.#saveCheckpoint();
     }
+  }
+
+  /** Throws if the copy could destroy data. Returns the cursors to resume from, or null for a new copy. */
+  async #checkStart(): Promise<Cursors | null> {
+    const { source, target } = this.#sides;
+    const { existing, stateFile, parallel, onProgress } = this.#options;
+    const saved = await this.#journal.load();
+    if (await isEmpty(target)) {
+      if (saved !== null) this.#journal.remove();
+      return null;
+    }
+    if (saved !== null) checkSource(this.#sides, saved.checkpoint, stateFile);
+    if (existing === 'mirror' && (await isEmpty(source))) {
+      throw new RefusedError(
+        'the source is empty, so --mirror would delete all data of the target: check the source',
+      );
+    }
+    if (saved === null) {
+      if (existing !== 'refuse') return null;
+      throw new RefusedError(
+        `${target.endpoint.label} is not empty: add --replace to overwrite the keys and functions that the source also has, or --mirror to also delete the others`,
+      );
+    }
+    if (existing === 'refuse')
+      await checkTarget(this.#sides, saved.checkpoint, { parallel, onProgress });
+    this.#warn('resuming; the final comparison will copy the changes since the last run');
+    return saved.cursors;
+  }
+
+  #saveCheckpoint(cursors?: Cursors): void {
+    const { source, target } = this.#sides;
+    if (this.#targetAtStart === null) return;
+    const checkpoint = {
+      source: source.topology.primaries,
+      target: this.#targetAtStart,
+      sent: target.sent,
+    };
+    this.#journal.append({ checkpoint, ...(cursors && { cursors }) });
+  }
+
+  #copyDefinitions(): Promise<void> {
+    const { existing, skipsIndexes } = this.#options;
+    return retrying(this.#sides, async () => {
+      await copyLibraries(this.#sides, existing === 'mirror');
+      if (skipsIndexes === true) return;
+      await copyIndexes(this.#sides, existing !== 'refuse', (message) => this.#warn(message));
+    });
   }
 
   /** Scanned and changed keys alternate, so that no two workers write the same key. */
@@ -85,7 +152,7 @@ class Copy {
     let count = 0;
     for await (const keys of scanKeys(this.#sides, source, cursors)) {
       await this.#copy(keys);
-      this.#journal.append({ cursors });
+      this.#saveCheckpoint(cursors);
       await this.#copyChanges();
       count += keys.length;
       this.#report(`copied ${count} of about ${source.keyCount} keys`);
@@ -108,18 +175,26 @@ class Copy {
   }
 
   async #finish(): Promise<CopyResult> {
+    const { existing } = this.#options;
+    if (existing !== 'mirror') await this.#deleteStaleKeys();
+    await this.#copyDefinitions();
     await this.#changes.flush();
     const writesBefore = this.#changes.writeCount;
-    await this.#deleteStaleKeys();
-    await retrying(this.#sides, () => copyLibraries(this.#sides));
     const repair = (keys: readonly Key[]): Promise<void> => this.#copy(keys);
-    const comparison = await compareSides(this.#sides, { ...this.#options, repair });
+    const comparison = await compareSides(this.#sides, {
+      ...this.#options,
+      repair,
+      ...(existing === 'mirror' && { repairExtra: repair }),
+      ownsTarget: existing !== 'replace',
+    });
     await this.#changes.flush();
     const lateWrites = this.#changes.writeCount - writesBefore;
-    const unexpected = this.#options.replace ? 0 : comparison.extra;
-    if (comparison.extra > unexpected) this.#options.onWarning(EXTRA_KEYS_WARNING);
-    const isComplete = comparison.missing + comparison.different + unexpected + lateWrites === 0;
-    if (isComplete) this.#journal.remove();
+    const { missing, different, extra, disturbances } = comparison;
+    if (lateWrites > 0 && disturbances.length === 0)
+      disturbances.push('the source changed during the comparison: stop all writes');
+    if (extra > 0) this.#options.onWarning(EXTRA_KEYS_WARNING);
+    const unexpected = existing === 'replace' ? 0 : extra;
+    const isComplete = missing + different + unexpected + disturbances.length === 0;
     return { ...comparison, lateWrites, isComplete };
   }
 
@@ -127,7 +202,8 @@ class Copy {
   async #deleteStaleKeys(): Promise<void> {
     const { source, target } = this.#sides;
     for await (const { keys = [] } of this.#journal.records()) {
-      await this.#workers.map(keys, async (key) => {
+      const stale = await this.#workers.inBatches(keys, (batch) => source.withoutExisting(batch));
+      await this.#workers.map(stale, async (key) => {
         if (await isAbsent(source.key(key))) await target.key(key)('UNLINK');
       });
       this.#options.onProgress('checking for deleted keys');
@@ -139,11 +215,13 @@ class Copy {
     if (performance.now() - this.#refreshedAtMs > REFRESH_INTERVAL_MS) {
       await retrying(this.#sides, () => source.refresh());
       this.#refreshedAtMs = performance.now();
+      this.#saveCheckpoint();
     }
     await retrying(this.#sides, () => this.#changes.subscribe());
     const keys = this.#changes.take();
     // Recording only new keys keeps a frequently changed key from growing the file.
-    await this.#copy(keys, await this.#workers.filter(keys, (key) => isAbsent(target.key(key))));
+    const created = await this.#workers.inBatches(keys, (batch) => target.withoutExisting(batch));
+    await this.#copy(keys, created);
   }
 
   async #copy(keys: readonly Key[], unrecorded = keys): Promise<void> {
@@ -152,7 +230,12 @@ class Copy {
       try {
         await copyKey(transferOf(this.#sides, key, sizeBytes));
       } catch (error) {
-        if (!(error instanceof ReplyError) || ['OOM', 'NOPERM'].includes(error.code)) throw error;
+        if (!(error instanceof ReplyError) || error.code === 'NOPERM') throw error;
+        if (error.code === 'OOM') {
+          throw new CopyError(
+            `the target has no memory for ${describeKey(key)} (${error.reply}): raise its limit, and run the command again to resume`,
+          );
+        }
         this.#warn(`cannot copy ${describeKey(key)}: ${error.message}`);
       }
     });

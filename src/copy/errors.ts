@@ -44,7 +44,13 @@ export async function orNull<T>(reply: Promise<T>, pattern = /./): Promise<T | n
   }
 }
 
+const UNSUPPORTED = /unknown command|engineVersion/;
+
+export function isUnsupported(reply: string): boolean {
+  return UNSUPPORTED.test(reply);
+}
+
 /** Resolves to null if the server lacks the command. A missing permission is still an error. */
 export function ifSupported<T>(reply: Promise<T>): Promise<T | null> {
-  return orNull(reply, /unknown command|engineVersion/);
+  return orNull(reply, UNSUPPORTED);
 }

@@ -1,16 +1,23 @@
 /**
- * The state file of a copy: a header, then one JSON line for each batch of keys and each set of SCAN cursors. Keys are
+ * The state file of a copy: a header, then one JSON line for each batch of keys and each checkpoint. Keys are
  * recorded before they are written, so that the copy can distinguish its own keys from the target's other keys.
  */
 import { appendFileSync, createReadStream, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { Key, Sides } from './client/client.ts';
 import { RefusedError } from './errors.ts';
+import type { Checkpoint } from './resume.ts';
 import type { Cursors } from './scan.ts';
 
 interface JournalRecord {
   readonly keys?: readonly Key[];
   readonly cursors?: Cursors;
+  readonly checkpoint?: Checkpoint;
+}
+
+export interface SavedState {
+  readonly cursors: Cursors;
+  readonly checkpoint: Checkpoint | null;
 }
 
 export class Journal {
@@ -26,12 +33,13 @@ export class Journal {
     });
   }
 
-  /** Returns the last saved cursors, or null if the file does not exist. */
-  async load(): Promise<Cursors | null> {
+  /** Returns null if the file does not exist. */
+  async load(): Promise<SavedState | null> {
     if (!existsSync(this.#file)) return null;
-    let cursors: Cursors = {};
-    for await (const record of this.records()) cursors = record.cursors ?? cursors;
-    return cursors;
+    let state: SavedState = { cursors: {}, checkpoint: null };
+    for await (const { cursors = state.cursors, checkpoint = state.checkpoint } of this.records())
+      state = { cursors, checkpoint };
+    return state;
   }
 
   create(): void {

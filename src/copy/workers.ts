@@ -35,9 +35,17 @@ export class Workers {
     return results;
   }
 
-  async filter(keys: readonly Key[], test: (key: Key) => Promise<boolean>): Promise<Key[]> {
-    const results = await this.map(keys, test);
-    return keys.filter((_, index) => results[index]);
+  /** Runs idempotent `select` for one batch of keys at a time, and returns all keys that it selects. */
+  async inBatches(
+    keys: readonly Key[],
+    select: (batch: readonly Key[]) => Promise<Key[]>,
+  ): Promise<Key[]> {
+    const selected: Key[] = [];
+    for (let first = 0; first < keys.length; first += this.#count) {
+      const batch = keys.slice(first, first + this.#count);
+      selected.push(...(await retrying(this.sides, () => select(batch))));
+    }
+    return selected;
   }
 
   /** Like `map`, for work that holds the source's value in memory. */

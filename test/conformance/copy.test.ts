@@ -1,5 +1,6 @@
 /** Copies and compares between Holdfast and real servers whose ACL forbids replication and CONFIG. */
 import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -14,10 +15,11 @@ import { copyEndpoints, type CopyOptions, type CopyResult } from '#copy/copy.ts'
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { lineOf } from '../docs/excerpts.ts';
 import { ROOT } from '../docs/pages.ts';
 import { hasServer, type ServerName } from './oracles.ts';
-import { type RedisServer, startSentinel, startStandalone } from './redis-server.ts';
+import { type RedisServer, startSentinel, startStandalone, startWithTls } from './redis-server.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
@@ -34,7 +36,7 @@ const BINARY = Buffer.from([0, 0xff, 0x0d, 0x0a]);
 const NUMBERS = Array.from({ length: 2100 }, (_, i) => String(i));
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const LATER_MS = 4_000_000_000_000;
-const COMPLETE = { isComplete: true, examples: [] };
+const COMPLETE = { isComplete: true, examples: [], disturbances: [] };
 const POLL = { timeout: 60_000 };
 const SAMPLES = `SET string v PXAT ${LATER_MS}; RPUSH list a b; SADD set a b; ZADD zset 0.1 a -inf b; HSET hash f v;
   XADD stream 1-1 f v; XADD stream 2-1 f v; XGROUP CREATE stream g 0; XREADGROUP GROUP g c COUNT 1 STREAMS stream >;
@@ -83,7 +85,13 @@ function copy(
   to = target.endpoint,
 ): Promise<CopyResult> {
   const quiet = { onProgress: () => {}, onWarning: () => {}, untilWritesStop: async () => {} };
-  return copyEndpoints(from, to, { stateFile, parallel: 64, replace: false, ...quiet, ...options });
+  return copyEndpoints(from, to, {
+    stateFile,
+    parallel: 64,
+    existing: 'refuse',
+    ...quiet,
+    ...options,
+  });
 }
 
 /** Returns the exit code and the output. */
@@ -157,17 +165,20 @@ afterAll(async () => {
 test('the commands of the manual report their result in the exit code', async () => {
   publishCluster(target.port);
   await run(source, 'SET a 1');
-  expect(await shell(lineOf('docs/how-to/copy-keys.md', 'holdfast copy'))).toEqual([
-    0,
-    expect.stringContaining('0 missing'),
-  ]);
+  expect(
+    await shell(lineOf('docs/how-to/copy-keys.md', 'holdfast copy rediss://app@old.example shop$')),
+  ).toEqual([0, expect.stringContaining('0 missing')]);
   expect(existsSync(stateFile)).toBe(false);
   await run(target, 'INCR a');
   const compare = lineOf('docs/how-to/copy-keys.md', 'holdfast compare');
   expect(await shell(compare)).toEqual([
     1,
-    expect.stringContaining('key "a" in database 0 has a different value'),
+    expect.stringContaining('key "a" in database 0 has a different value: byte 0 differs'),
   ]);
+  await run(target, 'SET rehearsal 1');
+  const mirror = lineOf('docs/how-to/copy-keys.md', '--mirror --writes-stopped');
+  expect(await shell(mirror)).toEqual([0, expect.stringContaining('0 only in the target')]);
+  expect(await target.admin.mget('a', 'rehearsal')).toEqual(['1', null]);
   writeFileSync(join(folder, 'wrong'), 'wrong\n');
   expect(await shell(`${compare.trim()} --target-password-file wrong`)).toEqual([
     3,
@@ -197,7 +208,9 @@ test('every type travels through a sharded and a standalone Holdfast cluster and
   await client.call('JSON.SET', 'json', '.', '{"b":1,"a":9007199254740993}');
   expect(await compareEndpoints(sharded, standalone)).toMatchObject({ examples: [] });
   await client.call('JSON.SET', 'json', '.a', '9007199254740992');
-  expect(await compareEndpoints(sharded, standalone)).toMatchObject({ different: 1 });
+  expect(await compareEndpoints(sharded, standalone)).toMatchObject({
+    examples: [{ detail: 'path "$.a" differs' }],
+  });
 
   // Redis 7.0 has no JSON type.
   expect(await copy({}, standalone)).toMatchObject({ isComplete: false, missing: 1, different: 0 });
@@ -206,8 +219,10 @@ test('every type travels through a sharded and a standalone Holdfast cluster and
   );
   rmSync(stateFile);
   await run(source, 'MOVE list 3');
-  await expect(copy({ replace: true }, source.readOnly, sharded)).rejects.toThrow('no database 3');
-  expect(await copy({ replace: true }, source.readOnly, standalone)).toMatchObject({
+  await expect(copy({ existing: 'replace' }, source.readOnly, sharded)).rejects.toThrow(
+    'no database 3',
+  );
+  expect(await copy({ existing: 'replace' }, source.readOnly, standalone)).toMatchObject({
     isComplete: true,
   });
   expect(await compareEndpoints(source.readOnly, sharded)).toMatchObject({ missing: 1, extra: 2 });
@@ -252,7 +267,7 @@ test('a live copy through Sentinel survives lost connections and a flush, and ke
   const from = urlEndpoint(`redis://app@127.0.0.1:${sentinel.port}?master=shop`, { password });
   const warnings: string[] = [];
   const onWarning = (message: string) => void warnings.push(message);
-  expect(await copy({ replace: true, untilWritesStop, onWarning }, from)).toMatchObject({
+  expect(await copy({ existing: 'replace', untilWritesStop, onWarning }, from)).toMatchObject({
     isComplete: true,
     keys: 2,
     extra: 1,
@@ -279,7 +294,12 @@ test('a write during the final comparison fails the copy', async () => {
   const onProgress = (line: string): void => {
     if (line.startsWith('compared')) void source.admin.incr('a');
   };
-  expect(await copy({ onProgress })).toMatchObject({ isComplete: false, different: 0 });
+  expect(await copy({ onProgress })).toMatchObject({
+    isComplete: false,
+    disturbances: [
+      expect.stringContaining('the source received writes during the comparison (1 INCR)'),
+    ],
+  });
 });
 
 test('an unsafe copy is refused', async () => {
@@ -287,34 +307,51 @@ test('an unsafe copy is refused', async () => {
   await run(target, 'SET a 1');
   await expect(copy()).rejects.toThrow('is not empty');
   writeFileSync(stateFile, 'notes');
-  await expect(copy({ replace: true })).rejects.toThrow('not the state of this copy');
+  await expect(copy({ existing: 'replace' })).rejects.toThrow('not the state of this copy');
   expect(readFileSync(stateFile, 'utf8')).toBe('notes');
   expect(() => urlEndpoint('redis://:secret@127.0.0.1')).toThrow('password in a URL');
   expect(() => urlEndpoint('redis://127.0.0.1/3')).toThrow('remove the database');
 });
 
 test.each([
-  ['DEL list', 'missing'],
-  ['COPY list list DB 2', 'extra'],
-  ['SET list a', 'type'],
-  ['PERSIST string', 'expiry'],
-  ['LMOVE list list LEFT RIGHT', 'value'],
-  ['SADD set c', 'value'],
-  ['SREM set a; SADD set c', 'value'],
-  ['ZADD zset 0.2 a', 'value'],
-  ['HSET hash f w', 'value'],
-  ['HSET hash g v', 'value'],
-  ['XDEL stream 2-1', 'value'],
-  ['XSETID stream 9-9', 'value'],
-  ['XACK stream g 1-1', 'value'],
-  ['XCLAIM stream g c 0 1-1', 'value'],
-  ['XGROUP SETID stream g $', 'value'],
-  ['XGROUP CREATECONSUMER stream g d', 'value'],
-])('a read-only comparison detects %s', async (change, kind) => {
+  ['DEL list', 'missing', undefined],
+  ['COPY list list DB 2', 'extra', undefined],
+  ['SET list a', 'type', 'list in the source, string in the target'],
+  ['PERSIST string', 'expiry', '2096-10-02T07:06:40.000Z in the source, never in the target'],
+  ['APPEND string w', 'value', 'byte 1 exists only in the target'],
+  ['LMOVE list list LEFT RIGHT', 'value', 'element 0 differs'],
+  ['SADD set c', 'value', 'member "c" exists only in the target'],
+  ['SREM set a; SADD set c', 'value', 'member "a" exists only in the source'],
+  ['ZADD zset 0.2 a', 'value', 'rank 1 is "a" with score 0.1 in the source, "a" with score 0.2'],
+  ['HSET hash f w', 'value', 'field "f" differs'],
+  ['HSET hash g v', 'value', 'field "g" exists only in the target'],
+  ['XDEL stream 1-1', 'value', 'entry 1-1 exists only in the source'],
+  ['XSETID stream 9-9', 'value', 'the last ID is 2-1 in the source, 9-9 in the target'],
+  ['XACK stream g 1-1', 'value', 'in group "g", pending entry 1-1 exists only in the source'],
+  ['XCLAIM stream g c 0 1-1', 'value', 'in group "g", pending entry 1-1 differs'],
+  ['XGROUP SETID stream g $', 'value', 'the last delivered ID is 1-1 in the source, 2-1'],
+  ['XGROUP CREATECONSUMER stream g d', 'value', 'consumer "d" exists only in the target'],
+  ['XGROUP CREATE stream h 0', 'value', 'group "h" exists only in the target'],
+])('a read-only comparison detects %s', async (change, kind, detail) => {
   await run(source, SAMPLES);
   await run(target, `${SAMPLES}; ${change}`);
-  expect(await compareEndpoints(source.readOnly, target.readOnly)).toMatchObject({
+  const result = await compareEndpoints(source.readOnly, target.readOnly);
+  expect(result).toMatchObject({
     examples: [{ kind }],
+  });
+  expect(result.examples[0].detail ?? '').toContain(detail ?? '');
+});
+
+test('a comparison reads beyond the first piece of each value', async () => {
+  await Promise.all([fill(source), fill(target)]);
+  await run(
+    target,
+    `LSET long-list -1 x; SREM long-set 2099; SADD long-set x; ZINCRBY long-zset 1 2099; HSET long-hash 2099 x;
+    XDEL long-stream 2099-1; DEL `,
+  );
+  expect(await compareEndpoints(source.readOnly, target.readOnly)).toMatchObject({
+    different: 5,
+    missing: 1,
   });
 });
 
@@ -322,4 +359,138 @@ test('a comparison detects a changed function library', async () => {
   await source.admin.function('LOAD', LIBRARY);
   await target.admin.function('LOAD', LIBRARY.replace('1', '2'));
   expect(await compareEndpoints(source.readOnly, target.readOnly)).toMatchObject({ different: 1 });
+});
+
+test('a replica is not accepted as a source', async () => {
+  const replica = await start('redis-server');
+  await run(replica, `REPLICAOF 127.0.0.1 ${source.port}`);
+  await expect(copy({}, replica.readOnly)).rejects.toThrow(
+    `use its primary, 127.0.0.1:${source.port}`,
+  );
+  await run(replica, 'REPLICAOF NO ONE');
+});
+
+test('a leftover state file does not overwrite what an application has written since', async () => {
+  await run(source, 'MSET a old b old');
+  const untilWritesStop = (): Promise<void> => Promise.reject(new Error('interrupted'));
+  await expect(copy({ untilWritesStop })).rejects.toThrow('interrupted');
+  await run(target, 'SET a new');
+  await expect(copy()).rejects.toThrow('another client has written to the target (1 SET)');
+  await run(target, 'CONFIG RESETSTAT');
+  await expect(copy()).rejects.toThrow('1 keys of the target differ from the source');
+  expect(await target.admin.get('a')).toBe('new');
+  expect(await copy({ existing: 'mirror' })).toMatchObject(COMPLETE);
+});
+
+test('a copy that a full target has stopped resumes after the limit is raised', async () => {
+  onTestFinished(() => run(target, 'CONFIG SET maxmemory 0'));
+  await run(source, 'DEBUG POPULATE 3000 key 2000');
+  await run(target, 'CONFIG SET maxmemory 5mb');
+  await expect(copy()).rejects.toThrow('the target has no memory for key');
+  // A restart with a higher limit also resets the statistics.
+  await run(target, 'CONFIG SET maxmemory 0; CONFIG RESETSTAT');
+  expect(await copy()).toMatchObject({ ...COMPLETE, keys: 3000 });
+});
+
+test('a mirror deletes extra keys and libraries, unless the source is empty', async () => {
+  await run(target, 'MSET a 1 b 2; MOVE b 4');
+  await target.admin.function('LOAD', LIBRARY.replace('name=lib', 'name=renamed'));
+  await expect(copy({ existing: 'mirror' })).rejects.toThrow('the source is empty');
+  await fill(source);
+  expect(await copy({ existing: 'mirror' })).toMatchObject(COMPLETE);
+  expect(await target.admin.call('DEBUG', 'DIGEST')).toBe(
+    await source.admin.call('DEBUG', 'DIGEST'),
+  );
+});
+
+test('a value beyond the argument limit keeps the pending IDs of trimmed and deleted entries', async () => {
+  const [cluster, holdfast] = await startHoldfast('large', 'numReplicasPerShard: 0');
+  const client = new Redis({ ...cluster.endpoints[0], tls: { ca: cluster.ca ?? '' } });
+  onTestFinished(() => client.disconnect());
+  for (let i = 1; i <= 36; i++)
+    await source.admin.xadd('stream', `${i}-0`, 'f', randomBytes(2 ** 20));
+  await run(
+    source,
+    `XGROUP CREATE stream g 0; XREADGROUP GROUP g c STREAMS stream >; XTRIM stream MAXLEN 35; XDEL stream 10-0 36-0;
+    SETRANGE huge 34000000 a`,
+  );
+  await source.admin.rpush('list', Buffer.alloc(34_000_000));
+  const warnings: string[] = [];
+  const onWarning = (message: string) => void warnings.push(message);
+  expect(await copy({ onWarning }, source.readOnly, holdfast)).toMatchObject({
+    missing: 2,
+    different: 0,
+  });
+  expect(warnings).toContainEqual(expect.stringMatching(/key "list".*proto-max-bulk-len is/));
+  expect(warnings).toContainEqual(expect.stringMatching(/key "huge".*exceeds maximum/));
+  await run(source, 'DEL huge list');
+  expect(await copy({}, source.readOnly, holdfast)).toMatchObject(COMPLETE);
+  expect(await client.xpending('stream', 'g')).toEqual([36, '1-0', '36-0', [['c', '36']]]);
+  expect(await client.xlen('stream')).toBe(33);
+});
+
+test.runIf(hasServer('redis-8.8'))('expiring hash fields do not count as writes', async () => {
+  const [redis, [, holdfast]] = await Promise.all([
+    start('redis-8.8'),
+    startHoldfast('fields', 'numReplicasPerShard: 0'),
+  ]);
+  await Promise.all(
+    NUMBERS.flatMap((i) =>
+      [`hash:${i}`, 'shared'].map((key) =>
+        redis.admin.call('HSETEX', key, 'PX', 10 * Number(i) + 1, 'FIELDS', 1, i, 1),
+      ),
+    ),
+  );
+  expect(await copy({}, redis.readOnly, holdfast)).toMatchObject(COMPLETE);
+});
+
+test('indexes, aliases and the libraries of each primary are copied', async () => {
+  const [[cluster, from], [other, to]] = await Promise.all([
+    startHoldfast('from', 'numShards: 2, numReplicasPerShard: 0'),
+    startHoldfast('to', 'numReplicasPerShard: 0'),
+  ]);
+  const [admin, copied] = [cluster, other].map(
+    ({ endpoints, ca }) => new Redis({ ...endpoints.at(-1), tls: { ca: ca ?? '' } }),
+  );
+  onTestFinished(() => [admin, copied].forEach((one) => one.disconnect()));
+  const schema =
+    't AS title TEXT WEIGHT 2 NOSTEM g TAG SEPARATOR | SORTABLE v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC IP EF_RUNTIME 40';
+  await run(
+    { admin },
+    `FT.CREATE docs PREFIX 2 a: b: STOPWORDS 0 SCHEMA ${schema}; FT.ALIASADD live docs`,
+  );
+  await admin.function('LOAD', LIBRARY);
+  expect(await compareEndpoints(from, to)).toMatchObject({ missing: 2 });
+  expect(await copy({}, from, to)).toMatchObject(COMPLETE);
+  const [expected, actual] = await Promise.all(
+    [admin, copied].map(async (one) =>
+      ((await one.call('FT.INFO', 'live')) as unknown[]).slice(0, 8),
+    ),
+  );
+  expect(actual).toEqual(expected);
+  expect(await copied.call('FCALL', 'one', 0)).toBe(1);
+  await run({ admin }, 'FT.ALTER docs SCHEMA ADD n NUMERIC');
+  expect(await compareEndpoints(from, to)).toMatchObject({
+    examples: [{ subject: 'index "docs"', detail: 'field "n" exists only in the source' }],
+  });
+  expect(await copy({ existing: 'replace' }, from, to)).toMatchObject(COMPLETE);
+  // Redis 7.0 has no search.
+  expect(await copy({}, from)).toMatchObject({ isComplete: false, missing: 1 });
+  expect(await copy({ skipsIndexes: true }, from)).toMatchObject(COMPLETE);
+});
+
+test('a TLS node is accepted with a certificate for the name of the seed', async () => {
+  const ca = await makeCa();
+  const directory = writeTls(await issue(ca));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const server = await startWithTls(directory, {
+    'tls-auth-clients': 'no',
+    bind: '127.0.0.1 127.0.0.2',
+  });
+  onTestFinished(() => server.stop());
+  const address = `127.0.0.2:${server.tlsPort}`;
+  const open = (seed: string) =>
+    urlEndpoint(`rediss://${seed}:${server.tlsPort}`, { ca: ca.pem }).open(address);
+  (await open('127.0.0.1')).destroy();
+  await expect(open('other.example')).rejects.toThrow("certificate's altnames");
 });

@@ -36,7 +36,7 @@ const ALERT_RULES = 'test/metrics/alerts.test.ts';
 const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
-  'test/conformance/{copy,follow-*,propagation}.test.ts',
+  'test/conformance/{copy,copy-*,follow-*,propagation}.test.ts',
   'test/crash/{damage,follow-*,full-disk,point-in-time,recovery,standby}.test.ts',
   'test/wire/{archiver,change-feed,replicator}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',

@@ -88,6 +88,7 @@ export function fullRun(seed: number): Level {
   return {
     setupOption: '--full',
     environment: {
+      COPY_FULL: '1',
       E2E_FULL: '1',
       FOLLOW_FULL: '1',
       MEMORY_FULL: '1',

@@ -4,9 +4,19 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
-import { hasCode, NoDatabaseError, orNull, RefusedError, TransientError } from '#copy/errors.ts';
+import {
+  CopyError,
+  hasCode,
+  NoDatabaseError,
+  orNull,
+  RefusedError,
+  ReplyError,
+  TransientError,
+} from '#copy/errors.ts';
 import type { Command, Connection, Value } from './connection.ts';
 import { type Endpoint, logIn } from './endpoint.ts';
+import { continues, historyOf, lostPrimary } from './history.ts';
+import { Refusal } from './reply-parser.ts';
 import { discover, type Topology } from './topology.ts';
 
 const RETRY_PERIOD_MS = 60_000;
@@ -28,10 +38,15 @@ export interface Sides {
 export class Client {
   readonly endpoint: Endpoint;
   topology: Topology;
+  /** The commands that the side is known to lack. */
+  readonly unsupported = new Set<string>();
+  readonly #side: keyof Sides;
+  readonly #sent = new Map<string | number, number>();
   readonly #connections = new Map<string, Promise<Connection>>();
   #refreshing: Promise<void> | null = null;
 
-  constructor(endpoint: Endpoint, topology: Topology) {
+  constructor(side: keyof Sides, endpoint: Endpoint, topology: Topology) {
+    this.#side = side;
     this.endpoint = endpoint;
     this.topology = topology;
   }
@@ -41,20 +56,68 @@ export class Client {
     return this.topology.primaries.reduce((sum, { keyCount }) => sum + keyCount, 0);
   }
 
+  /** The calls that were not refused, by command name in lower case. It omits pipelines, which only read. */
+  get sent(): Record<string, number> {
+    return Object.fromEntries(
+      this.#sent.entries().map(([name, count]) => [String(name).toLowerCase(), count]),
+    );
+  }
+
   async call<T extends Value = string>(
     address: string,
     database: number,
     command: Command,
   ): Promise<T> {
-    return await (await this.#connection(address, database)).call<T>(command);
+    const connection = await this.#connection(address, database);
+    this.#sent.set(command[0], (this.#sent.get(command[0]) ?? 0) + 1);
+    try {
+      return await connection.call<T>(command);
+    } catch (error) {
+      if (error instanceof ReplyError)
+        this.#sent.set(command[0], (this.#sent.get(command[0]) ?? 0) - 1);
+      throw error;
+    }
+  }
+
+  /**
+   * Sends the same number of reads for each key, and returns all replies in order. It neither follows redirections nor
+   * rejects for an error reply.
+   */
+  async pipeline<K extends Key>(
+    keys: readonly K[],
+    commandsOf: (key: K) => readonly Command[],
+  ): Promise<(Value | Refusal)[]> {
+    const replies: (Value | Refusal)[] = [];
+    const run = async (address: string, database: number, indexes: number[]): Promise<void> => {
+      const commands: Command[] = [];
+      for (const index of indexes) commands.push(...commandsOf(keys[index]));
+      const received = await this.#callAll(address, database, commands);
+      const count = commands.length / indexes.length;
+      for (let i = 0; i < received.length; i++)
+        replies[indexes[Math.floor(i / count)] * count + (i % count)] = received[i];
+    };
+    const byAddress = Map.groupBy(keys.keys(), (index) => this.#addressOf(keys[index].name));
+    await Promise.all(
+      [...byAddress].flatMap(([address, all]) =>
+        [...Map.groupBy(all, (index) => keys[index].database)].map(([database, indexes]) =>
+          run(address, database, indexes),
+        ),
+      ),
+    );
+    return replies;
+  }
+
+  /** Returns the keys that may be absent. */
+  async withoutExisting(keys: readonly Key[]): Promise<Key[]> {
+    const types = await this.pipeline(keys, ({ name }) => [['TYPE', name]]);
+    return keys.filter((_, index) => types[index] === 'none' || types[index] instanceof Refusal);
   }
 
   key({ database, name }: Key): KeyAccess {
-    const slot = slotOfKey(Buffer.from(name, 'latin1'), 0, name.length);
     return async <T extends Value>(command: string, ...args: Command): Promise<T> => {
-      const { ranges } = this.topology;
-      const { address } = ranges[ranges.findIndex(({ last }) => slot <= last)];
+      const address = this.#addressOf(name);
       const words = [...command.split(' '), name, ...args];
+      this.#checkLengths(words);
       try {
         return await this.call<T>(address, database, words);
       } catch (error) {
@@ -65,7 +128,7 @@ export class Client {
     };
   }
 
-  /** Reads the topology again. Only a refresh replaces lost connections, so no restart goes unnoticed. */
+  /** Reads the topology again. It rejects if the source may have lost data, which a copy would then delete. */
   refresh(): Promise<void> {
     this.#refreshing ??= this.#rediscover().finally(() => {
       this.#refreshing = null;
@@ -80,9 +143,45 @@ export class Client {
   async #rediscover(): Promise<void> {
     const { seeds, sentinel } = this.endpoint;
     const known = sentinel === null ? this.topology.primaries.map(({ address }) => address) : [];
-    this.topology = await discover(this.endpoint, [...seeds, ...known]);
+    const topology = await discover(this.endpoint, [...seeds, ...known]);
+    const lost = lostPrimary(this.topology.primaries, topology.primaries);
+    if (this.#side === 'source' && lost !== undefined) {
+      throw new CopyError(
+        `primary ${lost.address} of the source has restarted or was replaced, and may have lost data: check the source; the target keeps its keys`,
+      );
+    }
+    this.topology = topology;
     for (const [id, opening] of this.#connections) {
       if ((await opening.catch(() => null))?.isOpen !== true) this.#connections.delete(id);
+    }
+  }
+
+  #addressOf(name: string): string {
+    const { primaries, ranges } = this.topology;
+    if (primaries.length === 1) return primaries[0].address;
+    const slot = slotOfKey(Buffer.from(name, 'latin1'), 0, name.length);
+    return ranges[ranges.findIndex(({ last }) => slot <= last)].address;
+  }
+
+  /** The server would close the connection, and the caller would retry in vain. */
+  #checkLengths(command: Command): void {
+    const [{ maxArgumentBytes }] = this.topology.primaries;
+    const long = command.find((word) => typeof word === 'string' && word.length > maxArgumentBytes);
+    if (long === undefined) return;
+    const reply = `ERR an element has ${String(long).length} bytes, and proto-max-bulk-len is ${maxArgumentBytes}; raise the memory limit`;
+    throw new ReplyError(`${this.endpoint.label}: ${reply}`, String(command[0]), reply);
+  }
+
+  async #callAll(
+    address: string,
+    database: number,
+    commands: readonly Command[],
+  ): Promise<(Value | Refusal)[]> {
+    try {
+      return await (await this.#connection(address, database)).callAll(commands);
+    } catch (error) {
+      if (!(error instanceof NoDatabaseError)) throw error;
+      return commands.map(() => new Refusal(error.message));
     }
   }
 
@@ -96,6 +195,9 @@ export class Client {
   async #open(address: string, database: number): Promise<Connection> {
     const connection = await logIn(this.endpoint, address);
     try {
+      const expected = this.topology.primaries.find((primary) => primary.address === address);
+      if (expected && !continues(historyOf(address, await connection.call(['INFO'])), expected))
+        throw new TransientError(`${address} has restarted`);
       if (
         database !== 0 &&
         (await orNull(connection.call(['SELECT', database]), /^ERR /)) === null
@@ -118,8 +220,8 @@ export async function withSides<T>(
   to: Endpoint,
   work: (sides: Sides) => Promise<T>,
 ): Promise<T> {
-  const source = new Client(from, await discover(from, from.seeds));
-  const target = new Client(to, await discover(to, to.seeds));
+  const source = new Client('source', from, await discover(from, from.seeds));
+  const target = new Client('target', to, await discover(to, to.seeds));
   const sourceIds = new Set(source.topology.primaries.map(({ runId }) => runId));
   if (target.topology.primaries.some(({ runId }) => sourceIds.has(runId))) {
     throw new RefusedError('the source and the target are the same server');

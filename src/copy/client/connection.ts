@@ -1,83 +1,128 @@
 /** A connection that pipelines concurrent calls. All strings are Latin-1, with one character for each byte. */
 import type { Duplex } from 'node:stream';
+import { fromLatin1 } from '#base/bytes.ts';
 import { ReplyError, TransientError } from '#copy/errors.ts';
-import type { Reply } from '#management/model/data/reply.ts';
-import { ReplyReader } from '#management/model/data/reply-reader.ts';
+import { escapeBytes } from '#management/model/data/escapes.ts';
+import { Refusal, ReplyParser, type Value } from './reply-parser.ts';
 
+export type { Value } from './reply-parser.ts';
 export type Command = readonly (string | number)[];
-/** Integers are strings too, so that they keep all 64 bits. */
-export type Value = string | null | Value[];
 
-const NO_LIMITS = { stringBytes: Infinity, values: Infinity, keptBytes: Infinity, skippedBytes: 0 };
+/** A caller that waits for `count` replies. */
+interface Waiter {
+  readonly count: number;
+  readonly replies: (Value | Refusal)[];
+  readonly resolve: (replies: (Value | Refusal)[]) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** The longest time without a byte from a server that owes a reply. */
 const REPLY_TIMEOUT_MS = 60_000;
+const MAX_ERROR_BYTES = 4096;
 const TRANSIENT = /^(?:MOVED|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|READONLY|BUSY) /;
 
 export class Connection {
   readonly #stream: Duplex;
-  readonly #reader: ReplyReader;
   readonly #label: string;
-  #lastReply: Promise<unknown> = Promise.resolve();
+  readonly #waiters: Waiter[] = [];
+  readonly #timer: NodeJS.Timeout;
+  #output = '';
+  #failure: Error | null = null;
+  /** An error that the server sent unasked, such as its reason for closing the connection. */
+  #refusal: Refusal | null = null;
+  #onMessage: (message: Value) => void = () => {};
 
   constructor(stream: Duplex, label: string) {
     this.#stream = stream;
-    this.#reader = new ReplyReader(stream);
     this.#label = label;
-    stream.on('error', () => this.close());
+    this.#timer = setTimeout(() => {
+      if (this.#waiters.length > 0) this.#fail('timeout');
+    }, REPLY_TIMEOUT_MS).unref();
+    const parser = new ReplyParser((reply) => this.#deliver(reply));
+    stream.on('data', (chunk: Buffer) => {
+      this.#timer.refresh();
+      try {
+        parser.feed(chunk.toString('latin1'));
+      } catch (error) {
+        this.#fail((error as Error).message);
+      }
+    });
+    stream.on('error', (error) => this.#fail(error.message));
+    for (const event of ['end', 'close']) stream.on(event, () => this.close());
+    if (stream.destroyed) this.close();
   }
 
   get isOpen(): boolean {
-    return this.#stream.writable;
+    return this.#failure === null;
   }
 
   async call<T extends Value = string>(command: Command): Promise<T> {
-    this.send(command);
-    const reading = this.#lastReply.then(() => this.#readInTime());
-    this.#lastReply = reading;
-    const reply = await reading;
-    if (reply.kind !== 'error') return valueOf(reply) as T;
+    const [reply] = await this.callAll([command]);
+    if (!(reply instanceof Refusal)) return reply as T;
     // The error for an unknown command repeats its arguments, which can be secret.
-    const [reason] = reply.text.split(', with args');
+    const [text] = reply.text.slice(0, MAX_ERROR_BYTES).split(', with args');
+    const reason = escapeBytes(fromLatin1(text));
     const message = `${this.#label} refused ${command[0]}: ${reason}`;
     if (TRANSIENT.test(reason)) throw new TransientError(message);
     throw new ReplyError(message, String(command[0]), reason);
   }
 
-  /** Sends a command without reading its reply. */
-  send(command: Command): void {
-    if (this.#stream.writableCorked === 0) {
-      this.#stream.cork();
-      process.nextTick(() => this.#stream.uncork());
-    }
-    const words = command.map((word) => `$${String(word).length}\r\n${word}\r\n`);
-    this.#stream.write(`*${words.length}\r\n${words.join('')}`, 'latin1');
+  /** Sends at least one command. Rejects only if the connection fails. */
+  callAll(commands: readonly Command[]): Promise<(Value | Refusal)[]> {
+    if (this.#failure !== null) return Promise.reject(this.#failure);
+    for (const command of commands) this.send(command);
+    if (this.#waiters.length === 0) this.#timer.refresh();
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ count: commands.length, replies: [], resolve, reject });
+    });
   }
 
-  /** Waits for the next Pub/Sub message. */
-  async receive(): Promise<Value> {
-    return valueOf(await this.#reader.read(NO_LIMITS));
+  /** Sends a command without waiting for its reply. */
+  send(command: Command): void {
+    if (this.#output === '') process.nextTick(() => this.#flush());
+    let text = `*${command.length}\r\n`;
+    for (const word of command) text += `$${String(word).length}\r\n${word}\r\n`;
+    this.#output += text;
+  }
+
+  /** Passes on each reply that no call awaits, such as a Pub/Sub message. Resolves when the connection is closed. */
+  listen(onMessage: (message: Value) => void): Promise<void> {
+    this.#onMessage = onMessage;
+    return new Promise((resolve) => {
+      if (this.isOpen) this.#stream.once('close', resolve);
+      else resolve();
+    });
   }
 
   close(): void {
-    this.#stream.destroy();
+    this.#fail('the connection closed');
   }
 
-  async #readInTime(): Promise<Reply> {
-    const timer = setTimeout(() => this.#stream.destroy(new Error('timeout')), REPLY_TIMEOUT_MS);
-    try {
-      return await this.#reader.read(NO_LIMITS);
-    } catch (error) {
-      this.close();
-      throw new TransientError(`no reply from ${this.#label}: ${(error as Error).message}`);
-    } finally {
-      clearTimeout(timer);
+  #flush(): void {
+    if (this.isOpen) this.#stream.write(this.#output, 'latin1');
+    this.#output = '';
+  }
+
+  #deliver(reply: Value | Refusal): void {
+    const waiter = this.#waiters.at(0);
+    if (waiter === undefined) {
+      if (reply instanceof Refusal) this.#refusal = reply;
+      else this.#onMessage(reply);
+    } else if (waiter.replies.push(reply) === waiter.count) {
+      this.#waiters.shift();
+      waiter.resolve(waiter.replies);
     }
   }
-}
 
-function valueOf(reply: Reply): Value {
-  if (reply.kind === 'nil') return null;
-  if (reply.kind === 'array') return reply.items.map(valueOf);
-  return reply.kind === 'bulk' ? Buffer.from(reply.bytes).toString('latin1') : reply.text;
+  #fail(cause: string): void {
+    if (this.#failure !== null) return;
+    const refusal = this.#refusal?.text.slice(0, MAX_ERROR_BYTES);
+    const reason = refusal === undefined ? cause : escapeBytes(fromLatin1(refusal));
+    this.#failure = new TransientError(`no reply from ${this.#label}: ${reason}`);
+    clearTimeout(this.#timer);
+    this.#stream.destroy();
+    for (const { reject } of this.#waiters.splice(0)) reject(this.#failure);
+  }
 }
 
 export function pairsOf(flat: readonly string[]): [string, string][] {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, isIP } from 'node:net';
 import { unescape as unescapeUrl } from 'node:querystring';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
+import { checkServerIdentity, connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { RefusedError, TransientError } from '#copy/errors.ts';
 import { Connection } from './connection.ts';
 
@@ -43,7 +43,8 @@ export function urlEndpoint(text: string, access: Access = {}): Endpoint {
     user: user || unescapeUrl(url.username),
     password,
     sentinel: masterName === null ? null : { masterName, password: sentinelPassword },
-    open: (address) => openSocket(address, usesTls ? ca : null),
+    open: (address) =>
+      openSocket(address, usesTls ? tlsOptions([address, seed].map(hostOf), ca) : null),
   };
 }
 
@@ -68,15 +69,24 @@ export function hostOf(address: string): string {
   return address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 }
 
-async function openSocket(address: string, ca: string | null): Promise<Duplex> {
-  const host = hostOf(address);
-  const options = { host, port: Number(address.split(':').at(-1)) };
-  const servername = isIP(host) === 0 ? host : '';
-  const socket =
-    ca === null ? connect(options) : connectTls({ ...options, servername, ca: ca || undefined });
+/** A cluster may announce IP addresses, while its certificate has only the name of the seed. */
+function tlsOptions(hosts: readonly string[], ca: string): ConnectionOptions {
+  return {
+    ca: ca || undefined,
+    servername: hosts.find((host) => isIP(host) === 0) ?? '',
+    checkServerIdentity(_, certificate) {
+      const errors = hosts.map((host) => checkServerIdentity(host, certificate));
+      return errors.includes(undefined) ? undefined : errors[0];
+    },
+  };
+}
+
+async function openSocket(address: string, tls: ConnectionOptions | null): Promise<Duplex> {
+  const options = { host: hostOf(address), port: Number(address.split(':').at(-1)) };
+  const socket = tls === null ? connect(options) : connectTls({ ...options, ...tls });
   try {
     const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
-    await once(socket, ca === null ? 'connect' : 'secureConnect', { signal });
+    await once(socket, tls === null ? 'connect' : 'secureConnect', { signal });
     return socket.setNoDelay().setKeepAlive(true, CONNECT_TIMEOUT_MS);
   } catch (error) {
     socket.destroy();

@@ -3,14 +3,14 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { RefusedError, TransientError } from '#copy/errors.ts';
 import type { Command, Value } from './connection.ts';
 import { type Endpoint, hostOf, logIn } from './endpoint.ts';
+import { type History, historyOf, infoField } from './history.ts';
 
-export interface Primary {
-  readonly address: string;
-  /** Changes when the server restarts, which also invalidates its SCAN cursors. */
-  readonly runId: string;
+export interface Primary extends History {
   /** The indexes of the databases that have keys. */
   readonly databases: readonly number[];
   readonly keyCount: number;
+  /** Holdfast closes the connection of a client that sends a longer argument. */
+  readonly maxArgumentBytes: number;
 }
 
 export interface SlotRange {
@@ -78,10 +78,17 @@ async function slotRanges(endpoint: Endpoint, address: string): Promise<SlotRang
 async function inspect(endpoint: Endpoint, address: string): Promise<Primary> {
   const info = await ask(endpoint, address, ['INFO']);
   if (/^loading:1/m.test(info)) throw new TransientError(`${endpoint.label} is loading its data`);
+  // A replica can be arbitrarily far behind, even if its link is up.
+  if (infoField(info, 'role') === 'slave') {
+    const primary = `${infoField(info, 'master_host')}:${infoField(info, 'master_port')}`;
+    throw new TransientError(
+      `${address} is a replica and may have old data: use its primary, ${primary}`,
+    );
+  }
   const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
   return {
-    address,
-    runId: /^run_id:(\w+)/m.exec(info)?.[1] ?? address,
+    ...historyOf(address, info),
+    maxArgumentBytes: Number(infoField(info, 'max_value_bytes') ?? Infinity),
     databases: databases.map(([, index]) => Number(index)),
     keyCount: databases.reduce((sum, match) => sum + Number(match[2]), 0),
   };

@@ -1,15 +1,14 @@
 /** Compares or copies one key of any type, with its expiry time. */
 import type { Key, KeyAccess, Sides } from '#copy/client/client.ts';
+import { contrast, type Difference } from '#copy/difference.ts';
 import { ifSupported, NoDatabaseError, orNull, ReplyError } from '#copy/errors.ts';
 import { JSON_DOCUMENT } from './json.ts';
 import { LIST, SORTED_SET, STRING } from './ordered.ts';
 import { STREAM } from './stream.ts';
-import { HASH, SET } from './unordered.ts';
-import { readsEqual, type Transfer, type ValueType } from './value-type.ts';
+import { areAllFieldsExpiring, HASH, SET } from './unordered.ts';
+import { EXPIRY_TOLERANCE_MS, readBoth, type Transfer, type ValueType } from './value-type.ts';
 
-export type DifferenceKind = 'missing' | 'extra' | 'type' | 'value' | 'expiry';
-
-const TYPES: ReadonlyMap<string, ValueType> = new Map([
+export const TYPES: ReadonlyMap<string, ValueType> = new Map([
   ['string', STRING],
   ['list', LIST],
   ['set', SET],
@@ -21,14 +20,18 @@ const TYPES: ReadonlyMap<string, ValueType> = new Map([
 
 /** Larger values are copied in pieces, because DUMP blocks the source and its reply must fit in memory. */
 const MAX_DUMP_BYTES = 8 * 1024 * 1024;
-/** Streams have a higher limit, because only a payload keeps the pending IDs of deleted entries. */
-const MAX_STREAM_DUMP_BYTES = 64 * 1024 * 1024;
 /** The RDB version and the checksum at the end of a payload. */
 const FOOTER_BYTES = 10;
-const PTTL_TOLERANCE_MS = 2000;
+/** These errors mean that the key has changed since TYPE. */
+const CHANGED = /^(?:WRONGTYPE|NOGROUP) |no such key/;
 
-export function transferOf({ source, target }: Sides, key: Key, sizeBytes: number): Transfer {
-  return { source: source.key(key), target: target.key(key), sizeBytes };
+export function transferOf(
+  { source, target }: Sides,
+  key: Key,
+  sizeBytes: number,
+  graceMs = 0,
+): Transfer {
+  return { source: source.key(key), target: target.key(key), sizeBytes, graceMs };
 }
 
 async function typeOf(key: KeyAccess): Promise<string> {
@@ -50,20 +53,44 @@ async function expiryOf(key: KeyAccess): Promise<{ atMs: number; toleranceMs: nu
   if (exact !== null)
     return { atMs: Math.min(Number(exact), Number.MAX_SAFE_INTEGER), toleranceMs: 0 };
   const leftMs = Number(await key('PTTL'));
-  return { atMs: leftMs < 0 ? leftMs : Date.now() + leftMs, toleranceMs: PTTL_TOLERANCE_MS };
+  return { atMs: leftMs < 0 ? leftMs : Date.now() + leftMs, toleranceMs: EXPIRY_TOLERANCE_MS };
 }
 
-/** Returns null if the key is equal on both sides, or absent from both. */
-export async function compareKey(transfer: Transfer): Promise<DifferenceKind | null> {
-  const keys = [transfer.source, transfer.target];
-  const [type, targetType] = await Promise.all(keys.map(typeOf));
-  if (type === 'none') return targetType === 'none' ? null : 'extra';
-  if (type !== targetType) return targetType === 'none' ? 'missing' : 'type';
-  const comparing = TYPES.get(type)?.isEqual(transfer) ?? readsEqual(transfer, payloadBody);
-  // These errors mean that the key has changed since TYPE.
-  if ((await orNull(comparing, /^(?:WRONGTYPE|NOGROUP) |no such key/)) !== true) return 'value';
-  const [a, b] = await Promise.all(keys.map(expiryOf));
-  return Math.abs(a.atMs - b.atMs) <= a.toleranceMs + b.toleranceMs ? null : 'expiry';
+/** Returns null if the key is equal on both sides, absent from both, or has expired on only one so far. */
+export async function compareKey(transfer: Transfer): Promise<Difference | null> {
+  const [type, targetType] = await readBoth(transfer, typeOf);
+  if (type === 'none' && targetType === 'none') return null;
+  if (targetType === 'none') return (await isExpiring(transfer, type)) ? null : { kind: 'missing' };
+  if (type === 'none') {
+    const reversed = { ...transfer, source: transfer.target };
+    return (await isExpiring(reversed, targetType)) ? null : { kind: 'extra' };
+  }
+  if (type !== targetType) return { kind: 'type', detail: contrast(type, targetType) };
+  const detail = await valueDifference(transfer, type);
+  const [a, b] = await readBoth(transfer, expiryOf);
+  // The key has expired or was deleted since TYPE.
+  if (a.atMs === -2 || b.atMs === -2) return await compareKey(transfer);
+  if (detail !== null) return { kind: 'value', detail };
+  if (Math.abs(a.atMs - b.atMs) <= a.toleranceMs + b.toleranceMs) return null;
+  const [expected, actual] = [a, b].map(({ atMs }) => new Date(atMs < 0 ? NaN : atMs).toJSON());
+  return { kind: 'expiry', detail: contrast(expected || 'never', actual || 'never') };
+}
+
+/** Returns true if the source's key has expired or is about to. */
+async function isExpiring(transfer: Transfer, type: string): Promise<boolean> {
+  const leftMs = Number(await transfer.source('PTTL'));
+  if (leftMs !== -1 && leftMs <= transfer.graceMs) return true;
+  return type === 'hash' && (await orNull(areAllFieldsExpiring(transfer), CHANGED)) === true;
+}
+
+async function valueDifference(transfer: Transfer, type: string): Promise<string | null> {
+  const valueType = TYPES.get(type);
+  if (valueType === undefined) {
+    const [a, b] = await readBoth(transfer, payloadBody);
+    return a === b ? null : 'the DUMP payload differs';
+  }
+  const comparing = valueType.difference(transfer).then((detail) => ({ detail }));
+  return ((await orNull(comparing, CHANGED)) ?? { detail: 'it changed while it was read' }).detail;
 }
 
 async function payloadBody(key: KeyAccess): Promise<string | undefined> {
@@ -79,7 +106,7 @@ export async function copyKey(transfer: Transfer): Promise<void> {
     return;
   }
   const valueType = TYPES.get(type);
-  const isSmall = sizeBytes <= (valueType === STREAM ? MAX_STREAM_DUMP_BYTES : MAX_DUMP_BYTES);
+  const isSmall = sizeBytes <= MAX_DUMP_BYTES;
   if ((isSmall || valueType === undefined) && (await restore(transfer, atMs))) return;
   if (valueType === undefined) {
     throw new ReplyError(`the target cannot restore the type ${type}`, 'RESTORE', 'ERR');

@@ -1,12 +1,24 @@
 /** Strings, lists and sorted sets, which every server returns in the same order. */
 import type { KeyAccess } from '#copy/client/client.ts';
 import { pairsOf } from '#copy/client/connection.ts';
-import { PIECE_BYTES, pieceLength, piecesEqual, type ValueType } from './value-type.ts';
+import { contrast, quote } from '#copy/difference.ts';
+import {
+  addElements,
+  describeMismatch,
+  firstMismatch,
+  isSame,
+  MAX_PIECE_ELEMENTS,
+  PIECE_BYTES,
+  pieceLength,
+  type ValueType,
+} from './value-type.ts';
+
+const SMALL_STRING_BYTES = 64 * 1024;
 
 async function* ranges<Piece extends { length: number }>(
   length: number,
   read: (first: number, last: number) => Promise<Piece>,
-): AsyncGenerator<Piece> {
+): AsyncGenerator<Piece, void> {
   for (let first = 0; ; first += length) {
     const piece = await read(first, first + length - 1);
     yield piece;
@@ -14,46 +26,72 @@ async function* ranges<Piece extends { length: number }>(
   }
 }
 
-function substrings(key: KeyAccess): AsyncGenerator<string> {
+function substrings(key: KeyAccess): AsyncGenerator<string, void> {
   return ranges<string>(PIECE_BYTES, (first, last) => key('GETRANGE', first, last));
 }
 
 export const STRING: ValueType = {
-  isEqual: (transfer) => piecesEqual(transfer, substrings),
+  readSmall: (name) => ['GETRANGE', name, '0', SMALL_STRING_BYTES],
+  isSameSmall: (a, b) => a === b && (a as string).length <= SMALL_STRING_BYTES,
+  async difference(transfer) {
+    const mismatch = await firstMismatch<string>(transfer, substrings);
+    return mismatch && describeMismatch(`byte ${mismatch.index}`, mismatch);
+  },
   async rebuild({ source, target }) {
     for await (const piece of substrings(source)) await target('APPEND', piece);
   },
 };
 
-/** `read` returns the arguments of `addCommand` for each element. */
-function indexed(
-  lengthCommand: string,
-  addCommand: string,
-  read: (key: KeyAccess, first: number, last: number) => Promise<(string | string[])[]>,
-): ValueType {
-  return {
-    async isEqual(transfer) {
-      const length = await pieceLength(transfer, lengthCommand);
-      return await piecesEqual(transfer, (key) => ranges(length, read.bind(null, key)));
-    },
-    async rebuild(transfer) {
-      const length = await pieceLength(transfer, lengthCommand);
-      for await (const piece of ranges(length, read.bind(null, transfer.source))) {
-        if (piece.length > 0) await transfer.target(addCommand, ...piece.flat());
-      }
-    },
-  };
+function listPieces(key: KeyAccess, length: number): AsyncGenerator<string[], void> {
+  return ranges(length, (first, last) => key<string[]>('LRANGE', first, last));
 }
 
-export const LIST = indexed('LLEN', 'RPUSH', (key, first, last) =>
-  key<string[]>('LRANGE', first, last),
-);
+export const LIST: ValueType = {
+  readSmall: (name) => ['LRANGE', name, '0', MAX_PIECE_ELEMENTS],
+  isSameSmall: (a, b) => isSame(a, b) && (a as string[]).length <= MAX_PIECE_ELEMENTS,
+  async difference(transfer) {
+    const length = await pieceLength(transfer, 'LLEN');
+    const mismatch = await firstMismatch<string>(transfer, (key) => listPieces(key, length));
+    return mismatch && describeMismatch(`element ${mismatch.index}`, mismatch);
+  },
+  async rebuild(transfer) {
+    for await (const piece of listPieces(transfer.source, await pieceLength(transfer, 'LLEN')))
+      await addElements(transfer.target, 'RPUSH', piece);
+  },
+};
 
-export const SORTED_SET = indexed('ZCARD', 'ZADD', async (key, first, last) => {
-  const pairs = pairsOf(await key<string[]>('ZRANGE', first, last, 'WITHSCORES'));
-  // Servers print the same score with different numbers of digits.
-  return pairs.map(([member, score]) => [
+type Scored = [score: string, member: string];
+
+/** Servers print the same score with different numbers of digits. */
+function scoredOf(reply: readonly string[]): Scored[] {
+  return pairsOf(reply).map(([member, score]) => [
     score.endsWith('inf') ? score : String(Number(score)),
     member,
   ]);
-});
+}
+
+function scoredPieces(key: KeyAccess, length: number): AsyncGenerator<Scored[], void> {
+  return ranges(length, (first, last) =>
+    key<string[]>('ZRANGE', first, last, 'WITHSCORES').then(scoredOf),
+  );
+}
+
+export const SORTED_SET: ValueType = {
+  readSmall: (name) => ['ZRANGE', name, '0', MAX_PIECE_ELEMENTS, 'WITHSCORES'],
+  isSameSmall: (a, b) =>
+    (a as string[]).length <= 2 * MAX_PIECE_ELEMENTS &&
+    (isSame(a, b) || isSame(scoredOf(a as string[]), scoredOf(b as string[]))),
+  async difference(transfer) {
+    const length = await pieceLength(transfer, 'ZCARD');
+    const mismatch = await firstMismatch<Scored>(transfer, (key) => scoredPieces(key, length));
+    if (mismatch === null) return null;
+    const [a, b] = [mismatch.source, mismatch.target].map((scored) =>
+      scored === undefined ? 'absent' : `${quote(scored[1])} with score ${scored[0]}`,
+    );
+    return `the member at rank ${mismatch.index} is ${contrast(a, b)}`;
+  },
+  async rebuild(transfer) {
+    for await (const piece of scoredPieces(transfer.source, await pieceLength(transfer, 'ZCARD')))
+      await addElements(transfer.target, 'ZADD', piece);
+  },
+};

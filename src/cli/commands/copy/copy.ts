@@ -1,9 +1,15 @@
 /** `holdfast copy`: copies the keys of a live database that forbids replication. */
 import { createInterface } from 'node:readline';
 import { wantsJson, writeJson } from '#cli/kube.ts';
-import { CommandError, EXIT, type Subcommand } from '#cli/subcommand.ts';
+import {
+  CommandError,
+  EXIT,
+  type ParsedFlags,
+  type Subcommand,
+  UsageError,
+} from '#cli/subcommand.ts';
 import { copyEndpoints, type CopyOptions } from '#copy/copy.ts';
-import { printComparison, printNotice, progressPrinter } from './output.ts';
+import { printComparison, printNotice, printWarning, progressPrinter } from './output.ts';
 import { parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
 
 const STATE_FILE = 'holdfast-copy.state';
@@ -11,9 +17,9 @@ const STATE_FILE = 'holdfast-copy.state';
 export const copy: Subcommand = {
   group: 'migrate',
   summary: 'Copy keys from or to Redis, without replication',
-  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--replace]',
+  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--replace | --mirror]',
   description: [
-    'Copy all keys and function libraries, then copy changes until you confirm that writes to the source have stopped. The copy ends with a full comparison. To resume an interrupted copy, run the same command again.',
+    'Copy all keys, function libraries and search indexes, then copy changes until you confirm that writes to the source have stopped. The copy ends with a full comparison. To resume an interrupted copy, run the same command again.',
     SIDES_HELP,
   ],
   examples: ['copy rediss://old.example shop', 'copy shop redis://new.example --writes-stopped'],
@@ -25,6 +31,10 @@ export const copy: Subcommand = {
     replace: {
       type: 'boolean',
       help: 'Accept a target that has data, and overwrite the keys that the source also has.',
+    },
+    mirror: {
+      type: 'boolean',
+      help: 'Like `--replace`, but also delete the keys and function libraries that the source does not have.',
     },
     state: {
       type: 'string',
@@ -39,27 +49,31 @@ export const copy: Subcommand = {
     const settings: CopyOptions = {
       stateFile: String(options['state'] ?? STATE_FILE),
       parallel: parallelOf(options),
-      replace: options['replace'] === true,
+      existing: existingOf(options),
+      skipsIndexes: options['skip-indexes'] === true,
       untilWritesStop:
         options['writes-stopped'] === true ? () => Promise.resolve() : untilConfirmed,
       onProgress: progressPrinter(),
-      onWarning: (message) => printNotice(`warning: ${message}`),
+      onWarning: printWarning,
     };
     await withEndpoints(options, operands, async (source, target) => {
       const result = await copyEndpoints(source, target, settings).finally(() =>
         process.stdin.destroy(),
       );
       print(result);
-      if (result.lateWrites > 0) {
-        throw new CommandError(
-          'the source changed during the comparison: stop all writes and run the command again',
-        );
-      }
+      if (result.disturbances.length > 0)
+        throw new CommandError(`${result.disturbances.join('; ')}; then run the command again`);
       if (!result.isComplete)
         throw new CommandError('the sides differ: fix the cause and run the command again');
     });
   },
 };
+
+function existingOf({ replace, mirror }: ParsedFlags): CopyOptions['existing'] {
+  if (replace === true && mirror === true) throw new UsageError('use either --replace or --mirror');
+  if (mirror === true) return 'mirror';
+  return replace === true ? 'replace' : 'refuse';
+}
 
 /** Requires a word, because an Enter that was pressed during the scan must not end the copy. */
 async function untilConfirmed(): Promise<void> {

@@ -15,6 +15,10 @@ export function printNotice(line: string): void {
   process.stderr.write(`${printable(line)}\n`);
 }
 
+export function printWarning(message: string): void {
+  printNotice(`warning: ${message}`);
+}
+
 /** Returns a printer that drops repeated and frequent lines. */
 export function progressPrinter(): (line: string) => void {
   let last = { line: '', atMs: -Infinity };
@@ -26,8 +30,10 @@ export function progressPrinter(): (line: string) => void {
 }
 
 export function printComparison({ keys, missing, different, extra, examples }: Comparison): void {
-  for (const { kind, subject } of examples)
-    process.stdout.write(`${subject} ${DIFFERENCES[kind]}\n`);
+  for (const { kind, subject, detail } of examples) {
+    const suffix = detail === undefined ? '' : `: ${detail}`;
+    process.stdout.write(`${subject} ${DIFFERENCES[kind]}${printable(suffix)}\n`);
+  }
   process.stdout.write(
     `${keys} keys compared: ${missing} missing, ${different} different, ${extra} only in the target\n`,
   );

@@ -41,6 +41,7 @@ function flagsOf(side: Side): Flags {
 export const SIDE_OPTIONS: Flags = {
   ...flagsOf('source'),
   ...flagsOf('target'),
+  'skip-indexes': { type: 'boolean', help: 'Neither create nor compare search indexes.' },
   parallel: {
     type: 'string',
     value: 'N',

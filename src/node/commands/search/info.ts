@@ -1,6 +1,6 @@
 /**
- * Implements FT.INFO. The first 24 fields have the names and the order of RediSearch 2.4, because node-redis 4 reads them
- * by position. Fields of later versions, of MemoryDB and of Valkey follow.
+ * Implements FT.INFO. The first 24 fields have the names and the order of RediSearch 2.4, because node-redis 4 reads
+ * them by position. Fields of later versions, of MemoryDB and of Valkey follow.
  */
 import { latin1, utf8 } from '#base/bytes.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';

@@ -1,0 +1,43 @@
+/** Decides from replication IDs whether a server still has the data that another one had earlier. Pure. */
+
+export interface History {
+  readonly address: string;
+  /** Changes when the server restarts, which also invalidates its SCAN cursors. */
+  readonly runId: string;
+  /** '' if the server reports none. All members of a Holdfast cluster have the same ID. */
+  readonly replicationId: string;
+  readonly offset: number;
+  /** The ID that the server had before its promotion or restart, and the first offset that it lacks of that ID. */
+  readonly previousId: string;
+  readonly previousEnd: number;
+}
+
+export function infoField(info: string, name: string): string | undefined {
+  return new RegExp(`^${name}:([^\\r\\n]*)`, 'm').exec(info)?.[1];
+}
+
+export function historyOf(address: string, info: string): History {
+  return {
+    address,
+    runId: infoField(info, 'run_id') ?? address,
+    replicationId: infoField(info, 'master_replid') ?? '',
+    offset: Number(infoField(info, 'master_repl_offset') ?? 0),
+    previousId: infoField(info, 'master_replid2') ?? '',
+    previousEnd: Number(infoField(info, 'second_repl_offset') ?? -1),
+  };
+}
+
+export function continues(later: History, earlier: History): boolean {
+  if (later.runId === earlier.runId) return true;
+  if (earlier.replicationId === '') return false;
+  if (later.replicationId === earlier.replicationId) return true;
+  return later.previousId === earlier.replicationId && later.previousEnd > earlier.offset;
+}
+
+/** Returns an earlier primary whose data may be lost. */
+export function lostPrimary(
+  earlier: readonly History[],
+  later: readonly History[],
+): History | undefined {
+  return earlier.find((one) => !later.some((candidate) => continues(candidate, one)));
+}

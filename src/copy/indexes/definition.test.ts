@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest';
+import type { Value } from '#copy/client/connection.ts';
+import { createArguments, definitionDifference, definitionOf } from './definition.ts';
+
+const words = (text: string): string[] => text.split(' ');
+const HASHES = ['index_definition', ['key_type', 'HASH', 'prefixes', ['doc:']], 'attributes'];
+const VECTOR = 'identifier v attribute v type VECTOR';
+const CREATE = 'ON HASH PREFIX 1 doc: SCHEMA';
+
+test.each<[string, Value, string]>([
+  [
+    'RediSearch',
+    [
+      'index_definition',
+      [...words('key_type JSON filter @n>1 language_field __language prefixes'), ['']],
+      'attributes',
+      [words('identifier $.m attribute m type TEXT WEIGHT 2 SORTABLE NOSTEM')],
+      'stopwords_list',
+      [],
+    ],
+    'ON JSON FILTER @n>1 STOPWORDS 0 SCHEMA $.m AS m TEXT WEIGHT 2 NOSTEM SORTABLE',
+  ],
+  [
+    'Valkey',
+    [
+      ...HASHES,
+      [
+        words('identifier t attribute t type TAG SEPARATOR | CASESENSITIVE 0 size 5'),
+        [
+          ...words(`${VECTOR} index`),
+          [...words('capacity 9 dimensions 2 algorithm'), words('name HNSW m 8')],
+        ],
+      ],
+    ],
+    `${CREATE} t AS t TAG SEPARATOR | v AS v VECTOR HNSW 4 DIM 2 M 8`,
+  ],
+  [
+    'MemoryDB',
+    [
+      ...words('key_type HASH key_prefixes'),
+      ['doc:'],
+      'fields',
+      [
+        [...words('identifier n field_name n type NUMERIC option'), 'SORTABLE UNF'],
+        [
+          ...words(`${VECTOR} vector_params`),
+          words('algorithm FLAT data_type FLOAT32 dimension 2'),
+        ],
+      ],
+    ],
+    `${CREATE} n AS n NUMERIC SORTABLE UNF v AS v VECTOR FLAT 4 TYPE FLOAT32 DIM 2`,
+  ],
+])('the reply of %s becomes FT.CREATE', (_, reply, expected) => {
+  expect(createArguments(definitionOf(reply)).join(' ')).toBe(expected);
+});
+
+test('only the options that both servers report can differ', () => {
+  const [plain, tuned, wider] = ['dim 2', 'dim 2 ef_runtime 10', 'dim 3'].map((options) =>
+    definitionOf([...HASHES, [words(`${VECTOR} ${options}`)]]),
+  );
+  expect(definitionDifference(tuned, plain)).toBeNull();
+  expect(definitionDifference(plain, wider)).toBe(
+    'field "v" is "v VECTOR DIM 2" in the source, "v VECTOR DIM 3" in the target',
+  );
+  expect(definitionDifference(definitionOf([...HASHES, []]), plain)).toContain(
+    'only in the target',
+  );
+});
