@@ -38,6 +38,7 @@ const LONGEST_REPEAT_MS = 16_000;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
 const SMALL_MEMBER_BYTES = 1024 * MIB;
 const SMALL_YOUNG_BYTES = 12 * MIB;
+const OVERSIZED_YOUNG_BYTES = 30 * MIB;
 /** The part of the resident size that is mapped program files, which the kernel can drop. It is about 50 MiB. */
 const RECLAIMABLE_BYTES = 40 * MIB;
 /** Reading the resident size takes a system call. */
@@ -62,6 +63,7 @@ export class GcMonitor {
   #collectedAtMs = 0;
   #repeatAfterMs = FIRST_REPEAT_MS;
   #isYoungGrowthStopped = false;
+  #hasShrunkYoung = false;
   readonly #limitsYoungGeneration: boolean;
   readonly #collect: () => void;
   readonly #trim: () => void;
@@ -135,8 +137,15 @@ export class GcMonitor {
   }
 
   #limitYoungGeneration(): void {
-    if (!this.#isYoungGrowthStopped && heapSpace('new_space').space_size >= SMALL_YOUNG_BYTES)
+    if (this.#isYoungGrowthStopped) return;
+    const youngBytes = heapSpace('new_space').space_size;
+    // Loading the program or a snapshot can grow the young generation fully before the first check.
+    if (youngBytes >= OVERSIZED_YOUNG_BYTES && !this.#hasShrunkYoung) {
+      this.#hasShrunkYoung = true;
+      shrinkHeap();
+    } else if (youngBytes >= SMALL_YOUNG_BYTES) {
       this.#setYoungGrowth(false);
+    }
   }
 
   #setYoungGrowth(grows: boolean): void {
