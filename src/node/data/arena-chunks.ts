@@ -46,6 +46,8 @@ export const FRESH_BLOCK = 3;
 /** Links of a list of slabs. */
 export const NEXT_SLAB = 4;
 export const PREVIOUS_SLAB = 5;
+/** The bytes at the start of the slab that were ever used, also by an earlier slab. The kernel backs only those. */
+export const TOUCHED = 6;
 
 /** Chunk states other than holding slabs of one kind. */
 const NOT_HELD = -1;
@@ -84,6 +86,8 @@ export class ArenaChunks {
   readonly #source = new Int32Array(SLAB_BYTES.length);
   /** For each slab kind, the number of free slabs in all chunks. */
   readonly #freeSlabs = new Int32Array(SLAB_BYTES.length);
+  /** For each chunk, the sum of {@link TOUCHED} over its slabs. Entry 0 is the total. */
+  readonly #touchedBytes = new Float64Array(MAX_CHUNKS);
   #spare = 0;
   /** Buffers of released chunks, which will be reused or returned to the operating system. */
   readonly #released: ArrayBuffer[] = [];
@@ -94,6 +98,25 @@ export class ArenaChunks {
     this.#firstChunk = firstChunk;
     this.#endChunk = endChunk;
     this.chunksLeft = endChunk - firstChunk;
+  }
+
+  /** The part of {@link reservedBytes} that was ever used. */
+  get residentBytes(): number {
+    return this.#touchedBytes[0];
+  }
+
+  /** Records that the slab is used from its start up to the address `end`. */
+  touch(page: number, end: number): void {
+    const at = (page << 3) + TOUCHED;
+    const moreBytes = ((end - (page << PAGE_SHIFT)) << 3) - this.slabs[at];
+    if (moreBytes <= 0) return;
+    this.slabs[at] += moreBytes;
+    this.#addTouched(page >>> (CHUNK_SHIFT - PAGE_SHIFT), moreBytes);
+  }
+
+  #addTouched(chunk: number, bytes: number): void {
+    this.#touchedBytes[chunk] += bytes;
+    this.#touchedBytes[0] += bytes;
   }
 
   /** The first page of the slab of `kind` that `page` belongs to. */
@@ -118,7 +141,19 @@ export class ArenaChunks {
     slabs[at + USED_BLOCKS] = 0;
     slabs[at + FREE_BLOCK] = 0;
     slabs[at + FRESH_BLOCK] = page << PAGE_SHIFT;
+    if (kind === 0) this.touch(page, (page + 1) << PAGE_SHIFT);
     return page;
+  }
+
+  releaseSpare(): void {
+    if (this.#spare !== 0) this.#release(this.#spare);
+    this.#spare = 0;
+  }
+
+  /** Returns all unused chunks to the operating system, so that the next chunk has no resident pages. */
+  dropUnused(): void {
+    this.releaseSpare();
+    for (const buffer of this.#released.splice(0)) buffer.transfer(0);
   }
 
   /** Frees a slab that has no blocks in use. */
@@ -140,10 +175,11 @@ export class ArenaChunks {
     }
   }
 
-  /** Whether the slab is in a mostly empty chunk and the next slab would come from a different chunk. */
-  isSparse(page: number, kind: number): boolean {
+  /** Whether the slab is in a chunk that is at most `eighths` full, and the next slab would come from another chunk. */
+  isSparse(page: number, kind: number, eighths: number): boolean {
     const chunk = page >>> (CHUNK_SHIFT - PAGE_SHIFT);
-    if (this.#usedSlabs[chunk] << 1 > PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind]) return false;
+    if (this.#usedSlabs[chunk] * 8 > (PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind]) * eighths)
+      return false;
     const source = this.#sourceOf(kind);
     return source !== 0 && source !== chunk;
   }
@@ -152,6 +188,7 @@ export class ArenaChunks {
   allocBlock(byteLength: number, sizeClass: number): number {
     const chunk = this.#allocChunk((byteLength + 7) & ~7);
     this.#use[chunk] = ONE_BLOCK;
+    this.#addTouched(chunk, this.bytes[chunk].length);
     const page = chunk << (CHUNK_SHIFT - PAGE_SHIFT);
     this.slabs[(page << 3) + CLASS] = sizeClass;
     return chunk << CHUNK_SHIFT;
@@ -211,10 +248,13 @@ export class ArenaChunks {
   /** Divides a new or spare chunk into free slabs of `kind` and returns its number. */
   #divideChunk(kind: number): number {
     let chunk = this.#spare;
+    // A buffer that was used before counts as resident.
+    const isReused = chunk !== 0 || this.#released.length > 0;
     if (chunk === 0) chunk = this.#allocChunk(CHUNK_BYTES);
     else this.#spare = 0;
     this.#use[chunk] = kind;
     this.#usedSlabs[chunk] = 0;
+    if (isReused) this.#addTouched(chunk, CHUNK_BYTES - this.#touchedBytes[chunk]);
     this.#freeSlabs[kind] += PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind];
     const { slabs } = this;
     const step = 1 << SLAB_PAGES_SHIFT[kind];
@@ -222,6 +262,7 @@ export class ArenaChunks {
     let next = 0;
     for (let page = first + PAGES_PER_CHUNK - step; page >= first; page -= step) {
       slabs[(page << 3) + NEXT_SLAB] = next;
+      slabs[(page << 3) + TOUCHED] = isReused ? SLAB_BYTES[kind] : 0;
       next = page;
     }
     this.#freeSlab[chunk] = next;
@@ -270,6 +311,7 @@ export class ArenaChunks {
   #release(chunk: number): void {
     const { buffer } = this.bytes[chunk];
     this.reservedBytes -= buffer.byteLength;
+    this.#addTouched(chunk, -this.#touchedBytes[chunk]);
     if (this.#use[chunk] === ONE_BLOCK) buffer.transfer(0);
     else this.#released.push(buffer);
     this.bytes[chunk] = NO_BYTES;

@@ -26,6 +26,7 @@ import {
   PAGE_SHIFT,
   PREVIOUS_SLAB,
   SLAB_BYTES,
+  TOUCHED,
   UNIT_MASK,
   USED_BLOCKS,
 } from './arena-chunks.ts';
@@ -40,6 +41,11 @@ const OWN_BUFFER = LARGEST_CLASS + 1;
 /** The largest classes in slabs of 64 KiB and of 1 MiB. */
 const LARGEST_OF_SMALL_SLABS = 80;
 const LARGEST_OF_MIDDLE_SLABS = 112;
+
+/** The kind of slab that is a whole chunk. */
+const CHUNK_SLAB = 2;
+/** The most data that a round of compaction moves to new chunks, during which the data exists twice. */
+const MAX_EVACUATED_BYTES = 24 * 1024 * 1024;
 
 function classOf(byteLength: number): number {
   if (byteLength <= 256) return byteLength <= 8 ? 1 : (byteLength + 7) >>> 3;
@@ -61,7 +67,7 @@ export function blockBytes(byteLength: number): number {
 
 function slabKind(sizeClass: number): number {
   if (sizeClass <= LARGEST_OF_SMALL_SLABS) return 0;
-  return sizeClass <= LARGEST_OF_MIDDLE_SLABS ? 1 : 2;
+  return sizeClass <= LARGEST_OF_MIDDLE_SLABS ? 1 : CHUNK_SLAB;
 }
 
 /** For each size class, the block size in bytes and the number of blocks in a slab. */
@@ -77,11 +83,14 @@ export class Arena {
   readonly floats: readonly Float64Array[];
   readonly views: readonly DataView[];
 
+  /** {@link isSparse} also reports slabs and chunks that are nearly full, which moves more blocks for less gain. */
+  isThorough = false;
   readonly #chunks: ArenaChunks;
   /** For each size class, the first slab that has a free block, or 0. */
   readonly #open = new Int32Array(LARGEST_CLASS + 1);
   /** An array, because V8 allocates a heap number for a field that leaves the small-integer range. */
   readonly #usedBytes = new Float64Array(1);
+  #evacuatedBytes = 0;
 
   /**
    * @param firstChunk the first chunk number to use.
@@ -119,6 +128,11 @@ export class Arena {
     return this.#chunks.reservedBytes;
   }
 
+  /** An upper bound on the part of {@link reservedBytes} that the kernel backs with memory. */
+  get residentBytes(): number {
+    return this.#chunks.residentBytes;
+  }
+
   /** How many more chunks can be addressed. A chunk holds 16 MiB of slabs or one block above 4 MiB. */
   get chunksLeft(): number {
     return this.#chunks.chunksLeft;
@@ -140,7 +154,9 @@ export class Arena {
       slabs[at + FREE_BLOCK] = this.words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << 1];
     } else {
       address = slabs[at + FRESH_BLOCK];
-      slabs[at + FRESH_BLOCK] = address + (CLASS_BYTES[sizeClass] >> 3);
+      const end = (address + (CLASS_BYTES[sizeClass] >> 3)) | 0;
+      slabs[at + FRESH_BLOCK] = end;
+      if (sizeClass > LARGEST_OF_SMALL_SLABS) this.#chunks.touch(page, end);
     }
     const used = slabs[at + USED_BLOCKS] + 1;
     slabs[at + USED_BLOCKS] = used;
@@ -216,11 +232,39 @@ export class Arena {
     const kind = slabKind(sizeClass);
     page = this.#chunks.firstPage(page, kind);
     const head = this.#open[sizeClass];
-    if (page !== head && slabs[(page << 3) + USED_BLOCKS] << 2 < CLASS_BLOCKS[sizeClass] * 3) {
-      return true;
-    }
-    if (!this.#chunks.isSparse(page, kind)) return false;
-    if (head === 0 || this.#chunks.isSparse(head, kind)) this.#openSlab(sizeClass);
+    const slabEighths = this.isThorough ? 7 : 6;
+    const chunkEighths = this.isThorough ? 7 : 4;
+    const usedBlocks = slabs[(page << 3) + USED_BLOCKS];
+    if (page !== head && usedBlocks * 8 < CLASS_BLOCKS[sizeClass] * slabEighths) return true;
+    if (kind === CHUNK_SLAB) return this.#evacuates(page, sizeClass);
+    if (!this.#chunks.isSparse(page, kind, chunkEighths)) return false;
+    if (head === 0 || this.#chunks.isSparse(head, kind, chunkEighths)) this.#openSlab(sizeClass);
+    return true;
+  }
+
+  /** Queues the empty chunk that is kept for reuse for {@link releaseToSystem}. */
+  releaseSpare(): void {
+    this.#chunks.releaseSpare();
+  }
+
+  /** Starts a round of compaction. */
+  beginRound(): void {
+    this.#evacuatedBytes = 0;
+  }
+
+  /**
+   * A size class needs a slab even for one block, and a slab of a whole chunk keeps the pages of its freed blocks. Only
+   * moving the blocks to a new chunk returns those pages.
+   */
+  #evacuates(page: number, sizeClass: number): boolean {
+    const { slabs } = this.#chunks;
+    const usedBytes = slabs[(page << 3) + USED_BLOCKS] * CLASS_BYTES[sizeClass];
+    if (usedBytes * 4 > slabs[(page << 3) + TOUCHED] * 3) return false;
+    if (page !== this.#open[sizeClass]) return true;
+    if (this.#evacuatedBytes + usedBytes > MAX_EVACUATED_BYTES) return false;
+    this.#evacuatedBytes += usedBytes;
+    this.#chunks.dropUnused();
+    this.#openSlab(sizeClass);
     return true;
   }
 

@@ -38,6 +38,16 @@ export class IndexSource {
     this.#store.memory.searchIndexBytes += bytes;
   }
 
+  /** Sets the memory that indexes hold and that does not count toward `maxmemory`. */
+  setUnusedMemory(bytes: number): void {
+    this.#store.memory.unusedIndexBytes = bytes;
+  }
+
+  /** The memory of the existing key whose change the observer is receiving. */
+  get changedBytes(): number {
+    return this.#store.memory.ofRecord(this.#store.record);
+  }
+
   /** Returns the record of a key, or 0 if the key is absent, has expired or has another type. */
   find({ bytes, start, end }: ByteRange, hash: number, type: ValueType): number {
     const { table, index, records, nowMs } = this.#store;

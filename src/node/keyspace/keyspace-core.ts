@@ -58,8 +58,6 @@ export class KeyspaceCore {
   readonly statistics = { hits: 0, misses: 0, expired: 0, evicted: 0 };
   /** Number of times that changes were undone or the keyspace was cleared for a rebuild. */
   rewinds = 0;
-  /** `maxmemory`, less what connections have borrowed; 0 for no limit. */
-  limitBytes = 0;
   readonly hashes: Hashes;
   readonly lists: Lists;
   readonly sets: Sets;
@@ -244,6 +242,25 @@ export class KeyspaceCore {
     return this.store.memory.heldBytes;
   }
 
+  /** `maxmemory`, less what connections have borrowed; 0 for no limit. */
+  get limitBytes(): number {
+    return this.#compaction.limitBytes;
+  }
+
+  set limitBytes(bytes: number) {
+    this.#compaction.limitBytes = bytes;
+  }
+
+  /** Fragmentation exceeds the memory budget. Keys should not change until {@link compactSlice} has reduced it. */
+  get needsCompaction(): boolean {
+    return this.#compaction.isUrgent;
+  }
+
+  /** See `Compaction.strandedBytes`. */
+  get strandedBytes(): number {
+    return this.#compaction.strandedBytes;
+  }
+
   /** The part of {@link limitBytes} that nothing holds. A command may borrow it for its buffers. */
   get unusedBytes(): number {
     return Math.max(0, this.limitBytes - this.heldBytes);
@@ -281,6 +298,11 @@ export class KeyspaceCore {
   /** Memory held from the system for keys and values, in bytes. */
   get reservedBytes(): number {
     return this.store.arena.reservedBytes;
+  }
+
+  /** The part of {@link reservedBytes} that was ever used, and therefore takes physical memory. */
+  get residentBytes(): number {
+    return this.store.arena.residentBytes;
   }
 
   /** These limits affect only OBJECT ENCODING and may be changed at any time. */

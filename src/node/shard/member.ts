@@ -24,6 +24,7 @@ import { ServingHost } from './clients/serving.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 import { electionDelayOf } from './configure.ts';
+import { cleanUp, compactIfUrgent } from './compaction.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
 import { FollowingRequests } from './following/requests.ts';
@@ -58,9 +59,6 @@ import { SlotMigration } from './slots/migration.ts';
 import type { Ownership } from './slots/ownership.ts';
 import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
-
-/** The keys and elements that a tick frees, and those that it scans for compaction: half a millisecond each. */
-const SLICE_ELEMENTS = 2000;
 
 /** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
 export type ChangeRefusal = MembershipRefusal | 'StaleTerm' | 'Unknown';
@@ -213,9 +211,7 @@ export class Member implements MemberState {
     this.host.readers.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
     this.host.lossBound?.check(now, this.applier.committedIndex, this.host.runner.scripts.paused);
-    const frees = this.keyspace.freeSlice(SLICE_ELEMENTS);
-    const compacts = this.keyspace.compactSlice(SLICE_ELEMENTS);
-    this.hasCleanupWork = frees || compacts;
+    this.hasCleanupWork = cleanUp(this.keyspace);
     this.turn();
   }
 
@@ -273,6 +269,7 @@ export class Member implements MemberState {
    * Does all the work that is possible now; see the file header. Call it once per event-loop iteration, after input.
    */
   turn(): void {
+    if (compactIfUrgent(this.keyspace, this.#ports.clock)) this.#ports.wake();
     this.host.turnStarted();
     this.raft.endDeferralIfDue(this.host.turnMs);
     this.#closeBatchIfDue();
@@ -543,8 +540,8 @@ export class Member implements MemberState {
       if (this.raft.role === 'leader' || backlog) scripts.end(ERRORS.scriptOutdated);
       return false;
     }
-    let more = this.applier.run();
-    for (let slices = 3; more && slices > 0; slices--) more = this.applier.run();
+    let more = true;
+    for (let slices = 4; more && slices > 0; slices--) more = this.applier.run();
     this.lags.poll();
     this.raft.applied(this.applier.releasedIndex);
     this.keyspace.committed(this.batches.committedNumber);

@@ -4,32 +4,40 @@
  * commands, and one scan over all keys is a *round*.
  *
  * Compaction starts when the arena holds much more memory than is used. It stops when that is no longer true, or when
- * several rounds in a row make no progress.
+ * several rounds in a row make no progress. If the unused memory would take the process beyond its memory budget,
+ * compaction is *urgent*, and the member changes no keys until it has caught up.
  */
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
+import { MAX_RESIDENT_RATIO } from './memory-use.ts';
 
 /** The ratios of wasted to used memory at which compaction starts and stops. */
 const STARTS_ABOVE = 0.3;
 const STOPS_BELOW = 0.15;
 /** Less waste than this is ignored: the slabs of rarely used size classes account for it. */
 const MIN_WASTE_BYTES = 32 * 1024 * 1024;
+/** Each of the three kinds of slabs can leave a chunk almost empty. Evicting keys would not return that memory. */
+const UNAVOIDABLE_BYTES = 48 * 1024 * 1024;
 /** After compaction gives up, the waste must grow by this many bytes before it is retried. */
 const RETRY_AFTER_BYTES = 64 * 1024 * 1024;
+/** The same if the budget is exceeded, as a fraction of the limit. */
+const URGENT_RETRY_AFTER = 0.04;
 /** A round made progress if less than this fraction of the waste remains. */
 const PROGRESS_RATIO = 0.9;
 /** A round may only prepare for the next one, for example when the last block of a chunk is not moved yet. */
 const MAX_ROUNDS_WITHOUT_PROGRESS = 4;
 /** The number of slices that {@link Compaction.postpone} skips. A busy member runs them in two seconds. */
 const POSTPONED_SLICES = 200;
+/** Waste that urgent compaction could not reduce is tried again in the background after this many slices. */
+const STUCK_SLICES = 500;
 const EMPTY_SLOTS_PER_UNIT = 32;
 const SCANNED_RECORDS = 256;
 
 type CompactionStore = Pick<
   Store,
-  'arena' | 'forget' | 'index' | 'large' | 'records' | 'table' | 'values'
+  'arena' | 'forget' | 'index' | 'large' | 'memory' | 'records' | 'table' | 'values'
 >;
 
 export class Compaction {
@@ -37,6 +45,8 @@ export class Compaction {
   active = false;
   /** Records moved since the start. */
   moves = 0;
+  /** The limit on keys and values; 0 for none. */
+  limitBytes = 0;
   readonly #store: CompactionStore;
   #slot = 0;
   /** Records of the slot before this hash have been processed. */
@@ -48,6 +58,11 @@ export class Compaction {
   #wasteAtStart = 0;
   #roundsWithoutProgress = 0;
   #wasteGivenUp = 0;
+  /** Compaction was urgent in all rounds since the last progress, so no writes have hidden its effect. */
+  #wasUrgent = false;
+  /** The waste that urgent compaction could not reduce, or the lowest since then; 0 for none. */
+  #wasteStuck = 0;
+  #idleSlices = 0;
   #postponedSlices = 0;
   /** The size of the arena when the postponement began. */
   #postponedAtBytes = 0;
@@ -60,12 +75,38 @@ export class Compaction {
     this.#store = store;
   }
 
+  get isUrgent(): boolean {
+    const { limitBytes } = this;
+    const waste = this.#waste;
+    if (waste < MIN_WASTE_BYTES || limitBytes === 0) return false;
+    const { arena, memory } = this.#store;
+    const residentBytes = memory.heldBytes + memory.unusedIndexBytes + waste;
+    if (residentBytes <= limitBytes * MAX_RESIDENT_RATIO) return false;
+    if (waste < arena.usedBytes * STOPS_BELOW) return false;
+    const retryBytes = Math.max(limitBytes, MIN_WASTE_BYTES) * URGENT_RETRY_AFTER;
+    return this.#wasteStuck === 0 || waste >= this.#wasteStuck + retryBytes;
+  }
+
+  /** The unused memory beyond the budget that compaction has failed to return. Keys must leave that much free. */
+  get strandedBytes(): number {
+    if (this.#wasteStuck === 0) return 0;
+    const { limitBytes } = this;
+    const allowedBytes = Math.max(UNAVOIDABLE_BYTES, limitBytes * (MAX_RESIDENT_RATIO - 1));
+    const excessBytes = this.#wasteStuck - allowedBytes;
+    return Math.max(0, Math.min(excessBytes, limitBytes / 2));
+  }
+
   /** Processes about `budget` records and elements. Returns true if work remains. */
   slice(budget: number): boolean {
     if (this.#postponedSlices > 0) this.#postponedSlices--;
+    const waste = this.#waste;
+    this.#wasteStuck = waste < MIN_WASTE_BYTES ? 0 : Math.min(this.#wasteStuck, waste);
     if (!this.active && !this.#startIfNeeded()) return false;
+    const { isUrgent } = this;
+    this.#wasUrgent &&= isUrgent;
+    this.#store.arena.isThorough = isUrgent || this.#wasteStuck > 0;
     const hasGrown = this.#store.arena.reservedBytes > this.#postponedAtBytes;
-    if (this.#postponedSlices > 0 && !hasGrown) return true;
+    if (this.#postponedSlices > 0 && !hasGrown && !isUrgent) return true;
     this.#store.forget();
     let left = budget;
     while (left > 0 && this.active) left -= this.#step(left);
@@ -85,26 +126,37 @@ export class Compaction {
   stop(): void {
     this.active = false;
     this.#wasteGivenUp = 0;
+    this.#wasteStuck = 0;
   }
 
   get #waste(): number {
     const { arena } = this.#store;
-    return arena.reservedBytes - arena.usedBytes;
+    return arena.residentBytes - arena.usedBytes;
   }
 
   #startIfNeeded(): boolean {
     const waste = this.#waste;
-    if (waste < MIN_WASTE_BYTES || waste < this.#store.arena.usedBytes * STARTS_ABOVE) {
+    const { usedBytes } = this.#store.arena;
+    if (waste < MIN_WASTE_BYTES || waste < usedBytes * STOPS_BELOW) {
       this.#wasteGivenUp = 0;
       return false;
     }
-    if (this.#wasteGivenUp > 0 && waste < this.#wasteGivenUp + RETRY_AFTER_BYTES) return false;
+    const isTooEarly = this.#wasteGivenUp > 0 && waste < this.#wasteGivenUp + RETRY_AFTER_BYTES;
+    const isDue = this.strandedBytes > 0 && ++this.#idleSlices >= STUCK_SLICES;
+    if ((isTooEarly || waste < usedBytes * STARTS_ABOVE) && !isDue && !this.isUrgent) return false;
     this.active = true;
+    this.#idleSlices = 0;
+    this.#wasUrgent = true;
+    this.#roundsWithoutProgress = 0;
+    this.#beginRound();
+    return true;
+  }
+
+  #beginRound(): void {
+    this.#store.arena.beginRound();
     this.#slot = -1;
     this.#nextSlot();
-    this.#wasteAtStart = waste;
-    this.#roundsWithoutProgress = 0;
-    return true;
+    this.#wasteAtStart = this.#waste;
   }
 
   #step(maxElements: number): number {
@@ -174,19 +226,20 @@ export class Compaction {
   }
 
   #endRound(): void {
+    this.#store.arena.releaseSpare();
     const waste = this.#waste;
     const { usedBytes } = this.#store.arena;
-    if (waste < this.#wasteAtStart * PROGRESS_RATIO) this.#roundsWithoutProgress = 0;
-    else this.#roundsWithoutProgress++;
+    const hasProgress = waste < this.#wasteAtStart * PROGRESS_RATIO;
+    this.#roundsWithoutProgress = hasProgress ? 0 : this.#roundsWithoutProgress + 1;
+    this.#wasUrgent ||= hasProgress;
     const isStalled = this.#roundsWithoutProgress >= MAX_ROUNDS_WITHOUT_PROGRESS;
     if (waste < usedBytes * STOPS_BELOW || waste < MIN_WASTE_BYTES || isStalled) {
       this.active = false;
       this.#wasteGivenUp = isStalled ? waste : 0;
+      if (isStalled && this.#wasUrgent) this.#wasteStuck = waste;
       return;
     }
-    this.#slot = -1;
-    this.#nextSlot();
-    this.#wasteAtStart = waste;
+    this.#beginRound();
   }
 
   #recordMoved(old: number, next: number): void {

@@ -38,6 +38,9 @@ export function maxHeldBytes(limitBytes: number): number {
   return limitBytes * (1 + DEAD_SHARE) + DEAD_BYTES;
 }
 
+/** Data and the unused memory between its blocks may reach this multiple of `maxmemory`, as the budget assumes. */
+export const MAX_RESIDENT_RATIO = 1.3;
+
 /** The parts of the store that hold memory. */
 interface MemoryStore {
   readonly arena: Arena;
@@ -54,6 +57,8 @@ interface MemoryStore {
 export class MemoryUse {
   /** The memory of search indexes, which is outside the arena. */
   searchIndexBytes = 0;
+  /** The memory that search indexes hold beyond that. */
+  unusedIndexBytes = 0;
   readonly #store: MemoryStore;
   /** The arena bytes of an empty key index. */
   readonly #emptyBytes: number;

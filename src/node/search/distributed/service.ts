@@ -26,8 +26,6 @@ export interface SearchTotals {
 }
 
 export class SearchService {
-  /** Indexing is behind, so writes to indexed keys must wait (rule W9 in docs/internals/write-path.md). */
-  isBacklogged = false;
   readonly coordinator: Coordinator;
   readonly #host: SearchHost;
   readonly #indexes: LocalIndexes;
@@ -37,6 +35,8 @@ export class SearchService {
   readonly #throttled: { resume(): void }[] = [];
   /** The last job that spread the catalog. Its outcome is the version. */
   #spreading: Job<number> | null = null;
+  /** Indexing was behind after its last steps. */
+  #wasBacklogged = false;
 
   constructor(host: SearchHost) {
     this.#host = host;
@@ -53,6 +53,11 @@ export class SearchService {
   /** This member's copy of the index definitions. */
   get catalog(): Catalog {
     return this.#indexes.currentCatalog();
+  }
+
+  /** Indexing is behind, so writes to indexed keys must wait (rule W9 in docs/internals/write-path.md). */
+  get isBacklogged(): boolean {
+    return this.#wasBacklogged || this.#indexes.all?.isOverdrawn === true;
   }
 
   /** Some job or client waits, so {@link run} must be called after commits and at every tick. */
@@ -144,8 +149,8 @@ export class SearchService {
     let steps = 0;
     while (steps < INDEXING_STEPS_PER_TURN && indexes.work()) steps++;
     if (steps === INDEXING_STEPS_PER_TURN) this.#host.wake();
-    this.isBacklogged = indexes.isBacklogged;
-    if (this.isBacklogged || this.#throttled.length === 0) return;
+    this.#wasBacklogged = indexes.isBacklogged;
+    if (this.#wasBacklogged || this.#throttled.length === 0) return;
     for (const client of this.#throttled.splice(0)) client.resume();
     this.#host.wake();
   }

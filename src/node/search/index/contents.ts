@@ -26,6 +26,8 @@ import { VectorFields } from './vector-fields.ts';
 const DOCUMENT_UNITS = 8;
 const TERM_UNITS = 6;
 const MAX_REPORTED_KEY_BYTES = 256;
+/** `Arena.residentBytes` may overstate a compact arena by this much, because it counts a reused chunk as a whole. */
+const RESIDENT_ERROR_BYTES = 32 * 1024 * 1024;
 
 export interface IndexDefinition {
   readonly id: number;
@@ -76,16 +78,21 @@ export class IndexContents {
 
   /** Removed keys count as free at once, at the average size. Otherwise eviction would remove too many keys. */
   get memoryBytes(): number {
-    const bytes = this.arena.usedBytes + this.documents.rowBytes + this.vectors.memoryBytes;
+    const bytes = this.#allocatedBytes;
     const removed = this.documents.countWith(DOC_FLAG.removed);
     return removed === 0 ? bytes : Math.ceil(bytes * (1 - removed / this.size));
   }
 
+  get #allocatedBytes(): number {
+    return this.arena.usedBytes + this.documents.rowBytes + this.vectors.memoryBytes;
+  }
+
   /** The memory of removed documents that only new documents of this index can reuse. */
   get unusedBytes(): number {
-    const { usedBytes, reservedBytes } = this.arena;
-    const touchedBytes = Math.min(this.#peakArenaBytes, reservedBytes);
-    return Math.max(0, touchedBytes - usedBytes) + this.vectors.unusedBytes;
+    const { usedBytes, residentBytes } = this.arena;
+    const atLeastBytes = Math.max(this.#peakArenaBytes, residentBytes - RESIDENT_ERROR_BYTES);
+    const freeBytes = Math.max(0, Math.min(atLeastBytes, residentBytes) - usedBytes);
+    return freeBytes + this.vectors.unusedBytes + this.#allocatedBytes - this.memoryBytes;
   }
 
   /** Marks the key's document as dirty, adding it if necessary. Returns {@link NO_DOC} for an unrelated key. */
@@ -129,6 +136,7 @@ export class IndexContents {
     const { documents, termIndex, reader } = this;
     for (const tracker of this.changeTrackers) tracker.add(doc);
     documents.setFlag(doc, DOC_FLAG.dirty, false);
+    documents.setPendingBytes(doc, 0);
     documents.setFlag(doc, DOC_FLAG.removed, false);
     this.#peakArenaBytes = Math.max(this.#peakArenaBytes, this.arena.usedBytes);
     let terms = termIndex.remove(doc);

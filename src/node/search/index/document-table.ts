@@ -31,6 +31,9 @@ const NEXT = 4;
 const SERIAL_LOW = 5;
 const SERIAL_HIGH = 6;
 const ROW_WORDS = 7;
+/** The bits of FLAGS above the flags hold the size of a dirty document, in units of 2 ** SIZE_SHIFT bytes. */
+const FLAG_BITS = 4;
+const SIZE_SHIFT = 6;
 const SERIAL_BASE = 2 ** 30;
 const PAGE_SHIFT = 10;
 const PAGE_MASK = (1 << PAGE_SHIFT) - 1;
@@ -43,6 +46,8 @@ export class DocumentTable {
   /** The numbers of documents that ever entered and left the queue. */
   enqueued = 0;
   dequeued = 0;
+  /** The size of the documents that wait to be indexed. */
+  pendingBytes = 0;
   readonly #arena: Arena;
   readonly #table: Table;
   readonly #root: number;
@@ -153,6 +158,13 @@ export class DocumentTable {
     if (this.has(doc, flag) === isSet) return;
     this.#set(doc, FLAGS, this.#get(doc, FLAGS) ^ flag);
     this.#flagCounts[flag] += isSet ? 1 : -1;
+  }
+
+  setPendingBytes(doc: number, bytes: number): void {
+    const word = this.#get(doc, FLAGS);
+    const units = bytes >>> SIZE_SHIFT;
+    this.pendingBytes += (units - (word >>> FLAG_BITS)) * (1 << SIZE_SHIFT);
+    this.#set(doc, FLAGS, (word & ((1 << FLAG_BITS) - 1)) | (units << FLAG_BITS));
   }
 
   countWith(flag: number): number {

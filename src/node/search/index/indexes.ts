@@ -3,15 +3,13 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { Arena } from '#node/data/arena.ts';
 import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { MAX_RESIDENT_RATIO, maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import type { ValueType } from '#node/keyspace/record.ts';
 import type { KeyObserver } from '#node/keyspace/watches.ts';
 import type { SearchLimits } from '#node/search/limits.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import type { IndexDefinition } from './contents.ts';
 import { type IndexEnvironment, SearchIndex } from './search-index.ts';
-
-/** Data and unused index memory may together reach this multiple of `maxmemory`, as the memory budget assumes. */
-const MAX_HELD_RATIO = 1.3;
 
 export class Indexes implements KeyObserver {
   readonly #environment: IndexEnvironment;
@@ -35,6 +33,13 @@ export class Indexes implements KeyObserver {
   /** True if writes outpace the indexing of any index. */
   get isBacklogged(): boolean {
     return this.#indexes.some((index) => index.isBacklogged);
+  }
+
+  /** See {@link SearchIndex.isOverdrawn}. Every command reads this, so it allocates nothing. */
+  get isOverdrawn(): boolean {
+    const indexes = this.#indexes;
+    for (let i = 0; i < indexes.length; i++) if (indexes[i].isOverdrawn) return true;
+    return false;
   }
 
   get isBuilding(): boolean {
@@ -65,7 +70,8 @@ export class Indexes implements KeyObserver {
   work(): boolean {
     const { vectors, retiredArenas } = this.#environment;
     if (retiredArenas.at(-1)?.releaseToSystem() === false) retiredArenas.pop();
-    const hasIndexed = this.#rebuildIfSparse() || this.#workOnNextIndex();
+    const hasIndexed =
+      this.#rebuildIfSparse() || this.#rebuildIfTooLarge() || this.#workOnNextIndex();
     return vectors.work() || hasIndexed || retiredArenas.length > 0;
   }
 
@@ -82,15 +88,33 @@ export class Indexes implements KeyObserver {
   #rebuildIfSparse(): boolean {
     const indexes = this.#indexes;
     const { maxmemoryBytes } = this.#environment.limits;
+    const { memoryBytes, indexSource } = this.#environment.keyspace;
+    const unusedBytes = indexes.reduce((sum, index) => sum + index.unusedBytes, 0);
+    indexSource.setUnusedMemory(unusedBytes);
     if (maxmemoryBytes === 0 || this.isBuilding) return false;
-    const { memoryBytes } = this.#environment.keyspace;
-    const heldBytes = indexes.reduce((sum, index) => sum + index.unusedBytes, memoryBytes);
-    if (heldBytes <= maxmemoryBytes * MAX_HELD_RATIO || !fitsBackfill(memoryBytes, maxmemoryBytes))
+    const heldBytes = memoryBytes + unusedBytes;
+    if (
+      heldBytes <= maxmemoryBytes * MAX_RESIDENT_RATIO ||
+      !fitsBackfill(memoryBytes, maxmemoryBytes)
+    )
       return false;
     indexes
       .reduce((most, index) => (index.unusedBytes > most.unusedBytes ? index : most))
       .rebuild();
     return true;
+  }
+
+  /**
+   * One transaction or script can write more documents than fit, and a replica cannot throttle writes. A backfill
+   * pauses when memory is full, so it takes over the work.
+   */
+  #rebuildIfTooLarge(): boolean {
+    const { keyspace, limits } = this.#environment;
+    if (limits.maxmemoryBytes === 0 || keyspace.memoryBytes <= maxHeldBytes(limits.maxmemoryBytes))
+      return false;
+    const growing = this.#indexes.find((index) => index.isOverdrawn);
+    growing?.rebuild();
+    return growing !== undefined;
   }
 
   #workOnNextIndex(): boolean {

@@ -140,3 +140,33 @@ test('a sparse index is rebuilt only when other keys need its memory', () => {
   expect(index).toMatchObject({ unusedBytes: 0, memoryBytes });
   expect(harness.keys('*')).toHaveLength(COUNT / 10);
 });
+
+function uniqueWords(from: number, count: number): string {
+  return Array.from({ length: count }, (_, at) => `w${from + at}`).join(' ');
+}
+
+test('writes wait for indexing once the pending documents might not fit', () => {
+  const harness = new IndexHarness('SCHEMA t TEXT');
+  harness.limits.maxmemoryBytes = harness.keyspace.memoryBytes + 8_000_000;
+  let count = 0;
+  for (; harness.keyspace.memoryBytes < harness.limits.maxmemoryBytes; count++) {
+    harness.put(`k${count}`, { t: uniqueWords(count * 4000, 4000) });
+    if (harness.indexes.isOverdrawn) settle(harness);
+  }
+  settle(harness);
+  expect(harness.keyspace.memoryBytes).toBeLessThan(1.15 * harness.limits.maxmemoryBytes);
+  expect(harness.indexes.isBacklogged).toBe(false);
+  expect(harness.index.statistics().documents).toBe(count);
+});
+
+test('if one transaction writes more documents than fit, indexing pauses and queries fail', () => {
+  const harness = new IndexHarness('SCHEMA t TEXT');
+  harness.limits.maxmemoryBytes = 6_000_000;
+  for (let n = 0; n < 130; n++) harness.put(`k${n}`, { t: uniqueWords(n * 4000, 4000) });
+  settle(harness);
+  expect(harness.keyspace.memoryBytes).toBeLessThan(7_000_000);
+  expect(() => harness.keys('*')).toThrow(/^OOM the index is incomplete/);
+  for (let n = 5; n < 130; n++) harness.delete(`k${n}`);
+  settle(harness);
+  expect(harness.keys('*')).toHaveLength(5);
+});

@@ -18,6 +18,11 @@ import { Indexer } from './indexer.ts';
 
 /** Writes are throttled above this many dirty keys, which bounds the time that a query spends catching up. */
 const MAX_PENDING_KEYS = 4096;
+/** Writes are also throttled above this size of dirty documents, or above a lower one if memory is nearly full. */
+const MAX_PENDING_BYTES = 1024 * 1024;
+const MIN_PENDING_BYTES = 64 * 1024;
+/** Text that consists of unique words takes about this multiple of its size in the index. */
+const INDEX_BYTES_PER_BYTE = 16;
 const NO_MEMORY = 'the index could not allocate memory; free memory and retry, or drop the index';
 
 /** The numbers can be summed over shards. */
@@ -93,9 +98,20 @@ export class SearchIndex {
     if (this.#indexer === null) return false;
     const { documents, vectors } = this.#indexer.contents;
     return (
+      this.isOverdrawn ||
       documents.countWith(DOC_FLAG.dirty) > MAX_PENDING_KEYS ||
       vectors.indexes.some((index) => index.isBacklogged)
     );
+  }
+
+  /** Indexing the dirty documents may take memory that is not free, so admission cannot judge further writes yet. */
+  get isOverdrawn(): boolean {
+    const pendingBytes = this.#indexer?.contents.documents.pendingBytes ?? 0;
+    if (pendingBytes <= MIN_PENDING_BYTES) return false;
+    if (pendingBytes > MAX_PENDING_BYTES) return true;
+    const { keyspace, limits } = this.#environment;
+    const finalBytes = keyspace.memoryBytes + pendingBytes * INDEX_BYTES_PER_BYTE;
+    return limits.maxmemoryBytes > 0 && finalBytes > limits.maxmemoryBytes;
   }
 
   get isInFirstBackfill(): boolean {
@@ -114,7 +130,13 @@ export class SearchIndex {
   keyChanged(key: ByteRange, hash: number, type: ValueType | null): void {
     if (this.#indexer === null) return;
     try {
-      if (this.#indexer.contents.track(key, hash, type) !== NO_DOC) this.#reportMemory();
+      const { contents } = this.#indexer;
+      const doc = contents.track(key, hash, type);
+      if (doc === NO_DOC) return;
+      const { indexSource } = this.#environment.keyspace;
+      const bytes = type === contents.reader.type ? indexSource.changedBytes : 0;
+      contents.documents.setPendingBytes(doc, Math.min(bytes, 2 * MAX_PENDING_BYTES));
+      this.#reportMemory();
     } catch (error) {
       this.#fail(error);
     }

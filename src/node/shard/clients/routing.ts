@@ -1,6 +1,6 @@
 /**
- * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations
- * and paused scripts. Keeps the sessions whose commands are parked until they may be retried.
+ * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations,
+ * paused scripts and urgent compaction. Keeps the sessions whose commands are parked until they may be retried.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Refusal } from '#node/session/host.ts';
@@ -13,7 +13,7 @@ import type { Proxying } from './proxying.ts';
 import { CLUSTER_DOWN, FOLLOWING, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
 import type { ServingView } from './serving-view.ts';
 
-type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
+type RoutingMember = Pick<MemberState, 'keyspace' | 'parking' | 'slotMigration' | 'state'>;
 
 interface RoutingHost
   extends Pick<
@@ -54,12 +54,13 @@ export class Routing {
       if (slot < 0 || host.owns(slot)) return null;
       return this.#routes.toOwner(slot, session.connection.listener);
     }
+    const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
     if (this.#migrations.active && this.#member.state === 'primary') {
-      const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
       if (host.migrationWaiters.holds(session, entry, slot, changes)) return PARK;
     }
     let refusal = this.#routeByRole(slot, write, session);
     if (refusal === null && host.runner.holdsCommands) refusal = PARK;
+    if (refusal === null && changes && this.#member.keyspace.needsCompaction) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
     return refusal;
   }
@@ -90,7 +91,7 @@ export class Routing {
 
   /** Parked commands can be run or redirected in the next iteration. */
   get parkedMayGo(): boolean {
-    return this.#parked.size > 0 && !this.mustPark;
+    return this.#parked.size > 0 && !this.mustPark && !this.#member.keyspace.needsCompaction;
   }
 
   resumeParked(): void {

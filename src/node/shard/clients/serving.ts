@@ -231,7 +231,8 @@ export class ServingHost implements ServingView, Clients {
 
   get outOfMemory(): boolean {
     if (this.diskFull) return true;
-    const limitBytes = (this.maxmemoryBytes || Infinity) - this.clientMemory.borrowedBytes;
+    const takenBytes = this.clientMemory.borrowedBytes + this.keyspace.strandedBytes;
+    const limitBytes = (this.maxmemoryBytes || Infinity) - takenBytes;
     if (this.keyspace.isWithin(limitBytes)) return false;
     // A slot migration suspends eviction only briefly.
     if (this.#migrations.keepsKeys && !this.keyspace.eviction.isOff) return false;

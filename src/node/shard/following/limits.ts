@@ -29,7 +29,8 @@ export function checkCapacity(host: ServingView, hasItems: boolean): void {
     throw new FollowingRefusal('DiskFull', 'the disks of the shard are full; enlarge them');
   if (!hasItems) return;
   if (host.outOfMemory) throw outOfMemory();
-  if (host.overloaded || host.search.isBacklogged || host.pauseMode !== null) {
+  const isBehind = host.search.isBacklogged || host.keyspace.needsCompaction;
+  if (host.overloaded || isBehind || host.pauseMode !== null) {
     throw new FollowingRefusal('Busy', 'the primary is delaying writes; retry');
   }
 }

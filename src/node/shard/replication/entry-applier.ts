@@ -150,6 +150,11 @@ export class EntryApplier {
   run(): boolean {
     if (this.#restore !== null) return this.#runRestore(this.#restore);
     if (this.caughtUp) return false;
+    if (this.#keyspace?.needsCompaction === true && !this.#keyspace.recording) {
+      // The waiting entries are read from disk afterward, so that they take no memory.
+      this.#forgetQueue();
+      return true;
+    }
     const next = this.appliedIndex + 1;
     const head = this.#queueAt < this.#queue.length ? this.#queue[this.#queueAt].index : 0;
     return head === next ? this.#runQueue() : this.#runDisk(next, head);
