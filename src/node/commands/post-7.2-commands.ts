@@ -3,6 +3,7 @@
  * clusters with engine version 7.3. A command that is also in the main table (table.ts), such as SET, is a variant with
  * new options.
  */
+import { laterBitop } from './bitmap/bitop.ts';
 import { laterCluster } from './cluster/cluster.ts';
 import { laterClient } from './connection/client.ts';
 import { hexpire } from './hash/hexpire.ts';
@@ -31,6 +32,7 @@ import { msetex } from './string/msetex.ts';
 import { setWithComparison } from './string/set-with-comparison.ts';
 
 export const POST_7_2_COMMANDS: readonly CommandSpec[] = [
+  laterBitop,
   laterClient,
   laterCluster,
   laterScript,

@@ -60,6 +60,10 @@ export const ERRORS = {
   bitOffset: 'ERR bit offset is not an integer or out of range',
   bitValue: 'ERR bit is not an integer or out of range',
   bitArgument: 'ERR The bit argument must be 1 or 0.',
+  bitopSources: (operation: string): string =>
+    `ERR BITOP ${operation} must be called with at least two source keys.`,
+  unspecifiedOrder:
+    'ERR the stored result depends on the order of equal weights or distances, which differs between servers',
   bitopNot: 'ERR BITOP NOT must be called with a single source key.',
   bitfieldType:
     'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',

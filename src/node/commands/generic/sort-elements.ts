@@ -114,9 +114,9 @@ export function sortKey(context: CommandContext, readOnly: boolean): void {
   elements.clear(context);
   weights.clear(context);
   gather(context, type);
-  const order = elements.overflowed ? null : orderOf(context, options);
-  if (elements.overflowed || weights.overflowed) reply.error(ERRORS.resultTooLarge);
-  else if (order === null) reply.error(ERRORS.elementNotDouble);
+  const order = elements.overflowed ? ERRORS.resultTooLarge : orderOf(context, options);
+  if (weights.overflowed) reply.error(ERRORS.resultTooLarge);
+  else if (typeof order === 'string') reply.error(order);
   else {
     weights.release();
     deliver(context, options, order);
@@ -201,8 +201,8 @@ function append({ bytes, start, end }: ByteRange): void {
   elements.append(bytes, start, end);
 }
 
-/** Returns the element positions in sorted order, or null if a numeric sort finds a value that is not a number. */
-function orderOf(context: CommandContext, options: SortOptions): Int32Array | null {
+/** Returns the element positions in sorted order, or an error. */
+function orderOf(context: CommandContext, options: SortOptions): Int32Array | string {
   const { by, byBytes, descending, unsorted } = options;
   const order = new Int32Array(elements.positionCount);
   for (let position = 0; position < order.length; position++) order[position] = position;
@@ -211,18 +211,38 @@ function orderOf(context: CommandContext, options: SortOptions): Int32Array | nu
   const found = by === null ? null : lookUpWeights(context, by);
   if (byBytes) {
     if (found === null) return order.sort((a, b) => sign * comparePositions(elements, a, b));
-    return order.sort((a, b) => sign * compareFound(found[a], found[b]));
+    order.sort((a, b) => sign * compareFound(found[a], found[b]));
+    // A followed source replicates the command, but its order of ties depends on its C library and hash seed.
+    const isUnknown = context.keyspace.isReplicating && selectsTie(order, found, options);
+    return isUnknown ? ERRORS.unspecifiedOrder : order;
   }
   const numbers = new Float64Array(order.length);
   for (let position = 0; position < order.length; position++) {
     if (found === null) numbers[position] = numberAt(elements, position);
     else if (found[position] >= 0) numbers[position] = numberAt(weights, found[position]);
-    if (Number.isNaN(numbers[position])) return null;
+    if (Number.isNaN(numbers[position])) return ERRORS.elementNotDouble;
   }
   return order.sort((a, b) => {
     if (numbers[a] !== numbers[b]) return numbers[a] < numbers[b] ? -sign : sign;
     return sign * comparePositions(elements, a, b);
   });
+}
+
+/** Returns true if a selected element has the same weight as a different element. */
+function selectsTie(order: Int32Array, found: Int32Array, { offset, limit }: SortOptions): boolean {
+  const beyond = limit < 0 ? order.length : offset + limit;
+  let runStart = 0;
+  let isMixed = false;
+  for (let i = 1; i <= order.length; i++) {
+    if (i < order.length && compareFound(found[order[i - 1]], found[order[i]]) === 0) {
+      isMixed ||= comparePositions(elements, order[i - 1], order[i]) !== 0;
+      continue;
+    }
+    if (isMixed && Math.max(runStart, offset) < Math.min(i, beyond)) return true;
+    runStart = i;
+    isMixed = false;
+  }
+  return false;
 }
 
 /** Looks up the BY weight of each element. Returns each weight's position in `weights`, or -1 if it is missing. */

@@ -39,6 +39,7 @@ export function search(context: CommandContext, form: SearchForm): void {
   members.clear(context);
   if (found === 'found') gather(context);
   if (members.overflowed) reply.error(ERRORS.resultTooLarge);
+  else if (keyspace.isReplicating && cutsTie()) reply.error(ERRORS.unspecifiedOrder);
   else if (options.storeAt > 0)
     store(context, ordered(), form.center === 'options' ? 'geosearchstore' : 'georadiusstore');
   else replyResults(context, ordered());
@@ -100,6 +101,15 @@ function ordered(): Int32Array {
     else sortFew(order, sign);
   }
   return options.count > 0 ? order.subarray(0, options.count) : order;
+}
+
+/** Returns true if COUNT separates members at the same distance. A followed source may have kept the other one. */
+function cutsTie(): boolean {
+  const { count, order } = options;
+  if (order === null || count <= 0 || count >= members.count) return false;
+  const sorted = distances.slice(0, members.count).sort();
+  const cut = order === 'asc' ? count : sorted.length - count;
+  return sorted[cut - 1] === sorted[cut];
 }
 
 /** Insertion sort, which avoids a function call per comparison. */

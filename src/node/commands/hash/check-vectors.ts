@@ -29,7 +29,10 @@ function refusalOf({ given, node }: CommandContext, first: number): string | nul
 
 /** Checks the field-value pairs from argument `first` on. Returns false after writing an error. */
 export function hasValidVectors(context: CommandContext, first: number): boolean {
-  if (context.keyspace.indexCatalog.all.size === 0 || context.session.database !== 0) return true;
+  const { keyspace, session } = context;
+  // A followed source has already accepted the value.
+  if (keyspace.indexCatalog.all.size === 0 || session.database !== 0 || keyspace.isReplicating)
+    return true;
   const refusal = refusalOf(context, first);
   if (refusal !== null) context.reply.error(refusal);
   return refusal === null;

@@ -30,7 +30,9 @@ function countElements(document: JsonDocument | null, { path, uses }: VectorRule
  */
 export function checkVectors(call: JsonCall, keyAt: number, preview: () => JsonDocument): void {
   const { given, keyspace, node, session } = call.context;
-  if (keyspace.indexCatalog.all.size === 0 || session.database !== 0) return;
+  // A followed source has already accepted the value.
+  if (keyspace.indexCatalog.all.size === 0 || session.database !== 0 || keyspace.isReplicating)
+    return;
   const start = given.start(keyAt);
   const end = given.end(keyAt);
   let planned: JsonDocument | undefined;

@@ -37,6 +37,8 @@ interface Source {
   readonly record: number;
   readonly size: number;
   weight: number;
+  /** With AGGREGATE COUNT, every member has score 1. */
+  isCounted: boolean;
 }
 
 interface Options {
@@ -106,14 +108,20 @@ function findSources(context: CommandContext, from: number, count: number): Sour
     const isSortedSet = type !== 'set';
     const record = type === 'none' ? 0 : keyspace.found;
     const typeApi = isSortedSet ? keyspace.sortedSets : keyspace.sets;
-    sources.push({ isSortedSet, record, size: record === 0 ? 0 : typeApi.size, weight: 1 });
+    sources.push({
+      isSortedSet,
+      record,
+      size: record === 0 ? 0 : typeApi.size,
+      weight: 1,
+      isCounted: false,
+    });
   }
   return sources;
 }
 
 /** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(
-  { args, reply }: CommandContext,
+  { args, keyspace, reply }: CommandContext,
   operation: SortedSetOperation,
   outcome: Outcome,
   from: number,
@@ -135,7 +143,11 @@ function readOptions(
       if (args.equalsIgnoreCase(i, 'SUM')) options.aggregate = 'SUM';
       else if (args.equalsIgnoreCase(i, 'MIN')) options.aggregate = 'MIN';
       else if (args.equalsIgnoreCase(i, 'MAX')) options.aggregate = 'MAX';
+      // Only a followed primary may send this option of Redis 8.8.
+      else if (keyspace.isReplicating && args.equalsIgnoreCase(i, 'COUNT'))
+        options.aggregate = 'SUM';
       else error = ERRORS.syntax;
+      for (const source of sources) source.isCounted = args.equalsIgnoreCase(i, 'COUNT');
     } else if (outcome === 'reply' && args.equalsIgnoreCase(i, 'WITHSCORES')) {
       options.withScores = true;
     } else if (outcome === 'count' && left >= 2 && args.equalsIgnoreCase(i, 'LIMIT')) {
@@ -154,7 +166,7 @@ function readOptions(
 /** Opens a source and calls `visit` for each member, until it returns false. */
 function forEachMember(
   { keyspace }: CommandContext,
-  { isSortedSet, record }: Source,
+  { isSortedSet, isCounted, record }: Source,
   visit: (score: number) => boolean,
 ): void {
   if (record === 0) return;
@@ -162,7 +174,7 @@ function forEachMember(
   if (isSortedSet) {
     sortedSets.open(record);
     for (let more = sortedSets.seek(0); more; more = sortedSets.next()) {
-      if (!visit(sortedSets.score)) return;
+      if (!visit(isCounted ? 1 : sortedSets.score)) return;
     }
   } else {
     sets.open(record);
@@ -213,7 +225,7 @@ function gatherIntersection(
     for (const other of others) {
       const found = scoreIn(context, smallest, other);
       if (Number.isNaN(found)) return true;
-      combined = aggregated(aggregate, combined, found * other.weight);
+      combined = aggregated(aggregate, combined, (other.isCounted ? 1 : found) * other.weight);
     }
     result.append(member, combined);
     return true;

@@ -31,6 +31,11 @@ export class EntryId {
     return false;
   }
 
+  /** True if the argument is `*`. */
+  get isGenerated(): boolean {
+    return this.#given === 'nothing';
+  }
+
   /** True if the ID is 0-0, which no entry may have. */
   get isNone(): boolean {
     return this.#given === 'all' && this.id.isLowest;

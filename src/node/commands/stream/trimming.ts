@@ -30,6 +30,8 @@ export class Trimming {
   readonly #byId = { minId: new StreamId() };
   /** NOMKSTREAM */
   keyMustExist = false;
+  /** True if a followed primary sent IDMP or IDMPAUTO. */
+  isIdempotent = false;
   #limitGiven = false;
   #policy: Policy = 'KEEPREF';
 
@@ -43,6 +45,7 @@ export class Trimming {
     this.approximate = false;
     this.limit = 0;
     this.keyMustExist = false;
+    this.isIdempotent = false;
     this.#limitGiven = false;
     this.#policy = 'KEEPREF';
     let at = 2;
@@ -99,9 +102,13 @@ export class Trimming {
 
   /** Parses an option that only a followed primary may send. Returns the number of its arguments, or 0. */
   #readReplicatedOption(args: Arguments, at: number): number {
-    // The primary has made the threshold exact, and has dropped duplicate entries.
-    if (args.equalsIgnoreCase(at, 'LIMIT') || args.equalsIgnoreCase(at, 'IDMPAUTO')) return 2;
-    if (args.equalsIgnoreCase(at, 'IDMP')) return 3;
+    // The primary has made the threshold exact.
+    if (args.equalsIgnoreCase(at, 'LIMIT')) return 2;
+    const isAutomatic = args.equalsIgnoreCase(at, 'IDMPAUTO');
+    if (isAutomatic || args.equalsIgnoreCase(at, 'IDMP')) {
+      this.isIdempotent = true;
+      return isAutomatic ? 2 : 3;
+    }
     const policy = POLICIES.find((name) => args.equalsIgnoreCase(at, name));
     if (policy === undefined) return 0;
     this.#policy = policy;

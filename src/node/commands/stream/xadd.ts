@@ -24,6 +24,11 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.entryIdZero);
     return;
   }
+  // A followed primary replaces `*` with the entry's ID, unless IDMP made it drop the entry as a duplicate.
+  if (trimming.isIdempotent && entryId.isGenerated) {
+    reply.null();
+    return;
+  }
   const found = findStream(context, 1);
   if (found === 'refused') return;
   if (found === 'none' && trimming.keyMustExist) {
