@@ -55,8 +55,15 @@ export async function confirm(question: string, options: ParsedFlags): Promise<v
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new UsageError(`${question} Pass --yes to confirm without a terminal.`);
   }
+  if (!(await ask(`${question} Continue?`)))
+    throw new CommandError('canceled; nothing was changed');
+}
+
+/** Asks a question whose default answer is no. Returns false without a terminal. */
+export async function ask(question: string): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await terminal.question(`${question} Continue? [y/N] `);
+  const answer = await terminal.question(`${question} [y/N] `);
   terminal.close();
-  if (!/^y(?:es)?$/i.test(answer.trim())) throw new CommandError('canceled; nothing was changed');
+  return /^y(?:es)?$/i.test(answer.trim());
 }

@@ -3,7 +3,7 @@
  * operator that returns later must not change the cluster's role unexpectedly.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
+import { type FENCE, type FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import { errorMessage, isConflict } from '#kube/errors.ts';
 import { type KubeObject, numberAt, stringAt } from '#kube/object.ts';
 import {
@@ -19,6 +19,7 @@ import { annotate, findRun, isRequested, type OperationRequest } from './operati
 /** Applications cannot write while the caller waits. */
 const POLL_INTERVAL_MS = 100;
 const RESULT_TIMEOUT_MS = 2 * REQUEST_TIMEOUT_MS;
+const UNFENCE_TIMEOUT_MS = 15_000;
 
 /** An omitted field keeps its value in `spec.follow.archive`. */
 export interface Standby {
@@ -42,9 +43,21 @@ export function checkPromotion(cluster: KubeObject): FollowView {
 export function requestPromotion(
   kube: Clusters,
   cluster: KubeObject,
-  isForced: boolean,
+  argument: '' | typeof FENCE | typeof FORCE,
 ): Promise<OperationRequest> {
-  return annotate(kube, cluster, 'promote', isForced ? FORCE : '');
+  return annotate(kube, cluster, 'promote', argument);
+}
+
+/** Waits for the removal of the fence after a failed promotion. Returns the last known state. */
+export async function waitForUnfence(kube: Clusters, name: string): Promise<FollowView | null> {
+  const untilMs = performance.now() + UNFENCE_TIMEOUT_MS;
+  for (;;) {
+    const follow = followView(await findCluster(kube, name));
+    // The status has the request until the controller has noticed its withdrawal.
+    const isSettled = follow?.fence === undefined && follow?.request === undefined;
+    if (isSettled || follow?.promotion !== undefined || performance.now() >= untilMs) return follow;
+    await sleep(POLL_INTERVAL_MS);
+  }
 }
 
 /** Validates a demotion, and returns the standby that takes over. */

@@ -91,3 +91,11 @@ test.skipIf(!hasServer('redis-8.8'))('used commands that the target lacks are na
   expect(text).toMatch(/warning UnsupportedReads.*VCARD/);
   expect(text).toMatch(/error EngineVersionTooOld.*HSETEX/);
 });
+
+test('a source that requires replicas, or sorts, gets a warning', async () => {
+  const { config } = await start({}, 'SORT list', 'CONFIG SET min-replicas-to-write 1');
+  expect((await report(config)).match(/^\w+ \w+/gm)).toEqual([
+    'warning CountsAsReplica',
+    'warning UnspecifiedOrder',
+  ]);
+});

@@ -24,7 +24,7 @@ async function expectNoCutoverWhileWriting(target: Follower, node: SourceNode): 
     longestPauseMs = Math.max(longestPauseMs, Date.now() - lastMs);
     lastMs = Date.now();
   }
-  expect(results[0] === 'waiting' || longestPauseMs > 200).toBe(true);
+  expect(results[0] === 'waiting' || longestPauseMs > 1000).toBe(true);
 }
 
 test('the sweep includes every write command', () => {
@@ -55,10 +55,10 @@ test.each(SERVERS)(
     await primary.client.pipeline(NEWER_WRITES);
     const payload = (await primary.client.call('DUMP', 'h')).replace(/^.*\r\n/, '').slice(0, -2);
     expect(await primary.client.call('RESTORE', 'restored', '9000000', payload)).toBe('+OK\r\n');
-    await run(primary, 'CLIENT PAUSE 100000 WRITE');
+    // The source drops the second entry as a duplicate, but replicates both commands.
+    await run(primary, 'XADD once IDMP p 1 * f v', 'XADD once IDMP p 1 * f v');
     await target.expectEqual(primary);
 
-    await run(primary, 'CLIENT UNPAUSE');
     const expiring = Array.from({ length: 1000 }, (_, i) => [
       `SET e${i} 1 PX ${100 * i + 1}`,
       `HSETEX eh${i} PX ${100 * i + 1} FIELDS 1 f 1`,

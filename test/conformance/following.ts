@@ -1,5 +1,6 @@
 /** Runs a replicator in the test's process, between a real source and real members. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
@@ -11,8 +12,12 @@ import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import type { RedisSourceConfig, ReplicatorConfig } from '#replicator/protocol/config.ts';
-import type { CutoverResult, StopReason } from '#replicator/protocol/status.ts';
+import {
+  FENCE_TOKEN_PREFIX,
+  type RedisSourceConfig,
+  type ReplicatorConfig,
+} from '#replicator/protocol/config.ts';
+import type { CutoverResult, ReplicatorStatus, StopReason } from '#replicator/protocol/status.ts';
 import { RedisSource } from '#replicator/redis/source.ts';
 import { ReplicatorService } from '#replicator/runtime/service.ts';
 import { readOptional } from '#replicator/spool/files.ts';
@@ -24,7 +29,7 @@ import {
   type TestSource,
 } from './redis-sources.ts';
 
-async function untilMatch(read: () => unknown, expected: object): Promise<void> {
+export async function untilMatch(read: () => unknown, expected: object): Promise<void> {
   await expect.poll(read, { timeout: 40_000 }).toMatchObject(expected);
 }
 
@@ -93,6 +98,27 @@ export class Follower {
     return await this.#service?.cutover();
   }
 
+  status(): ReplicatorStatus | undefined {
+    return this.#service?.status();
+  }
+
+  async fence(token?: string): Promise<CutoverResult | undefined> {
+    return await this.#service?.fence(token ?? (await this.#token()));
+  }
+
+  async unfence(): Promise<void> {
+    await this.#service?.unfence(await this.#token());
+  }
+
+  /** Returns the reply of each shard. */
+  call(...command: string[]): Promise<string[]> {
+    const replies = this.cluster.endpoints.map(async ({ port }) => {
+      const client = await RedisConnection.open(port);
+      return await client.call(...command).finally(() => client.close());
+    });
+    return Promise.all(replies);
+  }
+
   async untilReady(): Promise<void> {
     await untilMatch(() => this.cutover(), { result: 'ready' });
   }
@@ -111,12 +137,13 @@ export class Follower {
   }
 
   async get(key: string): Promise<string | null> {
-    for (const { port } of this.cluster.endpoints) {
-      const client = await RedisConnection.open(port);
-      const reply = await client.call('GET', key).finally(() => client.close());
-      if (reply.startsWith('$')) return reply.split('\r\n')[1];
-    }
-    return null;
+    const replies = await this.call('GET', key);
+    return replies.find((reply) => reply.startsWith('$'))?.split('\r\n')[1] ?? null;
+  }
+
+  async #token(): Promise<string> {
+    const key = await readFile(this.#source.spool.keyFile, 'utf8');
+    return createHash('sha256').update(`${FENCE_TOKEN_PREFIX}${key}`).digest('hex');
   }
 
   async #seed(access: ClusterAccess): Promise<void> {

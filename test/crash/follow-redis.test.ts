@@ -7,7 +7,15 @@ import { urlEndpoint } from '#copy/client/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { hasServer } from '../conformance/oracles.ts';
-import { startSource, type TestSource, untilReply } from '../conformance/redis-sources.ts';
+import { startSource } from '../conformance/redis-sources.ts';
+import {
+  killReplicator,
+  killSourcePrimary,
+  primariesOf,
+  specFor,
+  TAGS,
+  untilReplicated,
+} from './follow-redis/faults.ts';
 import {
   call,
   dataFolder,
@@ -27,67 +35,6 @@ const CELLS = [
   { server: 'valkey-9.1', mode: 'sentinel', isDefault: false },
   { server: 'valkey-9.1', mode: 'cluster', isDefault: true },
 ] as const;
-
-/** Hash tags for each source shard. Those of the second, in slots 7365 and 10282, belong to different target shards. */
-const TAGS = [
-  ['b', 'f'],
-  ['c', 'c0'],
-  ['a', 'd'],
-];
-
-function specFor({ config: { host, port }, sentinel }: TestSource): object {
-  const redis = {
-    host,
-    port,
-    secretName: 'source',
-    ...(sentinel && { sentinel: { masterName: 'shop' } }),
-  };
-  const shape = sentinel === null ? { numShards: 2 } : { clusterMode: false };
-  return { ...shape, numReplicasPerShard: 1, follow: { redis } };
-}
-
-function primariesOf(target: LocalCluster): Promise<string[]> {
-  const shards = new Set(target.members().map(({ shard }) => shard));
-  return Promise.all(
-    [...shards].map((shard) => vi.waitUntil(() => target.primaryOf(shard), PATIENTLY)),
-  );
-}
-
-/** Waits until the target has committed writes that every source shard made after this call. */
-async function untilReplicated(target: LocalCluster, writers: readonly Writer[]): Promise<void> {
-  const goals = writers.map(({ rounds }) => rounds + 20);
-  await vi.waitUntil(() => writers.every(({ rounds }, at) => rounds >= goals[at]), PATIENTLY);
-  const sinceMs = Date.now();
-  await vi.waitUntil(
-    async () => {
-      expect(target.following.status?.stopReason).toBeUndefined();
-      const reads = (await primariesOf(target)).map((name) => target.clientOf(name).following());
-      const states = await Promise.all(reads).catch(() => null);
-      return states?.every(({ positions }) =>
-        Object.values(positions).every(({ timeMs }) => timeMs > sinceMs),
-      );
-    },
-    { ...PATIENTLY, interval: 100 },
-  );
-}
-
-async function killReplicator({ following }: LocalCluster): Promise<void> {
-  process.kill(await vi.waitUntil(() => following.pid, PATIENTLY), 'SIGKILL');
-}
-
-/** Requests the failover, because timeouts short enough for a test also expire on a saturated machine. */
-async function killSourcePrimary({ primaries, replicas, sentinel }: TestSource): Promise<void> {
-  if (sentinel !== null)
-    await untilReply(sentinel, 'SENTINEL REPLICAS shop', /master-link-status\r\n\$2\r\nok/);
-  await primaries[0].stop();
-  if (sentinel === null) return await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
-  await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
-  await untilReply(
-    sentinel,
-    'SENTINEL GET-MASTER-ADDR-BY-NAME shop',
-    new RegExp(String(replicas[0].port)),
-  );
-}
 
 /** Sends a write that changes no data to the first shard. */
 async function probeWrite(target: LocalCluster): Promise<string> {
@@ -125,8 +72,8 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
     const pausedAtMs = performance.now();
     for (const error of await Promise.all(writers.map((writer) => writer.stop())))
       expect(error).toBeNull();
-    expect(await holdfast(directory, 'promote', 'shop', '--yes')).toBe(
-      'shop is promoted and accepts writes\n',
+    expect(await holdfast(directory, 'promote', 'shop', '--fence', '--yes')).toMatch(
+      /^shop is promoted and accepts writes\nThe source is fenced/,
     );
     await vi.waitFor(async () => expect(await probeWrite(target)).toBe(':0\r\n'), PATIENTLY);
     const pauseMs = Math.round(performance.now() - pausedAtMs);

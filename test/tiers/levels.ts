@@ -91,6 +91,7 @@ export function fullRun(seed: number): Level {
       COPY_FULL: '1',
       E2E_FULL: '1',
       FOLLOW_FULL: '1',
+      FOLLOW_KEYS: '1000000',
       MEMORY_FULL: '1',
       MEMORY_SHIFT_MINUTES: '28',
       HOLDFAST_TOFU: join(ROOT, 'node_modules/.servers/opentofu'),

@@ -201,9 +201,10 @@ test('a key of another shard is refused', async () => {
   expect(await values()).toEqual(['3', '1']);
 });
 
-test('a unit that is too large is sent again in single transactions before it stops following', async () => {
+test('a unit that is too large is sent again in single transactions, and then waits for a higher limit', async () => {
   const config = loadConfig(configFile);
-  const target = new Target({ log, config: () => config }, finished.signal);
+  const waiting = new AbortController();
+  const target = new Target({ log, config: () => config }, waiting.signal);
   const send = async (): Promise<void> => {
     await target.read();
     const writer = target.open('main');
@@ -211,7 +212,10 @@ test('a unit that is too large is sent again in single transactions before it st
     await writer.commit(at(56));
   };
   await expect(send()).rejects.toMatchObject({ name: 'NodeClientError', code: 'TooLarge' });
-  await expect(send()).rejects.toThrow('create a new cluster with more memory');
+  const sending = send().catch((error: unknown) => error);
+  await expect.poll(() => target.error?.message, { timeout: 60_000 }).toContain('raise the memory');
+  waiting.abort();
+  expect(await sending).toMatchObject({ name: 'AbortError' });
   expect(await values()).toEqual(['3', '1']);
 }, 120_000);
 

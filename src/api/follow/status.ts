@@ -5,6 +5,8 @@ import type { ValueOf } from '#api/schema/schema.ts';
 
 /** The argument of the annotation `holdfast.dev/promote` that skips the cutover check. */
 export const FORCE = 'force';
+/** The argument that first makes writes to a Redis source fail. */
+export const FENCE = 'fence';
 /** A promotion or demotion that cannot begin within this time is refused. */
 export const REQUEST_TIMEOUT_MS = 60_000;
 
@@ -60,6 +62,12 @@ export const followStatus = object('The state of following. It is kept after the
     ...problemFields,
     inconsistent: required(flag('Whether the data may match no state that the source ever had.')),
   }),
+  fence: text(
+    'Present while the Redis source is fenced: the commands that make it writable again.',
+    {
+      maxLength: FOLLOW_LIMITS.message,
+    },
+  ),
   request: object('The requested promotion or demotion that has not ended.', {
     name: required(choice('The name of the operation.', ['promote', 'demote'])),
     token: required(text('The token from the annotation.', word)),

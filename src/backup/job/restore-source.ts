@@ -20,6 +20,7 @@ import {
   type RdbContent,
   RdbCorruptError,
 } from '#backup/convert/rdb/rdb.ts';
+import { SEARCH_MODULE_TYPES } from '#backup/convert/rdb/search-names.ts';
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
@@ -114,12 +115,17 @@ export async function readHead(store: Store, part: Part): Promise<SnapshotHead> 
   throw new BackupJobError('Damaged', `${part.object} in ${store.location} has no snapshot header`);
 }
 
-/** Reads the named RDB files several times. `manifest` describes them in messages. */
+/**
+ * Reads the named RDB files several times. `manifest` describes them in messages.
+ *
+ * @param copiesIndexes true if the caller creates the search indexes, so that they are not left out
+ */
 export async function openRdb(
   store: RdbFolder,
   names: readonly string[],
   { manifest, expiry, nowMs }: SourceOptions,
-): Promise<Content> {
+  copiesIndexes = false,
+): Promise<Content & Pick<RdbContent, 'searchNames'>> {
   const shifts = expiry === 'shift';
   // The file being read. Parser errors contain only an offset.
   let current = '';
@@ -164,6 +170,7 @@ export async function openRdb(
   const databases = plan.files.flatMap((file) => file.databases);
   return {
     kind: 'rdb',
+    searchNames: [...new Set(plan.files.flatMap(({ searchNames }) => searchNames))],
     hasIndexes: false,
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     heads: [{ shardTimeMs: plan.nowMs, formatLevel: plan.formatLevel, libraries: plan.libraries }],
@@ -171,7 +178,9 @@ export async function openRdb(
     engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
     leftOut: plan.files.flatMap((file, at) =>
-      describeLeftOut(file).map((what) => (names.length > 1 ? `${names[at]}: ${what}` : what)),
+      describeLeftOut(file, copiesIndexes).map((what) =>
+        names.length > 1 ? `${names[at]}: ${what}` : what,
+      ),
     ),
     memoryFor: (slots) =>
       slots
@@ -189,8 +198,11 @@ export async function openRdb(
   };
 }
 
-function describeLeftOut({ modules, omissions }: RdbContent): string[] {
-  const ofModules = modules.map(({ type, keys }) =>
+function describeLeftOut({ modules, omissions }: RdbContent, copiesIndexes: boolean): string[] {
+  const lost = modules.filter(
+    ({ type, keys }) => !(copiesIndexes && keys === 0 && SEARCH_MODULE_TYPES.includes(type)),
+  );
+  const ofModules = lost.map(({ type, keys }) =>
     keys === 0
       ? `the auxiliary data of the module type ${type}`
       : `${keys} keys of the module type ${type}`,

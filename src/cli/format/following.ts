@@ -24,6 +24,7 @@ export function followLines(follow: FollowView, nowMs: number): string[] {
     rows.push([request.name, `waiting: ${request.waitingFor}`]);
   if (promotion !== undefined)
     rows.push(['promotion', `${promotion.time}${promotion.forced ? ', forced' : ''}`]);
+  if (follow.fence !== undefined) rows.push(['source fenced', `to undo, ${follow.fence}`]);
   rows.push(...follow.findings.map(({ severity, message }) => [severity, message]));
   return [...columns(rows), ...(mayLackWrites(follow) ? lossLines(follow) : [])];
 }

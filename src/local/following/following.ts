@@ -28,7 +28,7 @@ import {
   type ObservedFollowing,
 } from '#operator/topology/following/inputs.ts';
 import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
-import { needsCutover } from '#operator/topology/following/requests.ts';
+import { cutoverStep } from '#operator/topology/following/requests.ts';
 import { isSeeding, seedDigests, startsByFollowing } from '#operator/topology/following/seeding.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { followMessages } from './messages.ts';
@@ -186,7 +186,7 @@ export class Following {
       return state ? [[name, state] as const] : [];
     });
     const [reported, states] = await Promise.all([
-      this.#replicator.observe(request !== null && needsCutover(this.status, [request])),
+      this.#replicator.observe(cutoverStep(this.status, request === null ? [] : [request])),
       Promise.all(reads),
     ]);
     return { ...reported, states: new Map(states.flat()) };

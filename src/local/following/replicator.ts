@@ -1,7 +1,7 @@
 /** Runs the replicator of a local cluster, and restarts it when its source or its epoch changes. */
 import { isDeepStrictEqual } from 'node:util';
 import { CompanionProcess } from '#local/backups/companion-process.ts';
-import type { ClusterFiles } from '#local/files.ts';
+import { type ClusterFiles, readText } from '#local/files.ts';
 import { REPLICATOR_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
 import {
@@ -9,6 +9,7 @@ import {
   requestReplicatorStatus,
 } from '#operator/controllers/memorycluster/following/requests.ts';
 import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
+import type { CutoverStep } from '#operator/topology/following/requests.ts';
 import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
 import { grantSource, type ResolvedSource } from './source.ts';
 
@@ -48,13 +49,14 @@ export class Replicator {
     this.#running.process.run({ ...config, source: this.#running.source });
   }
 
-  async observe(checksCutover: boolean): Promise<Omit<ObservedFollowing, 'states'>> {
+  async observe(step: CutoverStep | null): Promise<Omit<ObservedFollowing, 'states'>> {
     if (this.#running === null) return { replicator: null, cutover: null, problem: '' };
     const { process } = this.#running;
-    const [replicator, cutover] = await Promise.all([
-      process.request(requestReplicatorStatus),
-      checksCutover ? process.request(requestCutover) : null,
-    ]);
+    const spoolKey = (step && readText(this.#files.replicator.spoolKey)) ?? '';
+    const cutover =
+      step && (await process.request((host, port) => requestCutover(host, port, step, spoolKey)));
+    // The status is read afterwards, so that it reports the fence.
+    const replicator = await process.request(requestReplicatorStatus);
     if (replicator !== null) this.#lastSeenAtMs = performance.now();
     const isSilent = performance.now() - this.#lastSeenAtMs > SILENCE_MS;
     const problem = isSilent

@@ -130,3 +130,11 @@ function isValid({ stream, expectedOffset, reached, items }: Unit): boolean {
     advances && Number.isSafeInteger(offset) && Number.isFinite(timeMs) && STREAM_NAME.test(stream)
   );
 }
+
+/** Returns the RESP commands of a unit's first item, or null if that item has no commands. */
+export function firstCommandsOf(unit: Uint8Array): Uint8Array | null {
+  const reader = new ByteReader(decodeUnit(unit).items);
+  if (reader.left === 0 || reader.uint8() !== ITEM_COMMANDS) return null;
+  reader.uint8();
+  return reader.block();
+}

@@ -4,6 +4,12 @@
  */
 import type { Access, ClusterAccess } from '#backup/catalog/task.ts';
 
+/**
+ * Requests that change the source carry a bearer token: the SHA-256 digest, in hexadecimal, of this prefix followed by
+ * the spool's key file. Anyone who may scrape the metrics can reach the same port.
+ */
+export const FENCE_TOKEN_PREFIX = 'fence ';
+
 /** The paths of files that hold a login. A missing file means that the value is not set. */
 export interface LoginFiles {
   readonly usernameFile: string;

@@ -54,11 +54,14 @@ export interface ReplicatorStatus {
   /** A fault that the replicator retries, such as an unreachable source or a full target. */
   readonly error: Problem | null;
   readonly stopReason: StopReason | null;
+  /** Present while the source is fenced: the commands that make it writable again. */
+  readonly fence?: string;
 }
 
 /**
  * The body of `GET /cutover`, which checks whether a promotion would lose nothing. It changes no state, and responds
- * within two seconds. A longer check continues in the background, and the caller asks again.
+ * within two seconds. A longer check continues in the background, and the caller asks again. `POST /fence` first
+ * fences a Redis source, and `POST /unfence` removes that fence.
  */
 export type CutoverCheck = { readonly clusterId: string; readonly epoch: number } & CutoverResult;
 

@@ -1,15 +1,25 @@
 /** Reads the commands of one source shard from the spool, and writes them to the target shards that own their slots. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { waitFor } from '#backup/companion/wait.ts';
 import { invariant } from '#base/invariant.ts';
 import type { StreamPosition } from '#node/following/state.ts';
+import type { Problem } from '#replicator/protocol/status.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { StreamWriter } from '#replicator/target/stream-writer.ts';
 import type { Target } from '#replicator/target/target.ts';
+import type { DefinitionSync } from './definitions/sync.ts';
 import { commonSlots } from './discovery.ts';
 import { detailOf, positionAt } from './position.ts';
 import type { SourceStream } from './receiver-group.ts';
 import { transactionTooLarge } from './stops.ts';
-import { type CommandSink, ROUTE_LIBRARIES, StreamDecoder } from './stream-decoder.ts';
+import {
+  aliasIn,
+  type CommandSink,
+  describeCommand,
+  ROUTE_FLUSH,
+  ROUTE_INDEXES,
+  StreamDecoder,
+} from './stream-decoder.ts';
 
 const POLL_MS = 10;
 /** An idle stream sends empty units, which advance the time of its position. */
@@ -18,6 +28,8 @@ const IDLE_UNIT_MS = 1000;
 const MAX_STEP_BYTES = 768 * 2 ** 20;
 
 export interface ApplyOptions {
+  readonly definitions: DefinitionSync;
+  readonly isOnlyStream: boolean;
   readonly clusterMode: boolean;
   readonly spoolBytes: number;
   /** Returns false once no more commands will arrive. */
@@ -25,6 +37,8 @@ export interface ApplyOptions {
 }
 
 export class Applier implements CommandSink {
+  /** A limit that blocks the stream until it is raised. */
+  problem: Problem | null = null;
   readonly #stream: SourceStream;
   readonly #target: Target;
   readonly #options: ApplyOptions;
@@ -36,7 +50,7 @@ export class Applier implements CommandSink {
     this.#stream = stream;
     this.#target = target;
     this.#options = options;
-    this.#writer = target.open(stream.receiver.name);
+    this.#writer = target.open(stream.receiver.name, describeCommand);
     this.#decoder = new StreamDecoder(start.offset, detailOf(start).database, stream.slots);
   }
 
@@ -46,23 +60,29 @@ export class Applier implements CommandSink {
       await this.#applyAll(signal);
     } catch (error) {
       const keepsEarlierSteps = error instanceof StopFollowing && !error.reason.isInconsistent;
-      if (keepsEarlierSteps) await this.#writer.commit(this.#position());
+      if (keepsEarlierSteps) await this.#writer.commit(await this.#position());
       throw error;
     }
-    await this.#writer.commit(this.#position());
+    await this.#writer.commit(await this.#position());
   }
 
   add(route: number, database: number, bytes: Uint8Array, start: number, end: number): void {
     if (route >= 0)
       return this.#writer.commands(this.#target.owners[route], database, bytes, start, end);
+    const { definitions, clusterMode, isOnlyStream } = this.#options;
+    // A flush also drops the indexes of RediSearch.
+    definitions.isStale = true;
+    if (route === ROUTE_INDEXES) {
+      const alias = aliasIn(bytes, start, end);
+      if (alias !== null) definitions.aliases.add(alias);
+      return;
+    }
     for (const [shard, { slots }] of this.#target.shards.entries()) {
-      const common = commonSlots(slots, this.#stream.slots);
-      if (route === ROUTE_LIBRARIES || !this.#options.clusterMode) {
-        const lowest = Math.min(...slots.map(([first]) => first));
-        if (common.some(([first]) => first === lowest))
-          this.#writer.commands(shard, database, bytes, start, end);
-      } else {
-        for (const [first, last] of common) this.#writer.drop(shard, first, last);
+      if (route === ROUTE_FLUSH && clusterMode) {
+        for (const [first, last] of commonSlots(slots, this.#stream.slots))
+          this.#writer.drop(shard, first, last);
+      } else if (isOnlyStream) {
+        this.#writer.commands(shard, database, bytes, start, end);
       }
     }
   }
@@ -76,25 +96,34 @@ export class Applier implements CommandSink {
       if (offset < limit) {
         const chunk = await receiver.commands.read(offset, limit);
         offset += chunk.length;
-        await this.#apply(chunk);
+        await this.#apply(chunk, signal);
       } else if (!this.#options.isReceiving()) {
         return;
       } else if (performance.now() - sentAtMs < IDLE_UNIT_MS) {
         await delay(POLL_MS);
         continue;
       }
-      await this.#writer.send(this.#position());
+      await this.#writer.send(await this.#position());
       sentAtMs = performance.now();
       await receiver.commands.release(this.#target.positions()[receiver.name].offset);
     }
   }
 
-  async #apply(chunk: Buffer): Promise<void> {
+  async #apply(chunk: Buffer, signal: AbortSignal): Promise<void> {
     this.#decoder.feed(chunk);
-    while (this.#fillUnit()) await this.#writer.send(this.#position());
+    while (this.#fillUnit()) await this.#writer.send(await this.#position());
+    const { pendingBytes } = this.#decoder;
+    if (pendingBytes > MAX_STEP_BYTES) throw transactionTooLarge(MAX_STEP_BYTES);
     // An incomplete step cannot be released, so it could fill the spool permanently.
-    const maxBytes = Math.min(MAX_STEP_BYTES, Math.floor(this.#options.spoolBytes / 2));
-    if (this.#decoder.pendingBytes > maxBytes) throw transactionTooLarge(maxBytes);
+    if (pendingBytes <= this.#options.spoolBytes / 2) return;
+    await this.#writer.commit(await this.#position());
+    this.problem = {
+      code: 'TransactionTooLarge',
+      message: `a command or transaction of the source exceeds half the spool; raise spoolSize, and following continues`,
+    };
+    // A new size replaces the source.
+    await waitFor(() => false, signal);
+    signal.throwIfAborted();
   }
 
   /** Returns false if the decoder needs more bytes. */
@@ -106,7 +135,9 @@ export class Applier implements CommandSink {
     return this.#writer.isFull;
   }
 
-  #position(): StreamPosition {
+  /** Returns the position of the decoded commands, once it is safe to commit. */
+  async #position(): Promise<StreamPosition> {
+    await this.#options.definitions.aliases.store();
     const { offset, database } = this.#decoder;
     const { origin, tracker } = this.#stream.receiver;
     invariant(origin !== null, 'a followed stream has an origin');

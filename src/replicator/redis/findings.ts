@@ -27,9 +27,10 @@ const MIN_BACKLOG_BYTES = 64 * MIB;
 /** The newest major versions whose RDB files and replication streams are tested. */
 const NEWEST_VERSIONS = { redis_version: 8, valkey_version: 9 };
 /** Modules that Holdfast implements, or that are part of the server. */
-const EXPECTED_MODULES = new Set(['ReJSON', 'json', 'lua', 'vectorset']);
+const EXPECTED_MODULES = new Set(['ReJSON', 'json', 'lua', 'vectorset', 'search']);
 /** Servers and their tools send these commands; applications do not depend on them. */
-const OPERATIONAL_COMMAND = /^(?:restore-asking|migrate|trimslots|cluster\|.*)$/;
+const OPERATIONAL_COMMAND =
+  /^(?:restore-asking|migrate|trimslots|ft\.internal_update|(?:cluster\||_ft\.|ft\._|search\.cluster).*)$/;
 
 const error = (code: string, message: string): Finding => ({ severity: 'error', code, message });
 const warning = (code: string, message: string): Finding => ({
@@ -50,7 +51,11 @@ export function evaluate(
   spoolBytes: number,
 ): Finding[] {
   const findings = [
-    ...shards.flatMap((shard) => [...checkServer(shard), ...checkLayout(shard, target)]),
+    ...shards.flatMap((shard) => [
+      ...checkServer(shard),
+      ...checkLayout(shard, target),
+      ...checkOptions(shard),
+    ]),
     ...checkCommands(shards, target),
     ...checkSize(shards, target, spoolBytes),
   ];
@@ -88,6 +93,13 @@ function* checkServer({ address, info, replicationRefusal }: InspectedShard): Ge
       `the backlog of ${address} holds only ${mebibytes(info.number('repl_backlog_size'))}; raise repl-backlog-size to cover several minutes of writes, or an interruption stops the following`,
     );
   }
+  // The field exists only if the setting is in effect.
+  if (info.text('min_slaves_good_slaves') !== '') {
+    yield warning(
+      'CountsAsReplica',
+      `${address} sets min-replicas-to-write, and counts the replicator although it can never take over; raise that setting and the count in WAIT by 1 once the cluster follows, and lower them before the replicator stops`,
+    );
+  }
   const modules = info
     .rows('module')
     .map(({ name }) => name)
@@ -95,7 +107,7 @@ function* checkServer({ address, info, replicationRefusal }: InspectedShard): Ge
   if (modules.length > 0) {
     yield warning(
       'ModulesLoaded',
-      `${address} has the modules ${modules.join(', ')}; their values and write commands stop the following, and search indexes must be created again`,
+      `${address} has the modules ${modules.join(', ')}; their values and write commands stop the following`,
     );
   }
 }
@@ -127,6 +139,23 @@ function* checkLayout(shard: InspectedShard, target: PreflightTarget): Generator
     yield warning(
       'CrossSlotScripts',
       'the source runs scripts, and the target assigns slots differently; check that each script uses the keys of only one slot',
+    );
+  }
+}
+
+/** The statistics show commands but not their options, so these findings are only warnings. */
+function* checkOptions({ info, commands }: InspectedShard): Generator<Finding> {
+  const uses = (command: string): boolean => commands.some(({ name }) => name === command);
+  if (uses('sort') && info.number('cluster_enabled') === 0) {
+    yield warning(
+      'UnspecifiedOrder',
+      'clients of the source use SORT; with BY, ALPHA and STORE, equal weights stop the following, because servers order them differently',
+    );
+  }
+  if (uses('geosearchstore') && Number.parseInt(info.text('valkey_version'), 10) >= 9) {
+    yield warning(
+      'UnsupportedOptions',
+      'clients of the source use GEOSEARCHSTORE; its option BYPOLYGON stops the following, because the target lacks it',
     );
   }
 }

@@ -3,6 +3,7 @@ import type { Connection } from '#copy/client/connection.ts';
 import { hasCode, orNull, ReplyError } from '#copy/errors.ts';
 import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
 import type { Finding } from '#replicator/protocol/status.ts';
+import { readDefinitions } from './definitions/read.ts';
 import { discover, type SourceShard } from './discovery.ts';
 import { withConnection } from './endpoint.ts';
 import {
@@ -22,7 +23,11 @@ export async function preflight(
     const inspecting = shards.map((shard) =>
       withConnection(source, shard.address, {}, (connection) => inspect(connection, shard)),
     );
-    return evaluate(await Promise.all(inspecting), target, source.spool.maxBytes);
+    const inspected = await Promise.all(inspecting);
+    const findings = evaluate(inspected, target, source.spool.maxBytes);
+    if (!inspected.every(({ info }) => isSupportedVersion(info))) return findings;
+    const primaries = shards.map(({ address }) => address);
+    return [...findings, ...(await readDefinitions(source, primaries, [])).findings];
   } catch (error) {
     const { message } = error as Error;
     const isLogin = error instanceof ReplyError && error.command === 'AUTH';

@@ -1,5 +1,6 @@
 /** Derives from a primary's INFO samples how far its replicas are, when it had an offset, and whether clients write. */
 import type { Info } from './info.ts';
+import { WriteHistory } from './write-history.ts';
 
 /** A replica that has made no progress for this long, or has been gone for this long, no longer delays the target. */
 export const REPLICA_STALL_MS = 10_000;
@@ -11,7 +12,8 @@ export class PrimaryTracker {
   sampledAtMs = 0;
   /** The offset that survives a failover to any replica. It is infinite without replicas. */
   replicatedOffset = 0;
-  #changeCount = '';
+  #changeCount = Number.NaN;
+  #savedAt = '';
   /** When a sample last showed a write by a client. */
   changedAtMs = 0;
   #samples: { readonly offset: number; readonly timeMs: number }[] = [];
@@ -19,6 +21,12 @@ export class PrimaryTracker {
     string,
     { readonly offset: number; readonly progressAtMs: number }
   >();
+
+  readonly #history: WriteHistory;
+
+  constructor(history = new WriteHistory()) {
+    this.#history = history;
+  }
 
   /** For how long no client had changed data at the time of the newest sample. */
   get idleMs(): number {
@@ -28,10 +36,7 @@ export class PrimaryTracker {
   add(info: Info, requestedAtMs: number, nowMs: number): void {
     this.offset = info.number('master_repl_offset');
     this.sampledAtMs = requestedAtMs;
-    // Unlike the offset, this counter ignores PING, PUBLISH and expiry. A save resets it.
-    const changeCount = `${info.text('rdb_last_save_time')} ${info.text('rdb_changes_since_last_save')}`;
-    if (changeCount !== this.#changeCount) this.changedAtMs = nowMs;
-    this.#changeCount = changeCount;
+    this.#trackChanges(info, nowMs);
     if (this.#samples.length >= MAX_SAMPLES)
       this.#samples = this.#samples.filter((_, i) => i % 2 === 0);
     this.#samples.push({ offset: this.offset, timeMs: requestedAtMs });
@@ -44,6 +49,16 @@ export class PrimaryTracker {
     if (index < 0) return 0;
     this.#samples.splice(0, index);
     return this.#samples[0].timeMs;
+  }
+
+  /** Unlike the offset, the change counter ignores PING, PUBLISH and expiry. A save resets it, and can hide a write. */
+  #trackChanges(info: Info, nowMs: number): void {
+    const count = info.number('rdb_changes_since_last_save');
+    const savedAt = info.text('rdb_last_save_time');
+    if (count !== this.#changeCount || savedAt !== this.#savedAt) this.changedAtMs = nowMs;
+    if (count > this.#changeCount) this.#history.addWrite(nowMs);
+    this.#changeCount = count;
+    this.#savedAt = savedAt;
   }
 
   #trackReplicas(info: Info, nowMs: number): void {

@@ -23,19 +23,19 @@ type Contacts = Record<string, readonly string[]>;
 
 export class ReceiverGroup {
   readonly streams: readonly SourceStream[];
+  readonly spool: Spool;
   /** The error that ended all receivers. */
   failure: Error | null = null;
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   readonly #config: RedisSourceConfig;
-  readonly #spool: Spool;
   readonly #errors = new Map<string, string>();
   #primaries = new Map<string, string>();
   #contacts: Contacts = {};
 
   constructor(config: RedisSourceConfig, spool: Spool, streams: readonly SourceStream[]) {
     this.#config = config;
-    this.#spool = spool;
+    this.spool = spool;
     this.streams = streams;
     this.#running = this.#run(this.#closing.signal).catch((error: Error) => {
       this.failure = error;
@@ -60,7 +60,7 @@ export class ReceiverGroup {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    this.#contacts = (await this.#spool.readMetadata<Contacts>('contacts')) ?? {};
+    this.#contacts = (await this.spool.readMetadata<Contacts>('contacts')) ?? {};
     const receiving = this.streams.map(
       ({ receiver }) =>
         (inner: AbortSignal) =>
@@ -94,7 +94,7 @@ export class ReceiverGroup {
       await this.refresh();
       const contacts = this.#contacts;
       if (!isDeepStrictEqual(stored, contacts))
-        await this.#spool.writeMetadata('contacts', contacts);
+        await this.spool.writeMetadata('contacts', contacts);
       stored = contacts;
     });
   }

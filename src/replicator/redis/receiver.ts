@@ -13,10 +13,12 @@ import { ReplicationLink, type ReplicationPoint } from './link.ts';
 import { PrimaryTracker } from './primary-tracker.ts';
 import { cannotResume, sourceDiverged } from './stops.ts';
 import { runTogether } from './tasks.ts';
+import { WriteHistory } from './write-history.ts';
 
 const SAMPLE_INTERVAL_MS = 50;
 const ACK_INTERVAL_MS = 250;
 const FULL_RETRY_MS = 20;
+const GETACK = Buffer.from('GETACK');
 
 /** The start of the command log, with the newest replication ID. It is stored once the RDB file is complete. */
 export interface Origin extends ReplicationPoint {
@@ -27,6 +29,7 @@ export class Receiver {
   readonly name: string;
   readonly snapshot: SpoolLog;
   readonly commands: SpoolLog;
+  readonly history = new WriteHistory();
   origin: Origin | null = null;
   tracker = new PrimaryTracker();
   /** The primary whose commands are arriving; '' while there is none. */
@@ -75,7 +78,7 @@ export class Receiver {
 
   /** Replicates from one primary until a connection fails or `signal` aborts. */
   async receive(config: RedisSourceConfig, address: string, signal: AbortSignal): Promise<void> {
-    const tracker = new PrimaryTracker();
+    const tracker = new PrimaryTracker(this.history);
     await withConnection(config, address, { signal }, async (connection) => {
       const info = await sample(connection, tracker, 'server');
       const monitor = async (inner: AbortSignal): Promise<void> => {
@@ -128,19 +131,30 @@ export class Receiver {
   }
 
   async #receiveCommands(link: ReplicationLink, signal: AbortSignal): Promise<void> {
+    // WAIT counts the replicator as a replica, so it acknowledges only bytes that survive a power failure.
+    const acknowledge = async (): Promise<void> => {
+      await this.commands.sync();
+      link.acknowledge(this.commands.syncedEnd);
+    };
     const copy = async (inner: AbortSignal): Promise<void> => {
       inner.addEventListener('abort', () => link.close());
-      for (;;) await this.#append(this.commands, await link.read(), inner);
+      for (let tail: Buffer = Buffer.alloc(0); ; ) {
+        const chunk = await link.read();
+        await this.#append(this.commands, chunk, inner);
+        // WAIT sends REPLCONF GETACK. The same word in a value only causes an additional acknowledgement.
+        const seam = Buffer.concat([tail, chunk.subarray(0, GETACK.length)]);
+        if (chunk.includes(GETACK) || seam.includes(GETACK)) await acknowledge();
+        tail = (chunk.length > GETACK.length ? chunk : seam).subarray(1 - GETACK.length);
+      }
     };
-    // WAIT counts the replicator as a replica. After a diskless transfer, an acknowledgement also starts the stream.
-    const acknowledge = async (inner: AbortSignal): Promise<void> => {
+    // After a diskless transfer, an acknowledgement also starts the stream.
+    const heartbeat = async (inner: AbortSignal): Promise<void> => {
       for (;;) {
-        await this.commands.sync();
-        link.acknowledge(this.commands.syncedEnd);
+        await acknowledge();
         await delay(ACK_INTERVAL_MS, null, { signal: inner });
       }
     };
-    await runTogether(signal, [copy, acknowledge]);
+    await runTogether(signal, [copy, heartbeat]);
   }
 
   async #append(log: SpoolLog, chunk: Buffer, signal: AbortSignal): Promise<void> {

@@ -12,8 +12,12 @@ import type { Source, SourceContext } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { Target } from '#replicator/target/target.ts';
 import { Applier } from './applier.ts';
-import { checkCutover, NOT_CONNECTED } from './cutover.ts';
+import { checkCutover, NOT_CONNECTED } from './cutover/check.ts';
+import { AliasNames } from './definitions/aliases.ts';
+import { readDefinitions } from './definitions/read.ts';
+import { DEFINITIONS_STREAM, DefinitionSync } from './definitions/sync.ts';
 import { discover, type SourceShard } from './discovery.ts';
+import { Fence } from './cutover/fence.ts';
 import { detailOf, positionAt } from './position.ts';
 import { preflight } from './preflight.ts';
 import { Receiver } from './receiver.ts';
@@ -21,17 +25,26 @@ import { ReceiverGroup, type SourceStream } from './receiver-group.ts';
 import { runAll } from './tasks.ts';
 
 export class RedisSource implements Source {
+  readonly fence: Fence;
   readonly #config: RedisSourceConfig;
   readonly #context: SourceContext;
   #group: ReceiverGroup | null = null;
+  #definitions: DefinitionSync | null = null;
+  #appliers: readonly Applier[] = [];
 
   constructor(config: RedisSourceConfig, context: SourceContext) {
     this.#config = config;
     this.#context = context;
+    this.fence = new Fence(config, context.config().cluster.clusterId);
   }
 
   get error(): Problem | null {
-    return this.#group?.problem ?? null;
+    const blocked = this.#appliers.find(({ problem }) => problem !== null);
+    return blocked?.problem ?? this.#group?.problem ?? this.#definitions?.problem ?? null;
+  }
+
+  get warnings(): readonly Finding[] {
+    return this.#definitions?.warnings ?? [];
   }
 
   check(): Promise<readonly Finding[]> {
@@ -57,13 +70,11 @@ export class RedisSource implements Source {
       location: 'the spool',
       read: (name: string) => readAll(receivers[names.indexOf(name)].snapshot),
     };
+    const options = { manifest: 'the source', expiry: 'keep', nowMs: Date.now() } as const;
+    const content = await openRdb(folder, names, options, true);
+    await this.#storeAliases(group, content.searchNames);
     return {
-      content: await openRdb(folder, names, {
-        manifest: 'the source',
-        expiry: 'keep',
-        nowMs: Date.now(),
-      }),
-      slots: group.streams.map(({ slots }) => slots),
+      content,
       positions: Object.fromEntries(
         group.streams.map((stream, i) => [names[i], firstPosition(stream)]),
       ),
@@ -77,15 +88,21 @@ export class RedisSource implements Source {
     for (const { receiver } of group.streams) await receiver.snapshot.reset(0);
     const isInconsistent = (): boolean =>
       group.failure instanceof StopFollowing && group.failure.reason.isInconsistent;
+    const aliases = await AliasNames.open(group.spool);
+    const definitions = new DefinitionSync(this.#config, group, target, aliases);
+    this.#definitions = definitions;
     const options = {
+      definitions,
+      isOnlyStream: group.streams.length === 1,
       clusterMode: this.#context.config().clusterMode,
       spoolBytes: this.#config.spool.maxBytes,
       isReceiving: () => group.failure === null,
     };
+    this.#appliers = group.streams.map((stream) => new Applier(stream, target, options));
     try {
       await runAll(
         signal,
-        group.streams.map((stream) => (inner) => new Applier(stream, target, options).run(inner)),
+        [definitions, ...this.#appliers].map((task) => (inner) => task.run(inner)),
       );
     } catch (error) {
       if (!isInconsistent()) throw error;
@@ -93,9 +110,11 @@ export class RedisSource implements Source {
     if (group.failure !== null) throw group.failure;
   }
 
-  async cutover(target: Target): Promise<CutoverResult> {
-    if (this.#group === null) return NOT_CONNECTED;
-    return await checkCutover(this.#group, (stream) => target.positions()[stream].offset);
+  async cutover(target: Target, isFenced = false): Promise<CutoverResult> {
+    const [group, definitions] = [this.#group, this.#definitions];
+    if (group === null || definitions === null) return NOT_CONNECTED;
+    const fence = isFenced ? this.fence : null;
+    return await checkCutover({ config: this.#config, group, target, definitions, fence });
   }
 
   async close(): Promise<void> {
@@ -113,6 +132,16 @@ export class RedisSource implements Source {
     if (damaged.length > 0 || (failure !== null && !(failure instanceof StopFollowing)))
       await this.close();
     for (const { receiver } of damaged) await receiver.discard();
+  }
+
+  /** Stores those names of the RDB files that the source resolves as aliases. */
+  async #storeAliases({ spool }: ReceiverGroup, names: readonly string[]): Promise<void> {
+    if (names.length === 0) return;
+    const primaries = (await discover(this.#config)).shards.map(({ address }) => address);
+    const { indexes } = await readDefinitions(this.#config, primaries, names);
+    const aliases = await AliasNames.open(spool);
+    for (const alias of indexes.flatMap((index) => index.aliases)) aliases.add(alias);
+    await aliases.store();
   }
 
   async #startCopy(): Promise<ReceiverGroup> {
@@ -134,6 +163,7 @@ export class RedisSource implements Source {
     const states = await target.read();
     const streams: SourceStream[] = [];
     for (const [name, { offset, timeMs }] of Object.entries(target.positions())) {
+      if (name === DEFINITIONS_STREAM) continue;
       // The history of the highest position includes all lower positions.
       const [highest] = states
         .map(({ positions }) => positions[name])

@@ -1,4 +1,4 @@
-/** Lists the reasons for which following a Redis source stops permanently. No message contains a key or a value. */
+/** Lists the reasons for which following a Redis source stops permanently. No message contains a value. */
 import { printable } from '#base/printable.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 
@@ -30,10 +30,10 @@ export function sourceResharded(evidence: string): StopFollowing {
   );
 }
 
-export function unsupportedCommand(name: string): StopFollowing {
+export function unsupportedCommand(name: string, quotedKey = ''): StopFollowing {
   return stop(
     'UnsupportedCommand',
-    `the source sent ${printable(name.slice(0, MAX_NAME_LENGTH))}, which Holdfast cannot replicate`,
+    `the source sent ${printable(name.slice(0, MAX_NAME_LENGTH))}${quotedKey && ` ${quotedKey}`}, which Holdfast cannot replicate`,
   );
 }
 

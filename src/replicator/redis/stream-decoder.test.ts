@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ROUTE_FLUSH, ROUTE_LIBRARIES, StreamDecoder } from './stream-decoder.ts';
+import { ROUTE_FLUSH, ROUTE_INDEXES, ROUTE_LIBRARIES, StreamDecoder } from './stream-decoder.ts';
 
 const SLOT_OF_B = 3300;
 
@@ -74,12 +74,16 @@ test.each(['RESTORE-ASKING b 0 x', 'CLUSTER SYNCSLOTS CONF', 'TRIMSLOTS RANGES 1
   },
 );
 
-test.each(['EVAL return 1 b', 'BF.ADD b 1', 'SET', 'XGROUP NEW b'])(
-  '%s stops the following',
-  (command) => {
-    expect(() => decode(encode(command))).toThrow('cannot replicate');
-  },
-);
+test.each([
+  'EVAL return 1 b',
+  'BF.ADD b 1',
+  'SET',
+  'XGROUP NEW b',
+  'FT.DROPINDEX i DD',
+  'FT.DROP i',
+])('%s stops the following', (command) => {
+  expect(() => decode(encode(command))).toThrow('cannot replicate');
+});
 
 test.each([
   'PING\r\n',
@@ -90,4 +94,14 @@ test.each([
   encode('SELECT x'),
 ])('%j is malformed', (stream) => {
   expect(() => decode(stream)).toThrow('malformed');
+});
+
+test.each([
+  'FT._CREATEIFNX i SCHEMA t TEXT',
+  '_FT._ALTERIFNX i SCHEMA ADD n NUMERIC',
+  'FT._DROPINDEXIFX i _FORCEKEEPDOCS',
+  'FT.DROPINDEX i',
+  'FT._ALIASDELIFX a',
+])('%s changes only indexes', (command) => {
+  expect(decode(encode(command)).map(([route]) => route)).toEqual([ROUTE_INDEXES]);
 });

@@ -2,6 +2,7 @@
  * Splits a replication stream into steps, each a single command or a whole transaction, and finds the slot of each
  * command. A step is validated completely before any part of it is passed on, so no position lies inside MULTI.
  */
+import { quoteKey } from '#base/printable.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
@@ -14,15 +15,20 @@ import { invalidStream, sourceResharded, unsupportedCommand } from './stops.ts';
 /** A route is a slot or one of these values. */
 export const ROUTE_FLUSH = -1;
 export const ROUTE_LIBRARIES = -2;
-const ROUTE_NONE = -3;
+export const ROUTE_INDEXES = -3;
+const ROUTE_NONE = -4;
 
 export interface CommandSink {
   add(route: number, database: number, bytes: Uint8Array, start: number, end: number): void;
 }
 
 const COMMANDS = new CommandIndex(admittedCommands(false, '7.3'));
+const KEYS = new KeyPositions();
 const WITHOUT_DATA = new Set(['PING', 'REPLCONF', 'PUBLISH', 'SPUBLISH', 'SCRIPT']);
 const SLOT_MIGRATION = new Set(['RESTORE-ASKING', 'CLUSTER', 'TRIMSLOTS']);
+/** Search modules replicate variants, such as `_FT._CREATEIFNX`. */
+const INDEX_CHANGE = /^_?FT\._?(?:CREATE|ALTER|ALIAS(?:ADD|UPDATE|DEL)|INTERNAL_UPDATE)(?:IFN?X)?$/;
+const INDEX_DROP = /^_?FT\._?DROP(INDEX)?(?:IFX)?$/;
 const BUFFER_BYTES = 2 ** 20;
 
 export class StreamDecoder {
@@ -30,7 +36,6 @@ export class StreamDecoder {
   offset: number;
   database: number;
   readonly #parser = new CommandParser();
-  readonly #keys = new KeyPositions();
   readonly #isOwned = new Uint8Array(SLOT_COUNT);
   /** The route, database, start and end of each command of the step. The bounds are relative to `#stepStart`. */
   readonly #commands: number[] = [];
@@ -119,9 +124,7 @@ export class StreamDecoder {
 
   /** Uses the first key. The target shard refuses the command if it does not own the other keys. */
   #slotOf(entry: CommandEntry, args: Arguments): number {
-    let at = entry.allowsCount(args.count) ? entry.keyAt : -1;
-    if (at === 0 && extractKeys(entry.spec, args, this.#keys) && this.#keys.count > 0)
-      at = this.#keys.positions[0];
+    const at = firstKeyAt(entry, args);
     if (at <= 0) throw unsupportedCommand(`an unknown form of ${entry.fullName.toUpperCase()}`);
     const slot = slotOfKey(args.bytes, args.start(at), args.end(at));
     if (this.#isOwned[slot] === 0) throw sourceResharded(`another shard wrote to slot ${slot}`);
@@ -150,9 +153,53 @@ export class StreamDecoder {
         return ROUTE_LIBRARIES;
       default:
         if (WITHOUT_DATA.has(name)) return ROUTE_NONE;
+        if (changesOnlyIndexes(name, args)) return ROUTE_INDEXES;
         throw SLOT_MIGRATION.has(name)
           ? sourceResharded(`it sent ${name}`)
-          : unsupportedCommand(name);
+          : unsupportedCommand(
+              name,
+              args.count > 1 && !name.startsWith('EVAL') ? quoteArgument(args, 1) : '',
+            );
     }
   }
+}
+
+/** Returns a number below 1 if the command has no key. */
+function firstKeyAt(entry: CommandEntry, args: Arguments): number {
+  if (!entry.allowsCount(args.count)) return -1;
+  if (entry.keyAt !== 0) return entry.keyAt;
+  return extractKeys(entry.spec, args, KEYS) && KEYS.count > 0 ? KEYS.positions[0] : -1;
+}
+
+/** Current versions replicate the deletion of an index's documents separately, as DEL commands. */
+function changesOnlyIndexes(name: string, args: Arguments): boolean {
+  const drop = INDEX_DROP.exec(name);
+  if (drop === null) return INDEX_CHANGE.test(name);
+  const option = args.count > 2 ? args.text(2).toUpperCase() : '';
+  return option.endsWith('KEEPDOCS') || (drop.at(1) !== undefined && option !== 'DD');
+}
+
+function quoteArgument(args: Arguments, at: number): string {
+  return quoteKey(args.bytes, args.start(at), args.end(at));
+}
+
+function parse(bytes: Uint8Array, start: number, end: number): Arguments {
+  const parser = new CommandParser();
+  parser.parse(bytes, start, end);
+  return parser.args;
+}
+
+/** Returns the alias that a command with ROUTE_INDEXES defines, or null. */
+export function aliasIn(bytes: Uint8Array, start: number, end: number): string | null {
+  const args = parse(bytes, start, end);
+  return args.count > 1 && /ALIAS(?:ADD|UPDATE)/i.test(args.text(0)) ? args.latin1(1) : null;
+}
+
+/** Returns the name and the key of the first command, for a message. */
+export function describeCommand(bytes: Uint8Array): string {
+  const args = parse(bytes, 0, bytes.length);
+  const command = COMMANDS.find(args);
+  const entry = command?.subcommand(args) ?? command;
+  const at = entry === undefined ? -1 : firstKeyAt(entry, args);
+  return `${args.text(0).toUpperCase()}${at > 0 ? ` ${quoteArgument(args, at)}` : ''}`;
 }

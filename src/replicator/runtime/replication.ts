@@ -12,7 +12,7 @@ import type {
   StreamStatus,
 } from '#replicator/protocol/status.ts';
 import { inspectCopy, uploadCopy } from '#replicator/target/seeding.ts';
-import type { Source, SourceFactory } from '#replicator/target/source.ts';
+import type { Source, SourceFactory, SourceFence } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { SplitOffsets } from '#replicator/target/stream-writer.ts';
 import { Target } from '#replicator/target/target.ts';
@@ -72,27 +72,37 @@ export class Replication {
   status(): ReplicatorStatus {
     this.#updateStreams();
     const times = this.#streams.map(({ timeMs }) => timeMs);
+    const { warnings = [] } = this.#source;
     const isDemoted = this.#phase === 'following' && this.#source.isDemoted === true;
     return {
       clusterId: this.config.cluster.clusterId,
       epoch: this.config.epoch,
       phase: isDemoted ? 'demoted' : this.#phase,
-      findings: this.#findings,
+      findings: [
+        ...this.#findings.filter(({ code }) => !warnings.some((warning) => warning.code === code)),
+        ...warnings,
+      ],
       ...this.#progress,
       seeds: this.#seeds,
       streams: this.#streams,
       lagMs: times.length === 0 ? null : Math.max(0, Date.now() - Math.min(...times)),
       error: this.#target?.error ?? this.#source.error ?? this.#error.value,
       stopReason: this.#stopReason,
+      ...(this.fence?.undo ? { fence: this.fence.undo } : {}),
     };
   }
 
-  async cutover(): Promise<CutoverResult> {
+  get fence(): SourceFence | undefined {
+    return this.#source.fence;
+  }
+
+  async cutover(isFenced: boolean): Promise<CutoverResult> {
     if (this.#stopReason !== null) {
       const { code, message } = this.#stopReason;
       return { result: 'refused', code, message: `following has stopped: ${message}` };
     }
-    if (this.#isFollowing && this.#target !== null) return await this.#source.cutover(this.#target);
+    if (this.#isFollowing && this.#target !== null)
+      return await this.#source.cutover(this.#target, isFenced);
     const starting = { code: 'NotFollowing', message: 'the replicator is not following yet' };
     return { result: 'waiting', ...(this.status().error ?? starting) };
   }

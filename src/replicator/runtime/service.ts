@@ -17,10 +17,19 @@ const UNFINISHED: CutoverResult = {
   code: 'Checking',
   message: 'the comparison with the source has not finished',
 };
+const UNAUTHORIZED: CutoverResult = {
+  result: 'refused',
+  code: 'Unauthorized',
+  message: "the request for the fence lacks the token of the replicator's spool key",
+};
 
 export class ReplicatorService {
   config: LoadedConfig;
-  readonly routes = new Map([['/cutover', () => this.cutover()]]);
+  readonly routes = new Map<string, (token: string) => Promise<object>>([
+    ['/cutover', () => this.cutover()],
+    ['/fence', (token) => this.fence(token)],
+    ['/unfence', (token) => this.unfence(token)],
+  ]);
   readonly #path: string;
   readonly #configError: LastError;
   readonly #create: () => Replication;
@@ -53,11 +62,32 @@ export class ReplicatorService {
     return { ...status, error: status.error ?? this.#configError.value };
   }
 
+  cutover(): Promise<CutoverCheck> {
+    return this.#answer((replication) => replication.cutover(false));
+  }
+
+  /** Fences the source, and then runs the cutover check. */
+  fence(token: string): Promise<CutoverCheck> {
+    return this.#answer(async (replication) =>
+      (await replication.fence?.accepts(token)) ? await replication.cutover(true) : UNAUTHORIZED,
+    );
+  }
+
+  /** The status shows whether the fence is gone. */
+  async unfence(token: string): Promise<object> {
+    const { fence } = this.#replication;
+    if (fence === undefined || !(await fence.accepts(token))) return UNAUTHORIZED;
+    await Promise.race([fence.remove(), sleep(CUTOVER_MS, null, { ref: false })]);
+    return {};
+  }
+
   /** A late result is discarded, because the source may have accepted writes since the check began. */
-  async cutover(): Promise<CutoverCheck> {
+  async #answer(
+    check: (replication: Replication) => Promise<CutoverResult>,
+  ): Promise<CutoverCheck> {
     const { cluster, epoch } = this.#replication.config;
     const result = await Promise.race([
-      this.#replication.cutover().catch(failedCheck),
+      check(this.#replication).catch(failedCheck),
       sleep(CUTOVER_MS, UNFINISHED, { ref: false }),
     ]);
     return { clusterId: cluster.clusterId, epoch, ...result };

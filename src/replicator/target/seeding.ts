@@ -15,8 +15,8 @@ import { StopFollowing } from './stop.ts';
 export interface InitialCopy {
   /** Opened with `expiry: 'keep'`, because the source may still change a key that has expired by our clock. */
   readonly content: Content;
-  /** The slots of each part or RDB file of the content. */
-  readonly slots: readonly (readonly SlotRange[])[];
+  /** The slots of each part of the content. Without them, each shard gets the libraries of all parts. */
+  readonly slots?: readonly (readonly SlotRange[])[];
   readonly positions: Positions;
 }
 
@@ -25,7 +25,7 @@ export async function uploadCopy(
   copy: InitialCopy,
   progress: Progress,
 ): Promise<InitialSnapshotResult[]> {
-  const { content, positions } = copy;
+  const { content, slots, positions } = copy;
   if (content.leftOut.length > 0) {
     throw new StopFollowing(
       'UnsupportedSource',
@@ -36,12 +36,16 @@ export async function uploadCopy(
   return await uploadContent(config, content, progress, (shard) => ({
     following: initialRecords(config.epoch, positions),
     formatLevel: Math.max(FOLLOWING_LEVEL, ...content.heads.map((head) => head.formatLevel)),
-    libraries: librariesFor(shard, copy),
+    ...(slots && { libraries: librariesFor(shard, content, slots) }),
   }));
 }
 
 /** A shard takes its libraries from the source shard that owns its lowest slot. */
-function librariesFor(shard: ShardAccess, { content, slots }: InitialCopy): LibraryMap {
+function librariesFor(
+  shard: ShardAccess,
+  content: Content,
+  slots: readonly (readonly SlotRange[])[],
+): LibraryMap {
   const lowest = Math.min(...shard.slots.map(([first]) => first));
   const file = slots.findIndex((ranges) =>
     ranges.some(([first, last]) => first <= lowest && lowest <= last),

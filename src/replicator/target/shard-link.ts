@@ -11,6 +11,9 @@ import type { FollowingReport, StreamPosition } from '#node/following/state.ts';
 
 const FIRST_RETRY_MS = 5;
 const LONGEST_RETRY_MS = 250;
+const LIMIT_POLL_MS = 500;
+/** A refused unit can make the primary reload its keyspace, so it is rarely repeated under the same limit. */
+const SAME_LIMIT_RETRY_MS = 300_000;
 const FINAL: ReadonlySet<string> = new Set<RefusalCode>([
   'NotFollowing',
   'Stopped',
@@ -39,6 +42,8 @@ export interface TargetContext {
 export class ShardLink {
   readonly name: string;
   readonly error: LastError;
+  /** Set while a change exceeds a limit of the shard. */
+  readonly limitError: LastError;
   /** The positions in this epoch that are known to be committed. */
   readonly positions = new Map<string, StreamPosition>();
   readonly #context: TargetContext;
@@ -46,10 +51,12 @@ export class ShardLink {
   #clients: readonly NodeClient[] = [];
   #clientsVersion = '';
   #primary = 0;
+  #maxUnitBytes = 0;
 
   constructor(name: string, context: TargetContext, signal: AbortSignal) {
     this.name = name;
     this.error = new LastError(context.log, `writing to shard ${name}`);
+    this.limitError = new LastError(context.log, `applying a large change to shard ${name}`);
     this.#context = context;
     this.#signal = signal;
   }
@@ -76,6 +83,7 @@ export class ShardLink {
 
   async read(): Promise<FollowingReport> {
     const report = await this.call((primary) => primary.following());
+    this.#maxUnitBytes = report.maxUnitBytes;
     if (report.epoch !== this.#context.config().epoch) return report;
     for (const [stream, position] of Object.entries(report.positions)) {
       // A unit may have committed since the primary sent the report.
@@ -83,6 +91,15 @@ export class ShardLink {
         this.positions.set(stream, position);
     }
     return report;
+  }
+
+  /** Reports the message until the limits of the primary change, as they do with its memory. */
+  async waitForHigherLimit(message: string): Promise<void> {
+    this.limitError.set(new NodeClientError('TooLarge', message));
+    const retryAtMs = performance.now() + SAME_LIMIT_RETRY_MS;
+    const refusedAt = this.#maxUnitBytes;
+    while ((await this.read()).maxUnitBytes === refusedAt && performance.now() < retryAtMs)
+      await pause(LIMIT_POLL_MS, this.#signal);
   }
 
   close(): void {

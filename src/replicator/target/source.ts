@@ -13,6 +13,15 @@ export interface SourceContext {
   onProgress(doneBytes: number, totalBytes: number): void;
 }
 
+/** Makes writes to the source fail during a cutover. */
+export interface SourceFence {
+  /** The commands that make the source writable again; '' if it is not fenced. */
+  readonly undo: string;
+  /** Returns true if a request with this token may set or remove the fence. */
+  accepts(token: string): Promise<boolean>;
+  remove(): Promise<void>;
+}
+
 /**
  * A method that rejects with `StopFollowing` ends following. After any other error, the replicator aborts the signal
  * and calls the method again with a new Target. A restarted replicator may begin with any method.
@@ -20,8 +29,11 @@ export interface SourceContext {
 export interface Source {
   /** A fault that the source is retrying itself. */
   readonly error?: Problem | null;
+  /** Warnings that arise while following. They replace the findings of the preflight check with the same code. */
+  readonly warnings?: readonly Finding[];
   /** True while a demoted cluster waits for the promotion of its standby. */
   readonly isDemoted?: boolean;
+  readonly fence?: SourceFence;
   check(signal: AbortSignal): Promise<readonly Finding[]>;
   seed(signal: AbortSignal): Promise<InitialCopy>;
   /** Precedes `follow` in the stage `demote`, even if the demotion is already complete. */
@@ -29,7 +41,7 @@ export interface Source {
   /** Writes all streams from `target.positions()` until the signal is aborted. */
   follow(target: Target, signal: AbortSignal): Promise<void>;
   /** Called while `follow` runs. A result that takes more than 1.5 seconds is discarded. */
-  cutover(target: Target): Promise<CutoverResult>;
+  cutover(target: Target, isFenced?: boolean): Promise<CutoverResult>;
   close(): Promise<void> | void;
 }
 

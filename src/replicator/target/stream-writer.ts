@@ -4,18 +4,15 @@
  */
 import { NodeClientError } from '#admin-client/errors.ts';
 import type { StreamPosition } from '#node/following/state.ts';
-import { UnitWriter } from '#node/following/unit.ts';
+import { firstCommandsOf, UnitWriter } from '#node/following/unit.ts';
 import type { ShardLink } from './shard-link.ts';
 import { StopFollowing } from './stop.ts';
 
 /** A primary runs a unit without interruption, so larger units delay its readers. */
 const UNIT_BYTES = 256 * 1024;
 
-const REMEDIES = {
-  TooLarge:
-    'a command, script or transaction of the source is too large, so create a new cluster with more memory',
-  UnitRefused: 'following cannot resume, so fix the cause in a new cluster',
-};
+/** Describes the first of some RESP commands for a message. */
+export type DescribeCommand = (commands: Uint8Array) => string;
 
 /** For each stream, the offset up to which changes are sent singly, because together they were too large. */
 export type SplitOffsets = Map<string, number>;
@@ -35,6 +32,7 @@ export class StreamWriter {
   readonly #shards: readonly ShardBuffer[];
   readonly #splitOffsets: SplitOffsets;
   readonly #splitOffset: number;
+  readonly #describe: DescribeCommand | undefined;
   #offset = 0;
   #inFlight: Promise<unknown> = Promise.resolve();
 
@@ -43,7 +41,9 @@ export class StreamWriter {
     epoch: number,
     links: readonly ShardLink[],
     splitOffsets: SplitOffsets,
+    describe?: DescribeCommand,
   ) {
+    this.#describe = describe;
     this.#stream = stream;
     this.#epoch = epoch;
     this.#shards = links.map((link) => ({
@@ -114,21 +114,35 @@ export class StreamWriter {
       link.positions.set(stream, reached);
     } catch (error) {
       if (!(error instanceof NodeClientError)) throw error;
-      await this.#handleRefusal(link, error, reached.offset);
+      await this.#handleRefusal(link, error, reached.offset, bytes);
     }
   }
 
   /** Resolves only if the unit is committed, because the response to an earlier attempt was lost. */
-  async #handleRefusal(link: ShardLink, error: NodeClientError, offset: number): Promise<void> {
+  async #handleRefusal(
+    link: ShardLink,
+    error: NodeClientError,
+    offset: number,
+    unit: Uint8Array,
+  ): Promise<void> {
     const { code, details } = error;
+    const what = `shard ${link.name} refused stream ${this.#stream} before offset ${offset}`;
+    const cause = typeof details['message'] === 'string' ? details['message'] : error.message;
     if (code === 'WrongPosition') {
       await link.read();
       if (link.positions.get(this.#stream)?.offset === offset) return;
     } else if (code === 'TooLarge' && offset > this.#splitOffset) {
       this.#splitOffsets.set(this.#stream, offset);
-    } else if (code === 'TooLarge' || code === 'UnitRefused') {
-      const what = `shard ${link.name} refused stream ${this.#stream} before offset ${offset}`;
-      throw new StopFollowing(code, `${what}: ${String(details['message'])}; ${REMEDIES[code]}`);
+    } else if (code === 'TooLarge') {
+      const commands = firstCommandsOf(unit);
+      const first = commands && this.#describe?.(commands);
+      const change = first ? `the command or transaction that begins with ${first}` : 'a change';
+      await link.waitForHigherLimit(
+        `${change} is too large: raise the memory of the members or proto-max-bulk-len, and following continues (${what}: ${cause})`,
+      );
+    } else if (code === 'UnitRefused') {
+      const remedy = 'following cannot resume, so fix the cause in a new cluster';
+      throw new StopFollowing(code, `${what}: ${cause}; ${remedy}`);
     }
     throw error;
   }

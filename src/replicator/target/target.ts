@@ -11,7 +11,7 @@ import {
 } from '#node/following/state.ts';
 import type { Problem } from '#replicator/protocol/status.ts';
 import { ShardLink, type TargetContext } from './shard-link.ts';
-import { type SplitOffsets, StreamWriter } from './stream-writer.ts';
+import { type DescribeCommand, type SplitOffsets, StreamWriter } from './stream-writer.ts';
 
 const DIGEST_POLL_MS = 25;
 
@@ -43,7 +43,8 @@ export class Target {
 
   /** The fault that currently delays a request. */
   get error(): Problem | null {
-    return this.#links.find(({ error }) => error.value !== null)?.error.value ?? null;
+    const errors = this.#links.map(({ error, limitError }) => error.value ?? limitError.value);
+    return errors.find((error) => error !== null) ?? null;
   }
 
   /** Reads the committed state of each shard. */
@@ -65,8 +66,8 @@ export class Target {
   }
 
   /** The caller writes the stream from its entry in `positions()`, or from its start if it has none. */
-  open(stream: string): StreamWriter {
-    return new StreamWriter(stream, this.epoch, this.#links, this.#splitOffsets);
+  open(stream: string, describe?: DescribeCommand): StreamWriter {
+    return new StreamWriter(stream, this.epoch, this.#links, this.#splitOffsets, describe);
   }
 
   /** Returns the lowest format level that the shards have logged. */

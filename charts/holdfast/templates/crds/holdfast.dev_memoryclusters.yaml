@@ -2604,6 +2604,10 @@ spec:
                         inconsistent:
                           description: Whether the data may match no state that the source ever had.
                           type: boolean
+                    fence:
+                      description: "Present while the Redis source is fenced: the commands that make it writable again."
+                      type: string
+                      maxLength: 1024
                     request:
                       description: The requested promotion or demotion that has not ended.
                       type: object

@@ -36,6 +36,8 @@ export interface RdbContent {
   readonly libraries: LibraryMap;
   /** The module data other than JSON documents, which is skipped. */
   readonly modules: readonly ModuleData[];
+  /** The names that occur in the index definitions of RediSearch. */
+  readonly searchNames: readonly string[];
   /** Descriptions of the other data that is skipped or changed. */
   readonly omissions: readonly string[];
   /** The number of keys that were skipped because the target does not have their database. */

@@ -1,9 +1,7 @@
 /** Counts the keys of an RDB file that are imported without some of their state, for the restore's report. */
 import type { ByteRange } from '#base/byte-range.ts';
-import { latin1 } from '#base/bytes.ts';
+import { quoteKey } from '#base/printable.ts';
 import { clientNameStart } from '#node/keyspace/databases.ts';
-
-const SHOWN_KEY_BYTES = 100;
 
 const DESCRIPTIONS = {
   producers: 'the deduplication state of XADD IDMP',
@@ -18,7 +16,7 @@ export class Omissions {
 
   add(kind: Kind, key: ByteRange): void {
     const found = this.#found.get(kind);
-    if (found === undefined) this.#found.set(kind, { keys: 1, firstKey: quoteKey(key) });
+    if (found === undefined) this.#found.set(kind, { keys: 1, firstKey: quoteStoredKey(key) });
     else found.keys++;
   }
 
@@ -30,12 +28,6 @@ export class Omissions {
   }
 }
 
-/** Quotes the start of a key for a message, with escapes that redis-cli accepts. */
-export function quoteKey({ bytes, start, end }: ByteRange): string {
-  const from = clientNameStart(bytes, start, end);
-  const shown = latin1(bytes, from, Math.min(end, from + SHOWN_KEY_BYTES)).replaceAll(
-    /[^ -~]|["\\]/g,
-    (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  );
-  return `"${shown}"${end - from > SHOWN_KEY_BYTES ? '…' : ''}`;
+export function quoteStoredKey({ bytes, start, end }: ByteRange): string {
+  return quoteKey(bytes, clientNameStart(bytes, start, end), end);
 }

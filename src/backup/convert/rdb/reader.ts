@@ -45,8 +45,9 @@ import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { RDB_HEADER } from './signatures.ts';
 import { RdbWindow } from './input-window.ts';
-import { Omissions, quoteKey } from './omissions.ts';
+import { Omissions, quoteStoredKey } from './omissions.ts';
 import { LOWEST_OPCODE, OPCODE } from './opcodes.ts';
+import { REDISEARCH_INDEXES, SearchNames } from './search-names.ts';
 import { Trailer } from './trailer.ts';
 
 const HEADER_BYTES = 9;
@@ -101,8 +102,10 @@ export class RdbReader {
   readonly #libraries = new Map<string, Library>();
   readonly #databases = new Map<number, RdbDatabase>();
   readonly #modules = new Map<string, ModuleData>();
+  readonly #searchNames = new SearchNames();
 
   // The current record.
+  #moduleStrings: SearchNames | undefined;
   #database = 0;
   #expiryShiftMs = 0;
   #hasMetadata = false;
@@ -152,6 +155,7 @@ export class RdbReader {
       databases: [...this.#databases.values()],
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
+      searchNames: this.#searchNames.all,
       omissions: [...this.#omissions.describe(), ...(ignored === null ? [] : [ignored])],
       keysOfOtherDatabases: this.#skippedKeys,
     };
@@ -200,7 +204,7 @@ export class RdbReader {
       if (code < LOWEST_OPCODE) this.#record(typeOf(code, this.#version));
       else this.#opcode(code);
     } else if (this.#stage === 'module') {
-      if (!skipModuleItem(input)) this.#stage = 'records';
+      if (!skipModuleItem(input, this.#moduleStrings)) this.#stage = 'records';
     } else if (this.#stage === 'header') {
       this.#readHeader();
     } else if (this.#stage === 'checksum') {
@@ -293,8 +297,7 @@ export class RdbReader {
         );
         break;
       case OPCODE.moduleAux:
-        this.#module(readModuleType(input).name).others++;
-        this.#stage = 'module';
+        this.#moduleAux(readModuleType(input).name);
         return;
       case OPCODE.end:
         // The checksum covers all bytes up to here.
@@ -366,6 +369,12 @@ export class RdbReader {
     this.#libraries.set(named.name, { name: named.name, source: copy });
   }
 
+  #moduleAux(type: string): void {
+    this.#module(type).others++;
+    this.#stage = 'module';
+    this.#moduleStrings = type === REDISEARCH_INDEXES ? this.#searchNames : undefined;
+  }
+
   #module(type: string): ModuleData {
     let data = this.#modules.get(type);
     if (data === undefined) this.#modules.set(type, (data = { type, keys: 0, others: 0 }));
@@ -379,6 +388,7 @@ export class RdbReader {
     const module = type === RDB_TYPE.module ? readModuleType(input) : null;
     if (module !== null && module.name !== JSON_MODULE) {
       this.#module(module.name).keys++;
+      this.#moduleStrings = undefined;
       this.#stage = 'module';
       this.#endRecord();
       return;
@@ -409,7 +419,7 @@ export class RdbReader {
   }
 
   #refuseKey(fault: string): never {
-    const key = `the key ${quoteKey(this.#own)} in database ${this.#database}`;
+    const key = `the key ${quoteStoredKey(this.#own)} in database ${this.#database}`;
     this.#fail(this.#mark, `${key} ${fault}`, REMOVE_KEY);
   }
 

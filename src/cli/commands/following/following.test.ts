@@ -64,7 +64,7 @@ async function interruptPromotion(cluster: KubeObject): Promise<void> {
   const client = new KubeClient({ config: kube.server.config() });
   const objects = { client, namespace: 'app', fieldManager: 'test' };
   try {
-    const request = await requestPromotion(objects, cluster, true);
+    const request = await requestPromotion(objects, cluster, 'force');
     await waitForRoleChange(objects, request, () => {}, AbortSignal.abort());
   } finally {
     client.close();
@@ -80,6 +80,20 @@ test('a planned promotion reports no loss', async () => {
     exitCode: 0,
   });
   expect(annotation('promote')).toMatch(/^@\w+$/);
+});
+
+test('a fenced promotion prints how to undo the fence, and the indexes that are missing', async () => {
+  putFollower();
+  operatorReports('promote', 'Done', {
+    phase: 'promoted',
+    fence: 'run this',
+    findings: [{ severity: 'warning', code: 'IndexesSkipped', message: 'places is missing' }],
+  });
+  const { stdout } = await kube.runLine('promote shop --fence --yes');
+  expect(stdout).toContain('To undo that, run this.');
+  expect(stdout).toContain('Warning: places is missing');
+  expect(annotation('promote')).toMatch(/^fence@\w+$/);
+  await expect(kube.runLine('promote shop --fence --force --yes')).rejects.toThrow('combined');
 });
 
 test('a forced promotion reports the last known positions, and then the final ones', async () => {

@@ -46,14 +46,18 @@ export function skipKeyMetadata(input: RdbInput): void {
   }
 }
 
-/** Skips the next item. Returns false at the end marker. */
-export function skipModuleItem(input: RdbInput): boolean {
+/** Skips the next item, unless it is a string and `strings` is given. Returns false at the end marker. */
+export function skipModuleItem(
+  input: RdbInput,
+  strings?: { readString(input: RdbInput): void },
+): boolean {
   const kind = input.length();
   if (kind === ITEM.end) return false;
   if (kind === ITEM.signed || kind === ITEM.unsigned) {
     input.integer64();
   } else if (kind === ITEM.string) {
-    input.skipString();
+    if (strings === undefined) input.skipString();
+    else strings.readString(input);
   } else {
     const bytes = ITEM_BYTES.get(kind);
     ensure(bytes !== undefined, 'unknown opcode in module data');

@@ -1,5 +1,6 @@
 /** Runs the commands of a Redis replication stream, with the newest command table whatever the engine version. */
 import { latin1 } from '#base/bytes.ts';
+import { quoteKey } from '#base/printable.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { admittedCommands } from '#node/commands/table.ts';
@@ -8,7 +9,7 @@ import { malformedUnit } from '#node/following/unit.ts';
 import { DATABASE_COUNT, hasPrefix } from '#node/keyspace/databases.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { RequestDecoder } from '#node/resp/decoder.ts';
-import { MEMORY_ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { PREFETCH_EVERY, prefetchKeys } from '#node/session/prefetch.ts';
 import { ReplicationSession } from '#node/session/replication-session.ts';
@@ -20,6 +21,7 @@ import { checkGrowth, writeTooLarge } from './limits.ts';
 const MINUS = 0x2d;
 const MAX_NAME_LENGTH = 64;
 const MAX_ERROR_BYTES = 300;
+const SHOWN_KEYS = 3;
 
 export class ReplicatedCommands {
   readonly #host: ServingHost;
@@ -63,7 +65,7 @@ export class ReplicatedCommands {
     reply.clear();
     this.#session.exceededLimits = false;
     host.runner.runReplicated(this.#session, entry, withOptionsFirst(entry, args), reply);
-    if (reply.length > 0 && reply.bytes[0] === MINUS) throw this.#failure(args);
+    if (reply.length > 0 && reply.bytes[0] === MINUS) throw this.#failure(entry, args);
     checkGrowth(host);
   }
 
@@ -91,25 +93,47 @@ export class ReplicatedCommands {
     const host = this.#host;
     const start = args.start(at);
     const end = args.end(at);
-    if (hasPrefix(args.bytes, start, end)) throw refusal(args, 'a key has a reserved prefix');
+    if (hasPrefix(args.bytes, start, end)) throw refusal(args, 'a key has a reserved prefix', [at]);
     if (end - start > host.limits.keyBytes)
-      throw refusal(args, MEMORY_ERRORS.keyName(host.limits.keyBytes));
+      throw new FollowingRefusal('TooLarge', MEMORY_ERRORS.keyName(host.limits.keyBytes));
     if (host.clusterMode && !host.owns(host.keyspace.slotOf(args.bytes, start, end))) {
-      throw refusal(args, 'a key belongs to another target shard');
+      throw refusal(args, 'a key belongs to another target shard', [at]);
     }
   }
 
-  #failure(args: Arguments): FollowingRefusal {
+  #failure({ hasKeys, spec }: CommandEntry, args: Arguments): FollowingRefusal {
     const { bytes, length } = this.#reply;
     const error = latin1(bytes, 1, Math.min(length - 2, MAX_ERROR_BYTES));
     if (error.startsWith('OOM')) return new FollowingRefusal('OutOfMemory', error);
     if (this.#session.exceededLimits) return writeTooLarge(this.#host);
-    // The message reaches the cluster's status, so it must not quote user data.
-    return refusal(args, error.replace(/'.*/s, '…'));
+    if (this.#limitErrors().includes(error)) return new FollowingRefusal('TooLarge', error);
+    const keys = this.#keys;
+    const count = hasKeys && extractKeys(spec, args, keys) ? Math.min(keys.count, SHOWN_KEYS) : 0;
+    const positions = Array.from({ length: count }, (_, k) => keys.positions[k]);
+    // The message reaches the cluster's status, so it must not quote a value.
+    return refusal(args, error.replace(/'.*/s, '…'), positions);
+  }
+
+  /** The errors that a member with higher limits does not return. */
+  #limitErrors(): string[] {
+    const { bulkBytes, queryBufferBytes, replyBytes } = this.#session.limits;
+    return [
+      ERRORS.stringTooLong,
+      ERRORS.resultTooLarge,
+      ERRORS.tooManyForKey,
+      MEMORY_ERRORS.string(bulkBytes),
+      MEMORY_ERRORS.keys(queryBufferBytes),
+      MEMORY_ERRORS.reply(replyBytes),
+    ];
   }
 }
 
-function refusal(args: Arguments, reason: string): FollowingRefusal {
+function refusal(
+  args: Arguments,
+  reason: string,
+  keysAt: readonly number[] = [],
+): FollowingRefusal {
+  const keys = keysAt.map((at) => ` ${quoteKey(args.bytes, args.start(at), args.end(at))}`);
   const name = args.text(0).slice(0, MAX_NAME_LENGTH).toUpperCase();
-  return new FollowingRefusal('UnitRefused', `cannot apply ${name}: ${reason}`);
+  return new FollowingRefusal('UnitRefused', `cannot apply ${name}${keys.join('')}: ${reason}`);
 }

@@ -19,10 +19,18 @@ export function withReport(inputs: FollowInputs, status: FollowStatus): FollowSt
   const { spec, previous, observed } = inputs;
   if (status.phase === 'promoted' && previous?.follow?.phase === 'promoted') return status;
   const replicator = replicatorOf(observed, status);
-  const { progressPercentage: _progress, lagSeconds: _lag, stopReason: _stop, ...kept } = status;
+  const {
+    progressPercentage: _progress,
+    lagSeconds: _lag,
+    stopReason: _stop,
+    fence: knownFence,
+    ...kept
+  } = status;
+  const fence = replicator === null ? knownFence : replicator.fence;
   return {
     ...kept,
     ...(spec.follow === undefined ? {} : { source: describeSource(spec.follow) }),
+    ...(fence === undefined ? {} : { fence: clipped(fence) }),
     ...findingsOf(replicator, status),
     ...progressOf(replicator, status),
     ...positionsOf(inputs, status),
@@ -41,8 +49,11 @@ function findingsOf(
 ): Pick<FollowStatus, 'findings'> {
   if (replicator === null) return {};
   const warnings = (status.findings ?? []).filter(({ severity }) => severity === 'warning');
-  const isCurrent = status.phase === 'checking' || replicator.findings.length > 0;
-  const findings = (isCurrent ? replicator.findings : warnings)
+  const reported = replicator.findings;
+  const isComplete =
+    status.phase === 'checking' || (status.phase === 'copying' && reported.length > 0);
+  const earlier = warnings.filter(({ code }) => !reported.some((one) => one.code === code));
+  const findings = (isComplete ? reported : [...earlier, ...reported])
     .toSorted((one, other) => one.severity.localeCompare(other.severity))
     .slice(0, FOLLOW_LIMITS.findings)
     .map((finding) => ({ severity: finding.severity, ...problemOf(finding) }));

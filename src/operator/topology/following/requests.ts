@@ -2,7 +2,7 @@
  * Handles the commands `promote` and `demote`. A request that cannot begin in time is refused, because it would
  * otherwise run unexpectedly once it becomes possible.
  */
-import { FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
+import { FENCE, FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { blockerOf, whyNotDemotable } from './blockers.ts';
 import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
@@ -21,15 +21,19 @@ export interface RequestStep {
   readonly refusal?: string;
 }
 
-/** Returns true if the next plan needs the result of `GET /cutover`. */
-export function needsCutover(
+/** A request to the replicator. `fence` also runs the cutover check. */
+export type CutoverStep = 'check' | 'fence' | 'unfence';
+
+/** Returns the request that must precede the next plan. A fence is removed after its promotion has failed. */
+export function cutoverStep(
   status: FollowStatus | undefined,
   commands: readonly FollowCommand[],
-): boolean {
-  return (
-    ['following', 'stopped', 'demoted'].includes(status?.phase ?? '') &&
-    commands.some(({ name, argument }) => name === 'promote' && argument === '')
-  );
+): CutoverStep | null {
+  if (!['following', 'stopped', 'demoted'].includes(status?.phase ?? '')) return null;
+  const argument = commands.find(({ name }) => name === 'promote')?.argument;
+  if (argument === undefined) return status?.fence === undefined ? null : 'unfence';
+  if (argument === FENCE) return 'fence';
+  return argument === '' ? 'check' : null;
 }
 
 export function promote(
@@ -38,8 +42,8 @@ export function promote(
   { argument, token }: FollowCommand,
 ): RequestStep {
   const refused = (refusal: string): RequestStep => ({ status, refusal });
-  if (argument !== '' && argument !== FORCE)
-    return refused(`the argument must be empty or ${FORCE}`);
+  if (!['', FENCE, FORCE].includes(argument))
+    return refused(`the argument must be empty, ${FENCE} or ${FORCE}`);
   if (status === undefined) return refused('the cluster does not follow another database');
   if (status.phase === 'promoted') return { status, refusal: '' };
   if (status.phase === 'promoting') return { status };
@@ -56,13 +60,17 @@ export function promote(
   if (status.phase === 'demoting')
     return refused('the cluster is being demoted; force the promotion to cancel that');
   const blocker = blockerOf(inputs);
-  return blocker === null ? awaitCutover(inputs, status, token) : refused(blocker.message);
+  if (blocker !== null) return refused(blocker.message);
+  if (argument === FENCE && inputs.spec.follow?.redis === undefined)
+    return refused('only a Redis source can be fenced; demote a Holdfast source instead');
+  return awaitCutover(inputs, status, token, argument === FENCE);
 }
 
 function awaitCutover(
   { observed, now }: FollowInputs,
   status: FollowStatus,
   token: string,
+  isFenced: boolean,
 ): RequestStep {
   const request: Request = requestOf(status, 'promote', token) ?? {
     name: 'promote',
@@ -72,6 +80,9 @@ function awaitCutover(
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
   const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
   if (check?.result === 'ready') {
+    // The status must keep the commands that undo the fence, because the replicator is deleted.
+    if (isFenced && replicatorOf(observed, status)?.fence === undefined)
+      return { status: { ...status, request } };
     // The source may have canceled the switchover in an entry that is not archived yet.
     if ((check.demotedUntilMs ?? Infinity) <= Date.parse(request.time))
       return { status: { ...status, request: { ...request, waitingFor: UNCONFIRMED } } };

@@ -1,5 +1,5 @@
 /** Requests JSON from a companion. The body is checked, because a bad value would block every status update. */
-import { get } from 'node:http';
+import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { isRecord } from '#kube/object.ts';
 
@@ -32,15 +32,20 @@ export function oneOf(values: readonly unknown[]): Check {
   return (value) => values.includes(value);
 }
 
+/** @param token makes the request a POST with this bearer token */
 export async function requestJson(
   host: string,
   port: number,
   path: string,
   check: Check,
+  token?: string,
 ): Promise<unknown> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get({ host, port, path, agent: false, signal }, resolve).on('error', reject);
+    const post = token && { method: 'POST', headers: { authorization: `Bearer ${token}` } };
+    request({ host, port, path, agent: false, signal, ...post }, resolve)
+      .on('error', reject)
+      .end();
   });
   let body = '';
   for await (const chunk of response.setEncoding('utf8')) {

@@ -13,10 +13,12 @@ import {
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { clusterAccess, type KnownShard } from '#operator/resources/backup-job.ts';
 import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
+import { cutoverStep } from '#operator/topology/following/requests.ts';
 
 /** Requeue delays during a cutover, in which clients cannot write. */
 const READ_BACK_MS = 20;
 const REQUEST_MS = 200;
+const UNFENCE_MS = 1000;
 
 /** @param now RFC 3339 */
 export function planFollow(view: ClusterView, now: string): FollowPlan {
@@ -44,6 +46,7 @@ function problemOf({ observed: { following, operator }, context: { spec } }: Clu
 
 /** Returns null if no promotion or demotion is in progress. */
 export function followRequeueMs({ observed }: ClusterView, { status }: FollowPlan): number | null {
+  if (cutoverStep(status, []) === 'unfence' && status?.request === undefined) return UNFENCE_MS;
   if (status?.phase !== 'promoting') return status?.request === undefined ? null : REQUEST_MS;
   return observed.previous?.follow?.phase === 'promoting' ? REQUEST_MS : READ_BACK_MS;
 }

@@ -17,6 +17,7 @@ import {
   running,
   summarizeActions,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { cutoverStep } from '#operator/topology/following/requests.ts';
 import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
 
 const READY = { result: 'ready', token: 'switchover' } as const;
@@ -251,5 +252,46 @@ describe('a demotion', () => {
     Object.assign(cluster, change);
     expect(cluster.request('demote', '@1').settle().status.follow).toBeUndefined();
     expect(cluster.result('demote')).toContain(words);
+  });
+});
+
+describe('a promotion with a fence', () => {
+  const UNDO = 'run "CONFIG SET min-replicas-to-write 0" on redis:6379';
+
+  function fencing(): FollowingCluster {
+    const cluster = new FollowingCluster(1).request('promote', 'fence@1');
+    cluster.spec = REDIS_SPEC;
+    cluster.replicator = replicatorStatus({ fence: UNDO });
+    return cluster;
+  }
+
+  test('begins only when the status can record how to undo the fence, and then keeps the fence', () => {
+    const cluster = fencing();
+    cluster.cutover = READY;
+    cluster.replicator = null;
+    expect(cluster.settle().status.follow?.phase).toBe('following');
+    cluster.replicator = replicatorStatus({ fence: UNDO });
+    expect(cutoverStep(cluster.reconcile().status.follow, [])).toBeNull();
+    cluster.replicator = null;
+    expect(cluster.settle().status.follow).toMatchObject({ phase: 'promoted', fence: UNDO });
+  });
+
+  test.each(['expired', 'withdrawn'])('removes the fence after the request is %s', (end) => {
+    const cluster = fencing();
+    const pending = [{ name: 'promote', argument: 'fence', token: '1' }];
+    expect(cutoverStep(cluster.settle().status.follow, pending)).toBe('fence');
+    if (end === 'expired') cluster.seconds = 60;
+    else cluster.request('promote', '');
+    const { status, requeueAfterMs } = cluster.settle();
+    expect(cutoverStep(status.follow, [])).toBe('unfence');
+    expect(requeueAfterMs).toBeLessThanOrEqual(1000);
+    cluster.replicator = replicatorStatus({});
+    expect(cutoverStep(cluster.reconcile().status.follow, [])).toBeNull();
+  });
+
+  test('is refused for a standby', () => {
+    const cluster = new FollowingCluster(1).request('promote', 'fence@1');
+    cluster.settle();
+    expect(cluster.result('promote')).toContain('only a Redis source');
   });
 });

@@ -1,8 +1,8 @@
 /** Observes the replicator and the shard states of each following cluster. Other clusters cause no requests. */
 import { NodeClientError } from '#admin-client/errors.ts';
-import { METRICS_PORT } from '#api/names.ts';
+import { companionName, METRICS_PORT } from '#api/names.ts';
 import { errorMessage } from '#kube/errors.ts';
-import { keyOf, stringAt } from '#kube/object.ts';
+import { keyOf, splitKey, stringAt } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
 import { isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
@@ -12,9 +12,11 @@ import {
 } from '#operator/controllers/memorycluster/companions/observer.ts';
 import type { MemberPool } from '#operator/controllers/memorycluster/membership/member-pool.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
+import { SPOOL_KEY_FILE } from '#operator/resources/companion.ts';
 import { isUnpromoted, NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
 import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
-import { needsCutover } from '#operator/topology/following/requests.ts';
+import { type CutoverStep, cutoverStep } from '#operator/topology/following/requests.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import { primaryOf } from '#operator/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
@@ -49,11 +51,12 @@ export class FollowingObserver {
       return NOTHING_OBSERVED;
     }
     const isExpected = isCompanionDeployed(observed, 'replicator') && !cluster.value.spec.suspend;
-    const isRequested = needsCutover(previous?.follow, newCommands({ observed }));
-    const [{ status, problem }, states, cutover] = await Promise.all([
+    const step = cutoverStep(previous?.follow, newCommands({ observed }));
+    // The status is read afterwards, so that it reports the fence.
+    const cutover = step && (await this.#runCutoverStep(key, previous?.clusterId, step));
+    const [{ status, problem }, states] = await Promise.all([
       this.#replicators.observe(key, previous?.clusterId, isExpected),
       this.#readStates(key, observed),
-      isRequested ? this.#checkCutover(key, previous?.clusterId) : null,
     ]);
     return { replicator: status, problem, states, cutover };
   }
@@ -79,16 +82,28 @@ export class FollowingObserver {
     return new Map((await Promise.all(reads)).flat());
   }
 
-  async #checkCutover(key: string, clusterId: string | undefined): Promise<CutoverCheck | null> {
+  async #runCutoverStep(
+    key: string,
+    clusterId: string | undefined,
+    step: CutoverStep,
+  ): Promise<CutoverCheck | null> {
     const host = stringAt(companionPod(this.#env, 'replicator', key), 'status', 'podIP');
     if (host === '') return null;
     try {
-      const check = await requestCutover(host, METRICS_PORT);
-      return check.clusterId === clusterId ? check : null;
+      const spoolKey = step === 'check' ? '' : await this.#spoolKeyOf(key);
+      const check = await requestCutover(host, METRICS_PORT, step, spoolKey);
+      return check?.clusterId === clusterId ? check : null;
     } catch (error) {
       this.#env.log.debug({ cluster: key, error: errorMessage(error) }, 'cutover check failed');
       return null;
     }
+  }
+
+  async #spoolKeyOf(key: string): Promise<string> {
+    const { namespace, name } = splitKey(key);
+    const secretName = companionName(name, 'replicator');
+    const secret = await this.#env.secrets.read(namespace, secretName, REFERENCED_SECRET_MS);
+    return secretText(secret, SPOOL_KEY_FILE);
   }
 }
 

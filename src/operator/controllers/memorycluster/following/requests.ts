@@ -1,4 +1,5 @@
-/** Requests a replicator's status and its cutover check. */
+/** Requests a replicator's status, its cutover check and the fence of its source. */
+import { createHash } from 'node:crypto';
 import {
   type Check,
   oneOf,
@@ -8,6 +9,8 @@ import {
   requestJson,
   text,
 } from '#operator/controllers/memorycluster/companions/request.ts';
+import type { CutoverStep } from '#operator/topology/following/requests.ts';
+import { FENCE_TOKEN_PREFIX } from '#replicator/protocol/config.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
 
 const isCount: Check = (value) => typeof value === 'number' && value >= 0;
@@ -23,6 +26,7 @@ const isStatus = record({
   seeds: records({ shard: text(), digest: text() }),
   error: orNull(record(PROBLEM)),
   stopReason: orNull(record({ ...PROBLEM, isInconsistent: oneOf([true, false]) })),
+  fence: (value) => value === undefined || text()(value),
 });
 
 const isReady = record({
@@ -41,6 +45,18 @@ export async function requestReplicatorStatus(
   return (await requestJson(host, port, '/status', isStatus)) as ReplicatorStatus;
 }
 
-export async function requestCutover(host: string, port: number): Promise<CutoverCheck> {
-  return (await requestJson(host, port, '/cutover', isCutover)) as CutoverCheck;
+/** Returns null after `unfence`. Only the steps that change the source need the content of the spool's key file. */
+export async function requestCutover(
+  host: string,
+  port: number,
+  step: CutoverStep,
+  spoolKey: string,
+): Promise<CutoverCheck | null> {
+  if (step === 'check')
+    return (await requestJson(host, port, '/cutover', isCutover)) as CutoverCheck;
+  const token = createHash('sha256').update(`${FENCE_TOKEN_PREFIX}${spoolKey}`).digest('hex');
+  if (step === 'fence')
+    return (await requestJson(host, port, '/fence', isCutover, token)) as CutoverCheck;
+  await requestJson(host, port, '/unfence', record({}), token);
+  return null;
 }

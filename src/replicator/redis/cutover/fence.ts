@@ -1,0 +1,163 @@
+/**
+ * Fences the source for a cutover: it raises `min-replicas-to-write`, so that every write fails with NOREPLICAS.
+ * A node's previous settings are in the spool before they change, so a restarted replicator can restore them.
+ */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { type Connection, recordOf } from '#copy/client/connection.ts';
+import { ReplyError } from '#copy/errors.ts';
+import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#replicator/protocol/config.ts';
+import { Spool } from '#replicator/spool/spool.ts';
+import type { SourceFence } from '#replicator/target/source.ts';
+import { withConnection } from '#replicator/redis/endpoint.ts';
+import { Info } from '#replicator/redis/info.ts';
+
+const MIN_REPLICAS = 'min-replicas-to-write';
+/** A value of 0 disables the other setting. */
+const MAX_LAG = 'min-replicas-max-lag';
+const UNREACHABLE_REPLICAS = '1000000';
+const SHOWN_NODES = 8;
+
+type Settings = Readonly<Record<string, string>>;
+/** The previous values of the changed settings, by node address. */
+type Originals = Readonly<Record<string, Settings>>;
+
+export class Fence implements SourceFence {
+  readonly #config: RedisSourceConfig;
+  readonly #clusterId: string;
+  #originals: Originals = {};
+  #unfencedReplicas: readonly string[] = [];
+  #lastOperation: Promise<unknown> = Promise.resolve();
+
+  constructor(config: RedisSourceConfig, clusterId: string) {
+    this.#config = config;
+    this.#clusterId = clusterId;
+    // Loads the fence of an earlier process. After a failure, the next operation loads it.
+    this.#serialize(() => Promise.resolve()).catch(() => undefined);
+  }
+
+  get undo(): string {
+    const groups = Map.groupBy(Object.keys(this.#originals), (address) =>
+      Object.entries(this.#originals[address]).flat().join(' '),
+    );
+    const steps = [...groups].map(
+      ([words, nodes]) => `run "CONFIG SET ${words}" on ${list(nodes)}`,
+    );
+    if (steps.length > 0 && this.#unfencedReplicas.length > 0)
+      steps.push(`these replicas could not be fenced: ${list(this.#unfencedReplicas)}`);
+    return steps.join('; ');
+  }
+
+  async accepts(token: string): Promise<boolean> {
+    const key = await readFile(this.#config.spool.keyFile, 'utf8');
+    const expected = createHash('sha256').update(`${FENCE_TOKEN_PREFIX}${key}`).digest();
+    const given = Buffer.from(token, 'hex');
+    return given.length === expected.length && timingSafeEqual(given, expected);
+  }
+
+  /**
+   * Fences the primaries, and their replicas in case of a failover. If a primary refuses, it removes the fence and
+   * rejects with the ReplyError.
+   */
+  set(primaries: readonly string[]): Promise<void> {
+    return this.#serialize(async (spool) => {
+      const replicas: string[] = [];
+      try {
+        for (const address of primaries) {
+          await withConnection(this.#config, address, {}, async (connection) => {
+            await this.#setOn(connection, address, spool);
+            replicas.push(...(await replicasOf(connection)));
+          });
+        }
+      } catch (error) {
+        if (error instanceof ReplyError) await this.#remove(spool);
+        throw error;
+      }
+      // An unreachable replica delays only the first check, and the report names it.
+      const unfenced = replicas.filter((address) => this.#unfencedReplicas.includes(address));
+      for (const address of replicas.filter((one) => !unfenced.includes(one))) {
+        await withConnection(this.#config, address, {}, (connection) =>
+          this.#setOn(connection, address, spool),
+        ).catch(() => unfenced.push(address));
+      }
+      this.#unfencedReplicas = unfenced;
+    });
+  }
+
+  remove(): Promise<void> {
+    return this.#serialize((spool) => this.#remove(spool));
+  }
+
+  async #setOn(connection: Connection, address: string, spool: Spool): Promise<void> {
+    const current = await settingsOf(connection);
+    const wanted = {
+      [MIN_REPLICAS]: UNREACHABLE_REPLICAS,
+      ...(current[MAX_LAG] === '0' && { [MAX_LAG]: '10' }),
+    };
+    const changes = Object.entries(wanted);
+    const isNew = !(address in this.#originals);
+    if (isNew) {
+      const original = Object.fromEntries(changes.map(([name]) => [name, current[name]]));
+      await this.#store(spool, { ...this.#originals, [address]: original });
+    }
+    if (changes.every(([name, value]) => current[name] === value)) return;
+    try {
+      await connection.call(['CONFIG', 'SET', ...changes.flat()]);
+    } catch (error) {
+      if (isNew && error instanceof ReplyError) await this.#forget(spool, address);
+      throw error;
+    }
+  }
+
+  /** Keeps the record of a node that cannot be restored, so that the status reports it and a later call retries. */
+  async #remove(spool: Spool): Promise<void> {
+    this.#unfencedReplicas = [];
+    const entries = Object.entries(this.#originals);
+    const results = await Promise.allSettled(
+      entries.map(([address, original]) =>
+        withConnection(this.#config, address, {}, async (connection) => {
+          // An administrator or a restart may have changed the setting since.
+          if ((await settingsOf(connection))[MIN_REPLICAS] !== UNREACHABLE_REPLICAS) return;
+          await connection.call(['CONFIG', 'SET', ...Object.entries(original).flat()]);
+        }),
+      ),
+    );
+    const left = entries.filter((_, at) => results[at].status === 'rejected');
+    if (left.length < entries.length) await this.#store(spool, Object.fromEntries(left));
+  }
+
+  #forget(spool: Spool, address: string): Promise<void> {
+    const { [address]: _forgotten, ...others } = this.#originals;
+    return this.#store(spool, others);
+  }
+
+  async #store(spool: Spool, originals: Originals): Promise<void> {
+    await spool.writeMetadata('fence', originals);
+    this.#originals = originals;
+  }
+
+  #serialize(operation: (spool: Spool) => Promise<void>): Promise<void> {
+    const result = this.#lastOperation.then(async () => {
+      const spool = await Spool.open(this.#config.spool, this.#clusterId);
+      this.#originals = (await spool.readMetadata<Originals>('fence')) ?? {};
+      return await operation(spool);
+    });
+    this.#lastOperation = result.catch(() => undefined);
+    return result;
+  }
+}
+
+async function settingsOf(connection: Connection): Promise<Settings> {
+  return recordOf(await connection.call<string[]>(['CONFIG', 'GET', MIN_REPLICAS, MAX_LAG]));
+}
+
+/** Omits replicators, which announce no port. */
+async function replicasOf(connection: Connection): Promise<string[]> {
+  const rows = new Info(await connection.call(['INFO', 'replication'])).rows('slave');
+  return rows.filter(({ port }) => port !== '0').map(({ ip, port }) => `${ip}:${port}`);
+}
+
+function list(nodes: readonly string[]): string {
+  const more = nodes.length > SHOWN_NODES ? ` and ${nodes.length - SHOWN_NODES} more nodes` : '';
+  return nodes.slice(0, SHOWN_NODES).join(', ') + more;
+}

@@ -1,0 +1,95 @@
+/** Tests the end of a live migration against real servers: slow and paused writers, the fence, and WAIT. */
+import { expect, onTestFinished, test } from 'vitest';
+import { follow, run, startTestSource, untilMatch } from './following.ts';
+import { hasServer } from './oracles.ts';
+import { RedisConnection } from './redis-server.ts';
+import { untilReply } from './redis-sources.ts';
+
+const SERVERS = (['redis-server', 'redis-8.8', 'valkey-9.1'] as const).filter(hasServer);
+const SETTINGS = 'CONFIG GET min-replicas-to-write';
+
+test.each(SERVERS)(
+  '%s: a write that a pause holds delays the cutover, and fails behind the fence',
+  async (server) => {
+    const source = await startTestSource({ server });
+    const [primary] = source.primaries;
+    const target = await follow(source);
+    const writer = await RedisConnection.open(primary.port);
+    onTestFinished(() => writer.close());
+    await run(primary, 'SET order open', 'CLIENT PAUSE 100000 WRITE');
+    const held = writer.call('SET', 'order', 'paid');
+    await untilMatch(() => target.cutover(), { result: 'waiting', code: 'SourcePaused' });
+    await untilMatch(() => target.fence(), { result: 'ready' });
+    await run(primary, 'CLIENT UNPAUSE');
+    expect(await held).toMatch(/^-NOREPLICAS/);
+    expect(await writer.call('EVAL', "return redis.call('DEL', 'order')", '0')).toMatch(
+      /NOREPLICAS/,
+    );
+    expect(await target.get('order')).toBe('open');
+  },
+);
+
+test('a client that writes less often than the shortest idle time delays the cutover', async () => {
+  const source = await startTestSource({});
+  const [primary] = source.primaries;
+  const target = await follow(source);
+  await target.untilReady();
+  await run(primary, 'INCR n');
+  await target.untilReady();
+  await run(primary, 'INCR n');
+  const check = await target.cutover();
+  expect(check).toMatchObject({ result: 'waiting', code: 'SourceWriting' });
+  expect(Number(/idle for (\d+) s/.exec(JSON.stringify(check))?.[1])).toBeGreaterThanOrEqual(6);
+});
+
+test('the fence covers replicas, needs the token, and is removed by a restarted replicator', async () => {
+  const source = await startTestSource({ hasReplicas: true });
+  const [[primary], [replica]] = [source.primaries, source.replicas];
+  await run(primary, 'CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0');
+  const target = await follow(source);
+  expect(await target.fence('00')).toMatchObject({ result: 'refused', code: 'Unauthorized' });
+  expect(await run(primary, 'INCR n')).toEqual([':1\r\n']);
+
+  await untilMatch(() => target.fence(), { result: 'ready' });
+  expect(await target.get('n')).toBe('1');
+  expect((await run(primary, 'INCR n'))[0]).toMatch(/^-NOREPLICAS/);
+  expect((await run(replica, SETTINGS))[0]).toContain('1000000');
+  await target.restart(() => Promise.resolve());
+  await untilMatch(() => target.status(), {
+    fence:
+      `run "CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0" on 127.0.0.1:${primary.port}; ` +
+      `run "CONFIG SET min-replicas-to-write 0" on 127.0.0.1:${replica.port}`,
+  });
+
+  await target.unfence();
+  await expect.poll(() => target.status()?.fence).toBeUndefined();
+  expect(await run(primary, 'INCR n', SETTINGS)).toEqual([
+    ':2\r\n',
+    expect.stringMatching(/\n1\r\n$/),
+  ]);
+  expect((await run(replica, SETTINGS))[0]).toMatch(/\n0\r\n$/);
+});
+
+test('if one primary forbids the fence, the others stay writable', async () => {
+  const source = await startTestSource({ mode: 'cluster' });
+  await run(source.primaries[2], 'ACL SETUSER default -config|set');
+  const target = await follow(source, { shards: 2 });
+  await untilMatch(() => target.fence(), { result: 'refused', code: 'FenceForbidden' });
+  expect(await run(source.primaries[0], 'INCR b')).toEqual([':1\r\n']);
+  expect(target.status()?.fence).toBeUndefined();
+});
+
+test('each WAIT gets its own acknowledgement', async () => {
+  const source = await startTestSource({});
+  const [primary] = source.primaries;
+  await follow(source);
+  await untilReply(primary, 'INFO replication', /state=online/);
+  await run(primary, 'INCR n', 'WAIT 1 0');
+  await run(primary, 'CONFIG RESETSTAT');
+  const startedMs = performance.now();
+  for (let i = 0; i < 40; i++) expect((await run(primary, 'INCR n', 'WAIT 1 0'))[1]).toBe(':1\r\n');
+  const stats = await primary.client.call('INFO', 'commandstats');
+  // The replicator also acknowledges every 250 ms.
+  const periodic = Math.ceil((performance.now() - startedMs) / 250) + 1;
+  expect(Number(/replconf:calls=(\d+)/.exec(stats)?.[1])).toBeGreaterThan(periodic);
+});
