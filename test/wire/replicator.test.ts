@@ -206,9 +206,9 @@ test('a unit that is too large is sent again in single transactions, and then wa
   const waiting = new AbortController();
   const target = new Target({ log, config: () => config }, waiting.signal);
   const send = async (): Promise<void> => {
-    await target.read();
+    const [{ maxUnitBytes }] = await target.read();
     const writer = target.open('main');
-    add(writer, 56, 0, 'SET', 'b', 'x'.repeat(48 << 20));
+    add(writer, 56, 0, 'SET', 'b', 'x'.repeat(maxUnitBytes + 2 ** 20));
     await writer.commit(at(56));
   };
   await expect(send()).rejects.toMatchObject({ name: 'NodeClientError', code: 'TooLarge' });

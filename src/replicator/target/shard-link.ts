@@ -13,7 +13,9 @@ const FIRST_RETRY_MS = 5;
 const LONGEST_RETRY_MS = 250;
 const LIMIT_POLL_MS = 500;
 /** A refused unit can make the primary reload its keyspace, so it is rarely repeated under the same limit. */
-const SAME_LIMIT_RETRY_MS = 300_000;
+const SAME_LIMIT_RETRY_MS = 60_000;
+/** The limit includes unused memory, so it varies a little with every write. */
+const LIMIT_STEP_BYTES = 2 ** 20;
 const FINAL: ReadonlySet<string> = new Set<RefusalCode>([
   'NotFollowing',
   'Stopped',
@@ -93,13 +95,16 @@ export class ShardLink {
     return report;
   }
 
-  /** Reports the message until the limits of the primary change, as they do with its memory. */
+  /** Reports the message until the primary's limit has grown, as it does with its memory, or a retry is due. */
   async waitForHigherLimit(message: string): Promise<void> {
     this.limitError.set(new NodeClientError('TooLarge', message));
     const retryAtMs = performance.now() + SAME_LIMIT_RETRY_MS;
-    const refusedAt = this.#maxUnitBytes;
-    while ((await this.read()).maxUnitBytes === refusedAt && performance.now() < retryAtMs)
+    for (let lowest = this.#maxUnitBytes; performance.now() < retryAtMs; ) {
+      const { maxUnitBytes } = await this.read();
+      if (maxUnitBytes >= lowest + LIMIT_STEP_BYTES) return;
+      lowest = Math.min(lowest, maxUnitBytes);
       await pause(LIMIT_POLL_MS, this.#signal);
+    }
   }
 
   close(): void {
