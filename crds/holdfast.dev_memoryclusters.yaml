@@ -2645,6 +2645,10 @@ spec:
                           description: The token that the demoted source published.
                           type: string
                           maxLength: 1024
+                        offeredToken:
+                          description: The token of a switchover that a forced promotion did not wait for.
+                          type: string
+                          maxLength: 1024
                 suspendRequestedAt:
                   description: The time since which a suspension waits for the log to be archived.
                   type: string

@@ -1,12 +1,11 @@
 /** Tests two real clusters that share only a backup location, under load. Each test continues the previous one. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { LocalCluster } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
-import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { ARCHIVED, holdfast, PATIENTLY, writeManifest } from './point-in-time/commands.ts';
 import { clientOf, StandbyLoad } from './standby-load.ts';
@@ -97,6 +96,7 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
     await demote(east, west);
     await killReplicator(east);
     await promote(west);
+    await expect(promote(east, '--force')).rejects.toThrow(/has been promoted|is writable/);
     await load.untilWritten();
     expect(await westClient.fcall('greet', 1, 'a')).toBe('hello');
     await load.untilReadable(eastClient);
@@ -114,21 +114,13 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
       PATIENTLY,
     );
     const archiver = await vi.waitUntil(() => east.archiving.pid, PATIENTLY);
-    const state = (): string | undefined =>
-      west.following.status?.request?.waitingFor ?? west.following.status?.phase;
-    let promotion: Promise<unknown>;
     process.kill(archiver, 'SIGSTOP');
     try {
       await promote(east, '--force');
-      promotion = promote(west).catch((error: unknown) => error);
-      await expect.poll(state, PATIENTLY).toMatch(/still read-only|^promoted/);
-      expect(state()).not.toBe('promoted');
+      await expect(promote(west)).rejects.toThrow('the source has canceled the switchover');
     } finally {
       process.kill(archiver, 'SIGCONT');
     }
-    await expect.poll(state, PATIENTLY).toContain('no demotion');
-    rmSync(clusterFiles(directory, 'west').replicator.request);
-    expect(await promotion).toBeInstanceOf(Error);
     await load.untilWritten();
     await load.untilReadable(westClient);
     await vi.waitUntil(() => east.archiving.health()?.condition.status === 'True', PATIENTLY);
@@ -146,5 +138,24 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
       PATIENTLY,
     );
     expect(await eastClient.get('key')).toBeNull();
+    await expect(promote(east, '--force')).rejects.toThrow('the standby has been promoted');
+  });
+
+  test('reports a split on both sides after a forced promotion without the store', async () => {
+    const records = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+    const path = join(directory, records.filter((name) => name.endsWith('_switchovers'))[0]);
+    renameSync(path, `${path}.away`);
+    symlinkSync(path, path);
+    await promote(east, '--force');
+    expect(await eastClient.set('key', 'other')).toBe('OK');
+    rmSync(path);
+    renameSync(`${path}.away`, path);
+    for (const { name, following } of [east, west]) {
+      await expect.poll(() => following.condition?.reason, PATIENTLY).toBe('SplitBrain');
+      await expect(holdfast('status', name, '--data', directory)).rejects.toMatchObject({
+        code: 1,
+        stdout: expect.stringContaining('both clusters'),
+      });
+    }
   });
 });

@@ -150,6 +150,10 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
 
   test('a forced promotion keeps every write before the time that it reports', async () => {
     const block = blockOf('docs/how-to/disaster-recovery.md', '--force');
+    // The source of the last switchover is forced only if the archive of its successor is silent.
+    const patch = JSON.stringify({ spec: { pointInTimeRecovery: { intervalSeconds: 300 } } });
+    await east.kubectl('patch', 'memorycluster', 'shop', '--type', 'merge', '-p', patch);
+    await writesUntil('the archive is silent', ({ lagMs }) => lagMs > MAX_LAG_MS);
     const output = await paste(`${block.trim()} --yes`);
     await load.stop();
     const { follow } = (await west.cluster('shop')).status;

@@ -253,6 +253,10 @@ export const MODULES: Record<string, Module> = {
       'node:',
     ],
   },
+  'src/backup/switchover': {
+    pure: false,
+    may: ['#backup/catalog', '#backup/store', 'node:'],
+  },
   'src/backup/archiver': {
     pure: false,
     may: [

@@ -42,6 +42,10 @@ export const FOLLOWING = {
     Demoted: 'The cluster is read-only and waits for the promotion of its standby.',
     Promoting: 'The shards are becoming writable.',
     Promoted: 'The cluster is writable, and `spec.follow` has no effect.',
+    SplitBrain: [
+      'Both clusters of a switchover accept writes, because one was promoted by force without the switchover record.',
+      'Keep applications away from one of them. See [Resolve a split](../how-to/disaster-recovery.md#resolve-a-split).',
+    ],
     NotFollowing: 'The cluster was not created from `spec.follow` and has not been demoted.',
   },
 } as const;

@@ -78,6 +78,9 @@ export const followStatus = object('The state of following. It is kept after the
     time: required(timestamp('The time when it began.')),
     forced: required(flag('Whether it began without proof that the cluster had all writes.')),
     switchoverToken: text('The token that the demoted source published.', { maxLength: 1024 }),
+    offeredToken: text('The token of a switchover that a forced promotion did not wait for.', {
+      maxLength: 1024,
+    }),
   }),
 });
 

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
 import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
+import { SplitWatcher } from './split-watcher.ts';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
 
@@ -19,6 +20,7 @@ export class ArchiverService {
   readonly #observers: Observers;
   readonly #configError: LastError;
   readonly #startError: LastError;
+  readonly #splitWatcher: SplitWatcher;
   #archiver: ClusterArchiver | null = null;
   #stoppedMs = Date.now();
 
@@ -29,10 +31,12 @@ export class ArchiverService {
     this.#observers = observers;
     this.#configError = new LastError(observers.log, 'reading the configuration');
     this.#startError = new LastError(observers.log, 'opening the archive');
+    this.#splitWatcher = new SplitWatcher(observers.log);
   }
 
   /** Archives until the signal is aborted, and then stores the remaining entries. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
+    void this.#splitWatcher.run(() => this.config, signal);
     while (!signal.aborted) {
       if (this.#archiver === null) await this.#start();
       await pause(this.#archiver === null ? RETRY_MS : POLL_MS, signal);
@@ -46,7 +50,9 @@ export class ArchiverService {
   status(): ArchiverStatus | null {
     const error = this.#configError.value ?? this.#startError.value;
     const status = this.#archiver?.status();
-    if (status !== undefined) return { ...status, error: status.error ?? error };
+    const { message: split } = this.#splitWatcher;
+    if (status !== undefined)
+      return { ...status, error: status.error ?? error, ...(split !== '' && { split }) };
     if (error === null) return null;
     const { clusterId, shards } = this.config.cluster;
     return {

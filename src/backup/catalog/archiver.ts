@@ -8,6 +8,13 @@ import type { Access, BackupTask } from './task.ts';
 export interface ArchiverConfig
   extends Access,
     Pick<BackupTask, 'cluster' | 'engineVersion' | 'clusterMode' | 'durability'> {
+  /** Set while the cluster is writable after following an archive. */
+  readonly promotion?: {
+    /** The token of the switchover in which the cluster took over. */
+    readonly sourceToken?: string;
+    /** The epoch that a forced promotion ended, which may have begun with a demotion. */
+    readonly forcedEpoch?: number;
+  };
   readonly retentionMs: number;
   /** The longest time for which a range stays open. */
   readonly intervalMs: number;
@@ -56,6 +63,8 @@ export interface ArchiverStatus {
   readonly base: string;
   /** True while a base backup waits for its checkpoints. Slots must not migrate meanwhile. */
   readonly pauseMigrations: boolean;
+  /** Present if the other cluster of a switchover is writable too: a message with the fix. */
+  readonly split?: string;
   /** The error that currently prevents archiving or a base backup. */
   readonly error: { readonly code: string; readonly message: string } | null;
 }

@@ -55,7 +55,7 @@ export interface FollowEvent {
 
 export interface FollowingOptions {
   readonly files: ClusterFiles;
-  readonly archiving: Pick<Archiving, 'health'>;
+  readonly archiving: Pick<Archiving, 'health' | 'status'>;
   readonly client: (member: string) => NodeClient;
   /** Reconciles the cluster once. */
   readonly refresh: () => Promise<void>;
@@ -217,6 +217,7 @@ export class Following {
       observed: { ...this.#observed, problem },
       commands: request === null ? [] : [request],
       isResharding,
+      split: this.#options.archiving.status?.split ?? '',
       now,
     });
   }

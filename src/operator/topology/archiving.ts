@@ -24,7 +24,7 @@ const SWITCHOVER_INTERVAL_MS = 250;
 
 /** Returns the part of the archiver's configuration that the operator and local mode share. */
 export function archiverOptions(
-  { engineVersion, clusterMode, durability }: MemoryClusterSpec,
+  { engineVersion, clusterMode, durability, follow: source }: MemoryClusterSpec,
   { retentionDays, intervalSeconds }: PointInTimeRecovery,
   follow: FollowStatus | undefined,
 ): Omit<ArchiverConfig, 'store' | 'encryptionKeyFile' | 'cluster' | 'listen'> {
@@ -36,7 +36,17 @@ export function archiverOptions(
     retentionMs: retentionDays * DAY_MS,
     intervalMs: isSwitchingOver ? SWITCHOVER_INTERVAL_MS : intervalSeconds * 1000,
     baseIntervalMs: DAY_MS,
+    ...(follow?.phase === 'promoted' && source?.redis === undefined && promotionOf(follow)),
   };
+}
+
+function promotionOf({ epoch, promotion }: FollowStatus): Pick<ArchiverConfig, 'promotion'> {
+  const sourceToken = promotion?.switchoverToken ?? promotion?.offeredToken ?? '';
+  const known = {
+    ...(sourceToken !== '' && { sourceToken }),
+    ...(promotion?.forced === true && { forcedEpoch: epoch }),
+  };
+  return Object.keys(known).length === 0 ? {} : { promotion: known };
 }
 
 /** Returns null if the fields select no past state. */

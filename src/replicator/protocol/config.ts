@@ -54,6 +54,8 @@ export interface ReplicatorConfig {
   readonly stage: Stage;
   /** Numbers the periods in which the cluster follows, from 1. A shard refuses an epoch after its promotion. */
   readonly epoch: number;
+  /** The pending promotion of a standby. Only with it does the cutover check create the switchover record. */
+  readonly promotion?: { readonly request: string; readonly isForced: boolean };
   readonly source: RedisSourceConfig | ArchiveSourceConfig;
   readonly cluster: ClusterAccess;
   readonly clusterMode: boolean;

@@ -59,18 +59,25 @@ export interface ReplicatorStatus {
 }
 
 /**
- * The body of `GET /cutover`, which checks whether a promotion would lose nothing. It changes no state, and responds
- * within two seconds. A longer check continues in the background, and the caller asks again. `POST /fence` first
- * fences a Redis source, and `POST /unfence` removes that fence.
+ * The body of `GET /cutover`, which checks whether a promotion would lose nothing. It responds within two seconds. A
+ * longer check continues in the background, and the caller asks again. The check changes no state, except that it
+ * decides the switchover for the promotion in the configuration.
+ *
+ * `POST /fence` first fences a Redis source, and `POST /unfence` removes that fence.
  */
-export type CutoverCheck = { readonly clusterId: string; readonly epoch: number } & CutoverResult;
+export type CutoverCheck = CutoverResult & {
+  readonly clusterId: string;
+  readonly epoch: number;
+  /** The promotion that the result is for; '' for none. Absent for a Redis source, and from an older replicator. */
+  readonly request?: string;
+};
 
 export type CutoverResult =
   | {
       readonly result: 'ready';
       /** The ID of the switchover token, which the promotion entries record; '' for a Redis source. */
       readonly token: string;
-      /** The latest time at which the archive shows all source shards as demoted. Absent for a Redis source. */
+      /** The latest time at which the archive shows the source as demoted. Absent if a record has decided. */
       readonly demotedUntilMs?: number;
     }
   | ({ readonly result: 'waiting' | 'refused' } & Problem);

@@ -97,6 +97,9 @@ export class Replication {
   }
 
   async cutover(isFenced: boolean): Promise<CutoverResult> {
+    const { promotion } = this.config;
+    if (promotion?.isForced === true && this.#source.force !== undefined)
+      return await this.#source.force(this.#target, promotion.request);
     if (this.#stopReason !== null) {
       const { code, message } = this.#stopReason;
       return { result: 'refused', code, message: `following has stopped: ${message}` };

@@ -85,12 +85,13 @@ export class ReplicatorService {
   async #answer(
     check: (replication: Replication) => Promise<CutoverResult>,
   ): Promise<CutoverCheck> {
-    const { cluster, epoch } = this.#replication.config;
+    const { cluster, epoch, source, promotion } = this.#replication.config;
     const result = await Promise.race([
       check(this.#replication).catch(failedCheck),
       sleep(CUTOVER_MS, UNFINISHED, { ref: false }),
     ]);
-    return { clusterId: cluster.clusterId, epoch, ...result };
+    const request = source.kind === 'archive' && { request: promotion?.request ?? '' };
+    return { clusterId: cluster.clusterId, epoch, ...request, ...result };
   }
 
   /** Resolves when the replication must end. */

@@ -1,11 +1,13 @@
-/** Follows another cluster through its log archive. It never writes to the source's backup location. */
+/** Follows another cluster through its log archive. It writes only the switchover record to its location. */
 import { Archive } from '#backup/archive/archive.ts';
 import { openStore } from '#backup/store/open.ts';
 import type { Store } from '#backup/store/store.ts';
+import { openRecordStore } from '#backup/switchover/record.ts';
 import type { ArchiveSourceConfig } from '#replicator/protocol/config.ts';
 import type { CutoverResult, Finding, Problem } from '#replicator/protocol/status.ts';
 import type { Source, SourceContext } from '#replicator/target/source.ts';
 import type { Target } from '#replicator/target/target.ts';
+import { Arbiter } from './arbiter.ts';
 import { CutoverChecker } from './cutover.ts';
 import { archiveFault, retryable } from './errors.ts';
 import { Follower } from './follower.ts';
@@ -25,6 +27,9 @@ export class ArchiveSource implements Source {
   readonly #config: ArchiveSourceConfig;
   readonly #context: SourceContext;
   #store: Store | null = null;
+  #recordStore: Store | null = null;
+  /** A decision takes longer than one request of the controller. */
+  #forcing: { readonly request: string; readonly decision: Promise<CutoverResult> } | null = null;
   #target: Target | null = null;
   #running: { readonly follower: Follower; readonly cutover: CutoverChecker } | null = null;
 
@@ -88,11 +93,32 @@ export class ArchiveSource implements Source {
   }
 
   async cutover(): Promise<CutoverResult> {
-    return (await this.#running?.cutover.check()) ?? STARTING;
+    const isRequested = this.#context.config().promotion !== undefined;
+    const result = (await this.#running?.cutover.check()) ?? STARTING;
+    return result.result === 'ready' && isRequested ? await this.#arbiter().claim(result) : result;
+  }
+
+  async force(target: Target | null, request: string): Promise<CutoverResult> {
+    const positions = decodePositions(target?.positions() ?? {});
+    if (positions.length === 0) return STARTING;
+    if (this.#forcing?.request !== request)
+      this.#forcing = { request, decision: this.#arbiter().force(positions) };
+    return await this.#forcing.decision;
   }
 
   close(): void {
     this.#store?.close();
+    this.#recordStore?.close();
+    this.#recordStore = null;
+  }
+
+  #arbiter(): Arbiter {
+    const { cluster, epoch } = this.#context.config();
+    return new Arbiter({
+      openStore: async () => (this.#recordStore ??= await openRecordStore(this.#config)),
+      own: { cluster: cluster.name, clusterId: cluster.clusterId, epoch },
+      progress: () => this.#running?.follower ?? null,
+    });
   }
 
   async #openStore(): Promise<Store> {

@@ -42,6 +42,8 @@ export interface Source {
   follow(target: Target, signal: AbortSignal): Promise<void>;
   /** Called while `follow` runs. A result that takes more than 1.5 seconds is discarded. */
   cutover(target: Target, isFenced?: boolean): Promise<CutoverResult>;
+  /** Replaces `cutover` for a forced promotion, even after `close`. The target is null until the first attempt. */
+  force?(target: Target | null, request: string): Promise<CutoverResult>;
   close(): Promise<void> | void;
 }
 

@@ -177,6 +177,7 @@ test.each<[string, Partial<FollowStatus>, number, RegExp]>([
   ['Replicating', {}, 0, /is healthy and read-only.*source +redis:6379.*lag +3s/s],
   ['CopyingSource', { phase: 'copying', progressPercentage: 40 }, 0, /copied +40%/],
   ['Promoted', FORCED, 0, /is healthy\n.*forced.*may be missing/s],
+  ['SplitBrain', FORCED, 1, /the cause.*Keep applications away/s],
   ['ReplicationStopped', { phase: 'stopped', stopReason }, 1, /but the cause.*→.*inconsistent/s],
   [
     'PreflightFailed',

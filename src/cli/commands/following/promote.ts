@@ -30,7 +30,7 @@ export const promote: Subcommand = {
   description: [
     'Make a following cluster writable, as soon as it has all writes of its source. First stop all writes to a Redis source, or `demote` a Holdfast source. If the cluster cannot catch up within a minute, the command fails and changes nothing.',
     'With `--fence`, the command sets `min-replicas-to-write` on a Redis source, and prints how to undo that. Without it, the source must have been idle for twice the longest gap between its recent writes, and still accepts later writes.',
-    'Use `--force` if the source is lost, or to cancel the switchover of a demoted cluster. The command then reports which writes may be missing, before the confirmation and after the promotion.',
+    'Use `--force` if the source is lost, or to cancel the switchover of a demoted cluster. It is refused if the other cluster of a switchover is known to be writable. The command reports which writes may be missing, before the confirmation and after the promotion.',
     'Ctrl-C withdraws the request, unless the promotion has begun.',
   ],
   examples: ['promote shop --fence', 'promote shop', 'promote shop --force'],
@@ -90,7 +90,7 @@ function fenceLine(undo: string): string {
 
 function consequences(name: string, { phase, source }: FollowView, isForced: boolean): string {
   if (isForced && (phase === 'demoting' || phase === 'demoted'))
-    return 'The switchover will be canceled. Make sure that the standby is not promoted or being promoted, or both clusters will accept writes.';
+    return 'The switchover will be canceled, unless its record shows that the standby is promoted. If the clusters do not share a reachable backup location, make sure of that yourself, or both clusters will accept writes.';
   return `${name} will accept writes and permanently stop following ${source}. Make sure that no client writes to the source.`;
 }
 

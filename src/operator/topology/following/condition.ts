@@ -20,6 +20,7 @@ const FAULTS: ReadonlySet<string> = new Set<FollowCondition['reason']>([
   'ReplicatorUnavailable',
   'NoSource',
   'MembersOutdated',
+  'SplitBrain',
 ]);
 
 export function needsIntervention({ reason }: { readonly reason: string }): boolean {
@@ -42,6 +43,7 @@ function evaluate(inputs: FollowInputs, status: FollowStatus | undefined): Evalu
     const hint = inputs.spec.follow?.redis === undefined ? 'a new or demoted' : 'a new';
     return ['NotFollowing', `spec.follow has no effect: only ${hint} cluster follows this source`];
   }
+  if (status.phase === 'promoted' && inputs.split !== '') return ['SplitBrain', inputs.split];
   if (status.phase === 'promoted') return ['Promoted', 'the cluster accepts writes'];
   if (status.phase === 'promoting')
     return ['Promoting', 'the primary of each shard is being made writable'];

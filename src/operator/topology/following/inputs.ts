@@ -41,6 +41,8 @@ export interface FollowInputs {
   /** The commands that have not ended. */
   readonly commands: readonly FollowCommand[];
   readonly isResharding: boolean;
+  /** The archiver's report that the other cluster of a switchover is writable too; '' for none. */
+  readonly split: string;
   /** RFC 3339. */
   readonly now: string;
 }

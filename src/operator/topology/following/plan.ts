@@ -3,7 +3,7 @@
  * operator and local mode use them. The caller stores the status and passes it back. A promotion or demotion begins
  * only after it was read back, so the caller may crash at any time.
  */
-import type { FollowStatus } from '#api/follow/status.ts';
+import { type FollowStatus, FORCE } from '#api/follow/status.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { ReplicatorConfig, Stage } from '#replicator/protocol/config.ts';
 import { blockerOf } from './blockers.ts';
@@ -32,7 +32,7 @@ export interface FollowPlan {
   readonly status: FollowStatus | undefined;
   readonly condition: FollowCondition | null;
   /** null if no replicator should run. */
-  readonly replicator: Pick<ReplicatorConfig, 'stage' | 'epoch'> | null;
+  readonly replicator: Pick<ReplicatorConfig, 'stage' | 'epoch' | 'promotion'> | null;
   /** True if a replicator that is stopped may be started again. */
   readonly keepsSpool: boolean;
   readonly promotions: readonly Promotion[];
@@ -46,12 +46,24 @@ export function planFollowing(inputs: FollowInputs): FollowPlan {
   return {
     status,
     condition: followCondition(inputs, status),
-    replicator: status === undefined || stage === null ? null : { stage, epoch: status.epoch },
+    replicator:
+      status === undefined || stage === null
+        ? null
+        : { stage, epoch: status.epoch, ...pendingPromotion(inputs, status) },
     // Without a status, the shards may not have reported yet that they follow.
     keepsSpool: status === undefined || isUnpromoted(status),
     promotions: status === undefined ? [] : promotionsOf(inputs, status),
     ended,
   };
+}
+
+function pendingPromotion(
+  { spec, commands }: FollowInputs,
+  { request }: FollowStatus,
+): Pick<ReplicatorConfig, 'promotion'> {
+  if (spec.follow?.archive === undefined || request?.name !== 'promote') return {};
+  const isForced = commands.some(({ name, argument }) => name === 'promote' && argument === FORCE);
+  return { promotion: { request: request.token, isForced } };
 }
 
 function runCommands(inputs: FollowInputs): Pick<FollowPlan, 'status' | 'ended'> {

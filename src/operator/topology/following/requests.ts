@@ -15,6 +15,12 @@ type Request = NonNullable<FollowStatus['request']>;
 const UNCONFIRMED =
   "the archive has not confirmed that the source is still read-only; if this lasts, check the source's archiver and the clocks of both sites";
 
+const CONSULTING = 'checking that the other cluster of a switchover is not writable';
+/** Longer than the replicator needs to give up on the store and on the source. */
+const FORCE_WAIT_MS = 40_000;
+/** Matches the JSON of an `ArchivePosition`. */
+const OFFERED_TOKEN = /"offered":\{"token":"([^"]+)"/;
+
 export interface RequestStep {
   readonly status: FollowStatus | undefined;
   /** Set if the command has ended: the reason for its refusal, or '' if it is done. */
@@ -33,6 +39,7 @@ export function cutoverStep(
   const argument = commands.find(({ name }) => name === 'promote')?.argument;
   if (argument === undefined) return status?.fence === undefined ? null : 'unfence';
   if (argument === FENCE) return 'fence';
+  if (argument === FORCE) return status?.request?.waitingFor === CONSULTING ? 'check' : null;
   return argument === '' ? 'check' : null;
 }
 
@@ -53,10 +60,7 @@ export function promote(
     return refused('the request may be older than the status of the cluster; repeat it');
   const inactive = whyInactive(inputs);
   if (inactive !== '') return refused(inactive);
-  if (argument === FORCE) {
-    const promotion = { time: inputs.now, forced: true };
-    return { status: { ...status, phase: 'promoting', promotion } };
-  }
+  if (argument === FORCE) return force(inputs, status, token);
   if (status.phase === 'demoting')
     return refused('the cluster is being demoted; force the promotion to cancel that');
   const blocker = blockerOf(inputs);
@@ -64,6 +68,39 @@ export function promote(
   if (argument === FENCE && inputs.spec.follow?.redis === undefined)
     return refused('only a Redis source can be fenced; demote a Holdfast source instead');
   return awaitCutover(inputs, status, token, argument === FENCE);
+}
+
+/**
+ * A standby's replicator first consults the switchover record. The promotion proceeds without it if the replicator
+ * cannot, because a disaster may be the cause.
+ */
+function force(inputs: FollowInputs, status: FollowStatus, token: string): RequestStep {
+  const { spec, observed, now } = inputs;
+  const request = requestOf(status, 'promote', token) ?? { name: 'promote', token, time: now };
+  const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
+  const decision = check?.request === token ? check : null;
+  if (decision?.result === 'refused') return { status, refusal: decision.message };
+  const canConsult =
+    spec.follow?.archive !== undefined &&
+    // No token is published yet.
+    status.phase !== 'demoting' &&
+    blockerOf(inputs) === null &&
+    observed.problem === '' &&
+    (check === null || check.request !== undefined) &&
+    Date.parse(now) - Date.parse(request.time) < FORCE_WAIT_MS;
+  if (canConsult && decision?.result !== 'ready')
+    return { status: { ...status, request: { ...request, waitingFor: CONSULTING } } };
+  const offeredToken = offeredTokenOf(inputs, status);
+  const promotion = { time: now, forced: true, ...(offeredToken !== '' && { offeredToken }) };
+  return { status: { ...status, phase: 'promoting', promotion } };
+}
+
+/** Returns '' unless the shards' positions in an archive show the source as demoted. */
+function offeredTokenOf({ observed }: FollowInputs, status: FollowStatus): string {
+  const tokens = statesOf(observed, status)
+    .flatMap(({ positions }) => Object.values(positions))
+    .flatMap(({ detail }) => OFFERED_TOKEN.exec(detail)?.[1] ?? []);
+  return tokens.at(0) ?? '';
 }
 
 function awaitCutover(
@@ -79,11 +116,13 @@ function awaitCutover(
   };
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
   const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
+  // The replicator's configuration does not have this request yet.
+  if ((check?.request ?? token) !== token) return { status: { ...status, request } };
   if (check?.result === 'ready') {
     // The status must keep the commands that undo the fence, because the replicator is deleted.
     if (isFenced && replicatorOf(observed, status)?.fence === undefined)
       return { status: { ...status, request } };
-    // The source may have canceled the switchover in an entry that is not archived yet.
+    // Without a record, the source may have canceled the switchover in an entry that is not archived yet.
     if ((check.demotedUntilMs ?? Infinity) <= Date.parse(request.time))
       return { status: { ...status, request: { ...request, waitingFor: UNCONFIRMED } } };
     const promotion = { time: now, forced: false, switchoverToken: check.token };

@@ -23,6 +23,7 @@ const isStatus = record({
   lagMs: isTime,
   shards: records({ name: text(), state: text(), timeMs: isTime }),
   base: text(1024),
+  split: (value) => value === undefined || text()(value),
   error: orNull(record({ message: text() })),
 });
 

@@ -164,6 +164,41 @@ describe('a promotion', () => {
     expect(cluster.settle().status.follow?.phase).toBe('promoted');
   });
 
+  test.each(['', 'force'])('with "%s" waits for the decision on its own request', (argument) => {
+    const cluster = new FollowingCluster(1).request('promote', `${argument}@1`);
+    cluster.cutover = { ...READY, request: '' };
+    expect(cluster.settle().actions.find(({ type }) => type === 'apply-replicator')).toMatchObject({
+      config: { promotion: { request: '1', isForced: argument === 'force' } },
+    });
+    cluster.cutover = { result: 'refused', ...PROBLEM, request: '1' };
+    cluster.settle();
+    expect([cluster.result('promote'), cluster.readOnlyShards()]).toEqual([
+      'Refused: the cause',
+      2,
+    ]);
+    cluster.cutover = { ...READY, request: '2' };
+    cluster.request('promote', `${argument}@2`);
+    expect(cluster.settle().status.follow?.phase).toBe('promoted');
+  });
+
+  test('by force proceeds without a decision, and the archiver then watches for a split', () => {
+    const cluster = new FollowingCluster(1).request('promote', 'force@1');
+    const detail = JSON.stringify({ awaited: null, offered: { token: 'east/3' } });
+    cluster.states.set('0001', {
+      ...shardState(1),
+      positions: { a: { offset: 0, timeMs: NOW_MS, detail } },
+    });
+    cluster.settle();
+    expect(cluster.readOnlyShards()).toBe(2);
+    cluster.seconds = 40;
+    expect(cluster.settle().actions.find(({ type }) => type === 'apply-archiver')).toMatchObject({
+      config: { promotion: { sourceToken: 'east/3', forcedEpoch: 1 } },
+    });
+    expect(cluster.states.get('0001')).toMatchObject({ isFollowing: false, token: '' });
+    cluster.split = 'both accept writes';
+    expect(reasonOf(cluster.settle().status, 'Following')).toBe('SplitBrain');
+  });
+
   test('by force needs no replicator, and reports the lowest positions and the stop reason', () => {
     const cluster = new FollowingCluster(1);
     cluster.states.set('0001', shardState(1, 9));

@@ -39,7 +39,8 @@ export class FollowingCluster {
   spec: object = {};
   previous: Observed['previous'];
   replicator: ReplicatorStatus | null = null;
-  cutover: CutoverResult | null = null;
+  cutover: (CutoverResult & { readonly request?: string }) | null = null;
+  split = '';
   seconds = 0;
   hasOldMembers = false;
   readonly #base = archived(STANDBY_SPEC, serving({ spec: { numShards: 2 } }));
@@ -98,6 +99,10 @@ export class FollowingCluster {
       previous,
       live: new Map(base.live).set('NetworkPolicy/shop.replicator', POLICY),
       members: new Map(members),
+      archiver: base.archiver && {
+        ...base.archiver,
+        status: base.archiver.status && { ...base.archiver.status, split: this.split },
+      },
       following: { replicator, problem: '', cutover, states: new Map(states) },
     };
   }
