@@ -106,14 +106,18 @@ test.skipIf(cgroups === null).concurrent.for(['allkeys-lru', 'noeviction'])(
     while (performance.now() < endMs) {
       for (const command of load.shift()) await client.call(...command);
       const [sentBytes, isFull] = await runPhase(client, load);
-      const memory = /used_memory_human:(\S+)/.exec(await client.call('INFO', 'memory'))?.[1];
+      const info = await client.call('INFO', 'memory');
+      const memory = ['used_memory', 'allocator_allocated', 'mem_stranded'].map((name) => {
+        const bytes = Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1]);
+        return `${name} ${Math.round(bytes / MIB)}`;
+      });
       if (isFull && policy === 'noeviction') await deleteMost(client, load);
       expect(members.map(({ name }) => cluster.restartsOf(name))).toEqual([0, 0, 0]);
       const peaks = members.map(({ name }) =>
         Math.round((cgroups?.takePeakBytes(name) ?? 0) / MIB),
       );
       const sent = `${Math.round(sentBytes / MIB)} MiB of ${load.kind}${isFull ? ', then OOM' : ''}`;
-      console.log(`${policy}: ${sent}; ${memory} used; peaks ${peaks.join(' / ')} MiB`);
+      console.log(`${policy}: ${sent}; ${memory.join(', ')}; peaks ${peaks.join(' / ')} MiB`);
       highestMib = Math.max(highestMib, ...peaks);
     }
     client.socket.destroy();

@@ -116,6 +116,8 @@ export interface InfoData {
     readonly heldBytes: number;
     /** The memory reserved from the operating system for keys and values. */
     readonly reservedBytes: number;
+    /** Fragmented memory that compaction could not return, and that therefore counts toward `maxmemory`. */
+    readonly strandedBytes: number;
     readonly peakBytes: number;
     readonly residentBytes: number;
     readonly maxmemoryBytes: number;

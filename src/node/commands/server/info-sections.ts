@@ -127,6 +127,7 @@ function memory({ memory: m, clients: c, scripts: s }: InfoData): Fields {
     ['maxmemory_clients', c.limitBytes],
     ['max_value_bytes', c.maxValueBytes],
     ['max_reply_bytes', c.maxReplyBytes],
+    ['mem_stranded', m.strandedBytes],
     ['allocator_frag_ratio', allocatorRatio.toFixed(2)],
     ['allocator_frag_bytes', wastedBytes],
     ['allocator_rss_ratio', '1.00'],

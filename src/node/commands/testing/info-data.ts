@@ -44,6 +44,7 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
       usedBytes: 1_572_864,
       heldBytes: 1_600_000,
       reservedBytes: 2_400_000,
+      strandedBytes: 0,
       peakBytes: 2_000_000,
       residentBytes: 3_145_728,
       maxmemoryBytes: 0,

@@ -71,3 +71,22 @@ test('deletions that outpace compaction do not lower the limit on keys', () => {
     expect(keyspace.strandedBytes).toBe(0);
   }
 });
+
+test('uncommitted deletions that block compaction do not lower the limit on keys', () => {
+  const cache = new Cache();
+  const { keyspace } = cache;
+  const count = 3600;
+  keyspace.limitBytes = 0;
+  keyspace.eviction.rules = { policy: 'noeviction', samples: 5, logFactor: 10, decayMinutes: 1 };
+  for (let at = 0; at < count; at++) cache.write(50_000);
+  for (let at = 0; at < count; at++) if (at % 8 !== 0) cache.delete(`k${at}`);
+  keyspace.committed(keyspace.openBatch++);
+  for (let at = 0; at < count; at += 8) cache.delete(`k${at}`);
+  cache.set('kept', 'value');
+  while (keyspace.freeSlice(2000));
+  keyspace.limitBytes = LIMIT_BYTES;
+  expect(keyspace.needsCompaction).toBe(true);
+  while (keyspace.needsCompaction) keyspace.compactSlice(2000);
+  expect(keyspace.residentBytes).toBeGreaterThan(1.5 * LIMIT_BYTES);
+  expect(keyspace.strandedBytes).toBe(0);
+});

@@ -32,6 +32,7 @@ const MAX_ROUNDS_WITHOUT_PROGRESS = 4;
 const POSTPONED_SLICES = 200;
 /** Waste that urgent compaction could not reduce is tried again in the background after this many slices. */
 const STUCK_SLICES = 500;
+const BLOCKED_SLICES = 20;
 const EMPTY_SLOTS_PER_UNIT = 32;
 const SCANNED_RECORDS = 256;
 
@@ -62,6 +63,8 @@ export class Compaction {
   #wasUrgent = false;
   /** The waste that urgent compaction could not reduce, or the lowest since then; 0 for none. */
   #wasteStuck = 0;
+  /** No deleted data waited to be freed at that time. Such data cannot move, but it blocks compaction only briefly. */
+  #isStuckForGood = false;
   #idleSlices = 0;
   #postponedSlices = 0;
   /** The size of the arena when the postponement began. */
@@ -89,7 +92,10 @@ export class Compaction {
 
   /** The unused memory beyond the budget that compaction has failed to return. Keys must leave that much free. */
   get strandedBytes(): number {
-    if (this.#wasteStuck === 0) return 0;
+    return this.#isStuckForGood ? this.#excessBytes : 0;
+  }
+
+  get #excessBytes(): number {
     const { limitBytes } = this;
     const allowedBytes = Math.max(UNAVOIDABLE_BYTES, limitBytes * (MAX_RESIDENT_RATIO - 1));
     const excessBytes = this.#wasteStuck - allowedBytes;
@@ -142,7 +148,8 @@ export class Compaction {
       return false;
     }
     const isTooEarly = this.#wasteGivenUp > 0 && waste < this.#wasteGivenUp + RETRY_AFTER_BYTES;
-    const isDue = this.strandedBytes > 0 && ++this.#idleSlices >= STUCK_SLICES;
+    const pauseSlices = this.#isStuckForGood ? STUCK_SLICES : BLOCKED_SLICES;
+    const isDue = this.#excessBytes > 0 && ++this.#idleSlices >= pauseSlices;
     if ((isTooEarly || waste < usedBytes * STARTS_ABOVE) && !isDue && !this.isUrgent) return false;
     this.active = true;
     this.#idleSlices = 0;
@@ -236,7 +243,9 @@ export class Compaction {
     if (waste < usedBytes * STOPS_BELOW || waste < MIN_WASTE_BYTES || isStalled) {
       this.active = false;
       this.#wasteGivenUp = isStalled ? waste : 0;
-      if (isStalled && this.#wasUrgent) this.#wasteStuck = waste;
+      if (!isStalled || !this.#wasUrgent) return;
+      this.#wasteStuck = waste;
+      this.#isStuckForGood = this.#store.memory.deadBytes === 0;
       return;
     }
     this.#beginRound();

@@ -113,6 +113,7 @@ export function infoOf(
       usedBytes: keyspace.memoryBytes,
       heldBytes: keyspace.heldBytes,
       reservedBytes: keyspace.reservedBytes,
+      strandedBytes: keyspace.strandedBytes,
       peakBytes: host.rateSampler.peakBytes(keyspace.memoryBytes),
       residentBytes: processInfo.residentBytes,
       maxmemoryBytes: host.maxmemoryBytes,
