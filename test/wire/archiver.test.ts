@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { Cluster } from 'ioredis';
 import { afterAll, expect, test, vi } from 'vitest';
 import { Archive } from '#backup/archive/archive.ts';
+import { lastRanges } from '#backup/archive/listing.ts';
 import { loadTimeline } from '#backup/archive/load.ts';
 import { RangeBuilder } from '#backup/archive/range-builder.ts';
 import type { ArchiverConfig, ArchiverStatus } from '#backup/catalog/archiver.ts';
@@ -166,7 +167,7 @@ test('a new key is used without a restart, and SIGTERM makes the last write rest
   const archive = await openArchive();
   const chain = { shard: '0001', number: 1 };
   const lastRange = async (): Promise<string> => {
-    const first = Math.max(...(await archive.listRanges(chain)));
+    const [first] = await lastRanges(archive, chain, 1);
     return readFileSync(join(location, rangeName(archive, chain, first)), 'latin1');
   };
   await expect.poll(lastRange, { timeout: 30_000 }).toContain('new-key');
@@ -189,7 +190,7 @@ test('a diverged log and a deleted range each begin a new chain with a new base'
     ]),
   );
   await archive.createRange(fork.header(), fork.pages);
-  const [deleted] = (await archive.listRanges(damaged)).slice(-2);
+  const [deleted] = await lastRanges(archive, damaged, 2);
   rmSync(join(location, rangeName(archive, damaged, deleted)));
   configure();
   archiver = await start();

@@ -29,8 +29,9 @@ import { encodeMigrationEntry } from '#node/migration/entries.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import { Archive } from './archive.ts';
 import { findCheckpoint } from './binding.ts';
+import { lastRanges } from './listing.ts';
 import { listClusterIds, loadTimeline } from './load.ts';
-import { lacksRanges, prune } from './maintenance.ts';
+import { prune } from './maintenance.ts';
 import { RangeBuilder } from './range-builder.ts';
 
 type Content = Pick<Entry, 'kind' | 'payload'>;
@@ -122,10 +123,8 @@ test('an altered, truncated or extended range is detected', async () => {
 });
 
 test.each([1, 3, 5])('the missing range %i is detected', async (first) => {
-  expect(await lacksRanges(archive, chain, 1)).toBe(false);
   rmSync(pathOf(first));
   await expect(timesFrom(1)).rejects.toThrow(`the range with entry ${first} is missing`);
-  expect(await lacksRanges(archive, chain, 1)).toBe(true);
 });
 
 test('a renamed range and a range of a fork are detected', async () => {
@@ -165,9 +164,16 @@ test('pruning keeps the range with the first needed entry, other files and the h
   const ranges = join(folder, rangesFolder(archive, chain));
   writeFileSync(join(ranges, '1.range'), '');
   await prune(archive, { bases: [], ranges: [{ chain, keepFrom: 4 }] }, { '0001': 1 });
-  expect(await archive.listRanges(chain)).toEqual([3, 5]);
+  expect(await lastRanges(archive, chain, 9)).toEqual([3, 5]);
   await prune(archive, { bases: [], ranges: [{ chain, keepFrom: Infinity }] }, { '0001': 1 });
   expect(readdirSync(ranges)).toEqual(['1.range']);
+  expect(await archive.readChainStart(chain)).toEqual(START);
+});
+
+test('pruning spares another cluster with the same name', async () => {
+  const other = new Archive(archive.store, { cluster: 'shop', clusterId: 'i' });
+  await prune(other, { bases: [], ranges: [{ chain, keepFrom: Infinity }] }, { '0001': 2 });
+  expect(await timesFrom(1)).toEqual([20, 40, 60]);
   expect(await archive.readChainStart(chain)).toEqual(START);
 });
 

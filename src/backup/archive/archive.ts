@@ -3,14 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Chain, ChainId, ChainStart, Range, RangeHeader } from '#backup/timeline/chain.ts';
-import {
-  type ArchiveId,
-  chainName,
-  parseRangeName,
-  rangeName,
-  rangesFolder,
-} from '#backup/timeline/names.ts';
+import { type ArchiveId, chainName, rangeName, rangesFolder } from '#backup/timeline/names.ts';
 import { damagedObject, readEnvelope, readEnvelopeHeader, writeEnvelope } from './envelope.ts';
+import { lastRanges, rangeBatches } from './listing.ts';
 import { prefetched } from './prefetch.ts';
 
 const PREFETCHED_RANGES = 8;
@@ -52,26 +47,21 @@ export class Archive implements ArchiveId {
     return { header: header as RangeHeader, entries: body };
   }
 
-  /** Returns the first index of each stored range, in ascending order. */
-  async listRanges(chain: ChainId): Promise<number[]> {
-    const indexes: number[] = [];
-    for await (const { name } of this.store.list(rangesFolder(this, chain))) {
-      const index = parseRangeName(name);
-      if (index !== null) indexes.push(index);
-    }
-    return indexes;
-  }
-
   /** Returns the first index of the first range that has an entry later than `timeMs`; null if there is none. */
-  async findRangeAfter(chain: ChainId, timeMs: number): Promise<number | null> {
-    const indexes = await this.listRanges(chain);
-    let low = 0;
-    for (let high = indexes.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if ((await this.readHeader(chain, indexes[middle])).timeMs > timeMs) high = middle;
-      else low = middle + 1;
+  async findRangeAfter(chain: Chain, timeMs: number): Promise<number | null> {
+    let found: number | null = null;
+    for (let low = chain.after.index + 1, high = chain.tail?.last.index ?? 0; low <= high; ) {
+      const middle = Math.floor((low + high) / 2);
+      const first = (await lastRanges(this, chain, 1, middle)).at(0);
+      const header = first === undefined ? null : await this.readHeader(chain, first);
+      if (header === null || header.timeMs <= timeMs) {
+        low = Math.max(middle, header?.last.index ?? 0) + 1;
+      } else {
+        found = header.after.index + 1;
+        high = header.after.index;
+      }
     }
-    return indexes.at(low) ?? null;
+    return found;
   }
 
   /**
@@ -99,11 +89,11 @@ export class Archive implements ArchiveId {
   ): AsyncGenerator<Read> {
     const { tail } = chain;
     if (tail === null || index > tail.last.index) return;
-    const indexes = (await this.listRanges(chain)).filter((first) => first <= tail.after.index + 1);
-    const start = indexes.findLastIndex((first) => first <= index);
+    const [start = index] = await lastRanges(this, chain, 1, index);
+    const batches = rangeBatches(this, chain, start, tail.after.index + 1);
     let previous: RangeHeader | null = null;
     let next = index;
-    for await (const range of prefetched(indexes.slice(Math.max(0, start)), depth, read)) {
+    for await (const range of readBatches(batches, depth, read)) {
       const { header } = range;
       const first = header.after.index + 1;
       if (first > next) break;
@@ -122,4 +112,12 @@ export class Archive implements ArchiveId {
     const folder = `${rangesFolder(this, chain)} in ${this.store.location}`;
     throw new BackupJobError('Damaged', `the range with entry ${next} is missing from ${folder}`);
   }
+}
+
+async function* readBatches<Read>(
+  batches: AsyncIterable<readonly number[]>,
+  depth: number,
+  read: (firstIndex: number) => Promise<Read>,
+): AsyncGenerator<Read> {
+  for await (const batch of batches) yield* prefetched(batch, depth, read);
 }

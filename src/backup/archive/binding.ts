@@ -1,9 +1,12 @@
 /** Proves that a snapshot belongs to a chain. Forks reuse indexes and terms, so the digest must match too. */
-import type { Part } from '#backup/catalog/manifest.ts';
+import type { FollowedSource, Lineage, Part } from '#backup/catalog/manifest.ts';
+import { readHead } from '#backup/job/restore-source.ts';
 import type { Chain, Range } from '#backup/timeline/chain.ts';
+import { followedSourceOf } from '#backup/timeline/source-time.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
 import { KIND_CHECKPOINT } from '#node/feed/payload.ts';
 import type { Archive } from './archive.ts';
+import { FollowingTracker } from './following-tracker.ts';
 
 type Checkpoint = Pick<Part, 'index' | 'term' | 'digest'>;
 
@@ -33,4 +36,18 @@ function timeAt({ header, entries }: Range, { index, term }: Checkpoint): number
   // If the previous effects entry is in an earlier range, the next one bounds its time.
   while (timeMs === 0 && cursor.next()) timeMs = cursor.timeMs;
   return timeMs === 0 ? header.timeMs : timeMs;
+}
+
+/** Reads the following state from the stored parts of a base. */
+export async function lineageOf(
+  { store }: Archive,
+  parts: readonly Part[],
+  restoredFrom: string,
+): Promise<Lineage> {
+  const following: Record<string, FollowedSource> = {};
+  for (const part of parts) {
+    const { state } = FollowingTracker.startingAt(await readHead(store, part));
+    if (state !== undefined) following[part.shard] = followedSourceOf(state);
+  }
+  return { restoredFrom, following };
 }

@@ -27,7 +27,7 @@ interface Head {
 }
 
 export async function writeEnvelope(
-  store: Store,
+  store: Pick<Store, 'create'>,
   name: string,
   header: object,
   body: readonly Uint8Array[],

@@ -19,6 +19,7 @@ import {
   parseChainName,
 } from '#backup/timeline/names.ts';
 import type { Archive } from './archive.ts';
+import { BATCH_RANGES, lastRanges } from './listing.ts';
 import { prefetched } from './prefetch.ts';
 
 const CONCURRENT_CHAINS = 4;
@@ -96,10 +97,15 @@ async function loadChain(
   unreadable: Unreadable[],
 ): Promise<Chain | null> {
   const collect = collectInto(unreadable, id);
-  const tail = await findTail(await archive.listRanges(id), (first) =>
-    archive.readHeader(id, first).catch(collect),
-  );
-  if (tail !== null) return chainEndingAt(tail);
+  const read = (first: number): Promise<RangeHeader | null> =>
+    archive.readHeader(id, first).catch(collect);
+  for (let to = Infinity; ; ) {
+    const indexes = await lastRanges(archive, id, BATCH_RANGES, to);
+    const tail = await findTail(indexes, read);
+    if (tail !== null) return chainEndingAt(tail);
+    if (indexes.length < BATCH_RANGES) break;
+    to = indexes[0] - 1;
+  }
   const start = await archive.readChainStart(id).catch(collect);
   return start === null ? null : { ...start, tail: null };
 }

@@ -1,4 +1,4 @@
-/** Collects the next range of a chain from pages of the change feed. It neither copies nor decodes effects. */
+/** Collects the next range of a chain from pages of the change feed. It copies no effects. */
 import {
   type ArchivedMigration,
   type Chain,
@@ -12,14 +12,19 @@ import { FrameCursor } from '#node/feed/frames.ts';
 import {
   type CheckpointDigest,
   decodeDigest,
+  EFFECTS_HEADER_BYTES,
+  effectsFlags,
+  FIRST_PART,
   KIND_DIGEST,
   KIND_EFFECTS,
   KIND_GENERATION,
   KIND_MIGRATION,
+  LAST_PART,
 } from '#node/feed/payload.ts';
 import type { Position } from '#node/feed/position.ts';
 import { decodeMigrationEntry } from '#node/migration/entries.ts';
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
+import { FollowingTracker, mayChangeFollowing } from './following-tracker.ts';
 
 export class RangeBuilder {
   readonly pages: Uint8Array[] = [];
@@ -30,6 +35,8 @@ export class RangeBuilder {
   readonly #after: Position;
   readonly #sequence: number;
   readonly #digests: CheckpointDigest[] = [];
+  readonly #following: FollowingTracker;
+  #hasSplitUnit = false;
   #timeMs: number;
   #formatLevel: number;
 
@@ -39,6 +46,7 @@ export class RangeBuilder {
     this.#after = lastPositionOf(chain);
     this.last = this.#after;
     this.#sequence = (tail?.sequence ?? 0) + 1;
+    this.#following = new FollowingTracker(tail?.following);
     this.#timeMs = lastTimeOf(chain);
     this.#formatLevel = tail?.formatLevel ?? 0;
   }
@@ -50,8 +58,9 @@ export class RangeBuilder {
     if (cursor.index !== this.last.index + 1) {
       throw new FeedError('FEED_DAMAGED', `entry ${cursor.index} follows entry ${this.last.index}`);
     }
+    const isDecoded = this.#following.state?.isFollowing === true || mayChangeFollowing(frames);
     do {
-      if (cursor.kind === KIND_EFFECTS) this.#timeMs = Math.max(this.#timeMs, cursor.timeMs);
+      if (cursor.kind === KIND_EFFECTS) this.#addEffects(cursor, isDecoded);
       else this.#addControlEntry(cursor);
     } while (cursor.next());
     this.last = cursor.position();
@@ -60,6 +69,7 @@ export class RangeBuilder {
   }
 
   header(isClosing = false): RangeHeader {
+    const following = this.#following.state;
     return {
       chain: this.#start,
       sequence: this.#sequence,
@@ -70,7 +80,17 @@ export class RangeBuilder {
       migrations: this.migrations,
       digests: this.#digests,
       isClosing,
+      ...(following && { following, hasSplitUnit: this.#hasSplitUnit }),
     };
+  }
+
+  #addEffects(cursor: FrameCursor, isDecoded: boolean): void {
+    this.#timeMs = Math.max(this.#timeMs, cursor.timeMs);
+    if (!isDecoded) return;
+    const { payload } = cursor;
+    if (effectsFlags(payload) === (FIRST_PART | LAST_PART))
+      this.#following.apply(payload, EFFECTS_HEADER_BYTES, payload.length, cursor);
+    else this.#hasSplitUnit = true;
   }
 
   #addControlEntry({ index, kind, payload }: FrameCursor): void {

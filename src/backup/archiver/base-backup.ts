@@ -1,6 +1,6 @@
 /** Takes one base backup. Its manifest is written only after the chains are proven to contain every part. */
 import type { Archive } from '#backup/archive/archive.ts';
-import { findCheckpoint } from '#backup/archive/binding.ts';
+import { findCheckpoint, lineageOf } from '#backup/archive/binding.ts';
 import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
 import type { ArchiveBinding, Part } from '#backup/catalog/manifest.ts';
 import { manifestName } from '#backup/catalog/names.ts';
@@ -52,7 +52,7 @@ export class BaseBackup {
       if (report.type === 'progress') this.awaitsCheckpoints = report.totalBytes === 0;
     };
     try {
-      await backUp(task, store, emit, open, (parts) => this.#bind(parts));
+      await backUp(task, store, emit, open, (parts) => this.#bind(parts, config));
       return true;
     } catch (error) {
       const wasCanceled = signal.aborted;
@@ -71,7 +71,10 @@ export class BaseBackup {
     this.#canceling.abort();
   }
 
-  async #bind(parts: readonly Part[]): Promise<ArchiveBinding> {
+  async #bind(
+    parts: readonly Part[],
+    { restoredFrom = '' }: ArchiverConfig,
+  ): Promise<ArchiveBinding> {
     const { signal } = this.#canceling;
     this.awaitsCheckpoints = false;
     // A member serves a snapshot only after its digest is committed, so this stores all digests.
@@ -94,7 +97,8 @@ export class BaseBackup {
       chains[part.shard] = number;
       timeMs = Math.max(timeMs, foundMs);
     }
-    return { chains, highest: this.#highest, timeMs };
+    const lineage = await lineageOf(this.#archive, parts, restoredFrom);
+    return { chains, highest: this.#highest, timeMs, lineage };
   }
 }
 

@@ -1,12 +1,13 @@
 /** Takes a base backup when no recent one leads to the current chains, and maintains the archive in between. */
 import type { Logger } from 'pino';
 import type { Archive } from '#backup/archive/archive.ts';
-import { loadBases } from '#backup/archive/load.ts';
-import { lacksRanges, prune } from '#backup/archive/maintenance.ts';
+import { Audit } from '#backup/archive/audit.ts';
+import { loadBases, type Unreadable } from '#backup/archive/load.ts';
+import { prune } from '#backup/archive/maintenance.ts';
 import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
-import type { Base, Chain } from '#backup/timeline/chain.ts';
-import { expiredOf, neededFrom } from '#backup/timeline/retention.ts';
-import { blockerOf, coveragesOf, startTimeOf } from '#backup/timeline/windows.ts';
+import { type Base, type Chain, isSameChain } from '#backup/timeline/chain.ts';
+import { expiredOf } from '#backup/timeline/retention.ts';
+import { blockerOf, coveragesOf, damageAfter, startTimeOf } from '#backup/timeline/windows.ts';
 import { BaseBackup } from './base-backup.ts';
 import { LastError } from '#backup/companion/last-error.ts';
 import type { ShardArchiver } from './shard-archiver.ts';
@@ -16,6 +17,8 @@ import { pause } from '#backup/companion/wait.ts';
 const POLL_MS = 250;
 const MAINTENANCE_INTERVAL_MS = 3_600_000;
 const MAINTENANCE_RETRY_MS = 30_000;
+/** The longest time for which an audit delays a base backup. */
+const AUDIT_SLICE_MS = 10_000;
 /** Each attempt costs a snapshot of every shard, so the pause doubles up to this limit. */
 const MAX_RETRY_MS = 600_000;
 const FIRST_RETRY_MS = 1000;
@@ -37,6 +40,9 @@ export class BaseScheduler {
   readonly #host: SchedulerHost;
   readonly #log: Logger;
   readonly #stopping = new AbortController();
+  readonly #audit: Audit;
+  #unreadableBases: readonly string[] = [];
+  #interruptionDueMs = 0;
   #maintenanceDueMs = 0;
   #baseAllowedMs = 0;
   #retryMs = FIRST_RETRY_MS;
@@ -44,6 +50,7 @@ export class BaseScheduler {
   constructor(host: SchedulerHost, log: Logger) {
     this.#host = host;
     this.#log = log;
+    this.#audit = new Audit(host.archive, () => this.#isAuditInterrupted());
     this.baseError = new LastError(log, 'the base backup');
     this.maintenanceError = new LastError(log, 'the maintenance of the archive');
   }
@@ -115,36 +122,60 @@ export class BaseScheduler {
   }
 
   async #reloadBases(): Promise<void> {
-    this.#host.timeline.bases = await loadBases(this.#host.archive, []);
+    const unreadable: Unreadable[] = [];
+    this.#host.timeline.bases = await loadBases(this.#host.archive, unreadable);
+    this.#unreadableBases = unreadable.flatMap(({ owner }) =>
+      typeof owner === 'string' ? owner : [],
+    );
   }
 
   async #tryMaintenance(): Promise<void> {
     try {
       await this.#reloadBases();
       await this.#prune();
-      await this.#audit();
+      const isComplete = await this.#findDamage();
       this.maintenanceError.clear();
-      this.#maintenanceDueMs = performance.now() + MAINTENANCE_INTERVAL_MS;
+      this.#maintenanceDueMs = isComplete ? performance.now() + MAINTENANCE_INTERVAL_MS : 0;
     } catch (error) {
       this.maintenanceError.set(error);
       this.#maintenanceDueMs = performance.now() + MAINTENANCE_RETRY_MS;
     }
   }
 
-  /** Ends each chain that has lost a range after the newest base. That causes a gap and a new base. */
-  async #audit(): Promise<void> {
-    const { archive, timeline } = this.#host;
+  #isAuditInterrupted(): boolean {
+    if (this.#stopping.signal.aborted) return true;
+    const nowMs = performance.now();
+    if (nowMs < this.#interruptionDueMs) return false;
+    if (nowMs >= this.#baseAllowedMs && this.#isBaseDue()) return true;
+    this.#interruptionDueMs = nowMs + AUDIT_SLICE_MS;
+    return false;
+  }
+
+  /**
+   * Removes the times behind damaged ranges from the windows, and ends each chain that is damaged after the newest base.
+   * Returns false if the audit was interrupted.
+   */
+  async #findDamage(): Promise<boolean> {
+    const { timeline } = this.#host;
+    this.#interruptionDueMs = performance.now() + AUDIT_SLICE_MS;
+    const damage = await this.#audit.run(timeline);
+    if (damage === null) return false;
+    timeline.damage = damage;
+    for (const { chain, index } of damage) {
+      this.#log.error(
+        { shard: chain.shard, chain: chain.number, index },
+        'a range of the archive is missing or unreadable; check the lifecycle rules of the store and the encryption keys',
+      );
+    }
     const base = coveragesOf(timeline).at(-1)?.base;
-    if (base === undefined) return;
+    const recent =
+      base === undefined ? [] : damageAfter(base, timeline).filter(({ needsKey }) => !needsKey);
     for (const shard of this.#openShards()) {
       const chain = timeline.newestChain(shard.name);
-      if (chain === null || !(await lacksRanges(archive, chain, neededFrom(base, chain)))) continue;
-      this.#log.error(
-        { shard: shard.name },
-        'a range of the archive was deleted; check the lifecycle rules of the store',
-      );
-      shard.abandonChain();
+      if (chain !== null && recent.some((one) => isSameChain(one.chain, chain)))
+        shard.abandonChain();
     }
+    return true;
   }
 
   async #prune(): Promise<void> {
@@ -152,14 +183,14 @@ export class BaseScheduler {
     const expired = expiredOf({
       timeline,
       current,
+      unreadable: { bases: this.#unreadableBases, chains: timeline.unreadableChains },
       retentionMs: config.retentionMs,
       nowMs: Date.now(),
     });
-    timeline.bases = timeline.bases.filter((base) => !expired.bases.includes(base));
+    timeline.bases = timeline.bases.filter(({ object }) => !expired.bases.includes(object));
     await prune(archive, expired, timeline.highest);
     for (const { chain, keepFrom } of expired.ranges)
       if (keepFrom === Infinity) timeline.forget(chain);
-    for (const { manifest } of expired.bases)
-      this.#log.info({ base: manifest.backup }, 'deleted an expired base backup');
+    for (const base of expired.bases) this.#log.info({ base }, 'deleted an expired base backup');
   }
 }

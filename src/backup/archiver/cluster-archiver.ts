@@ -110,11 +110,13 @@ export class ClusterArchiver implements SchedulerHost {
   async drain(signal: AbortSignal): Promise<boolean> {
     const { shards } = this;
     const nowMs = Date.now();
+    for (const shard of shards) shard.isDraining = true;
     const results = await Promise.allSettled(shards.map((shard) => shard.flush(signal)));
     const flushed = shards.filter((_, at) => results[at].status === 'fulfilled');
     const timeMs = Math.max(nowMs, ...flushed.map(({ status }) => status.timeMs));
     await Promise.all(flushed.map((shard) => shard.flushPast(timeMs, signal)));
-    const isRestorable = (): boolean => windowsOf(this.timeline).some(({ toMs }) => toMs >= timeMs);
+    const isRestorable = (): boolean =>
+      coveragesOf(this.timeline).some(({ fromMs, toMs }) => toMs >= Math.max(fromMs, timeMs));
     // The first base backup may be about to complete.
     await waitFor(() => isRestorable() || this.#scheduler.running === null, signal);
     return isRestorable();
@@ -136,6 +138,7 @@ export class ClusterArchiver implements SchedulerHost {
       .filter((timeMs) => timeMs > 0);
     const shard = new ShardArchiver({
       name,
+      namespace: this.config.cluster.namespace,
       members: new ShardMembers(this.config, access),
       writer: new ChainWriter(this.archive, this.timeline, name),
       limits: () => rangeLimitsOf(this.config),

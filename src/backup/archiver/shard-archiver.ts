@@ -34,6 +34,7 @@ export interface RangeLimits {
 
 export interface ShardArchiverOptions {
   readonly name: string;
+  readonly namespace: string;
   readonly members: ShardMembers;
   readonly writer: ChainWriter;
   readonly limits: () => RangeLimits;
@@ -56,6 +57,8 @@ export class ShardArchiver {
   #endReason: EndReason | null = null;
   /** The number of callers that wait for entries to be stored. Ranges close early meanwhile. */
   #flushes = 0;
+  /** The archiver is about to stop. */
+  isDraining = false;
 
   constructor(options: ShardArchiverOptions) {
     const { name, members, limits, log } = options;
@@ -147,14 +150,14 @@ export class ShardArchiver {
 
   /** Continues the newest stored chain if it belongs to this shard and has not ended. Otherwise begins a chain. */
   async #attach(): Promise<void> {
-    const { writer, absentUntilMs, log } = this.#options;
+    const { writer, namespace, absentUntilMs, log } = this.#options;
     const incarnation = await this.members.incarnation();
     const reason = writer.chain?.incarnation === incarnation ? this.#endReason : 'New';
     if (reason !== null) {
       const found = await this.#feed.locate();
       if (found.kind !== 'located') throw feedError(found);
       const after = reason === 'New' && absentUntilMs > 0 && found.hasOrigin ? ORIGIN : found.last;
-      await writer.begin({ incarnation, reason, after, absentUntilMs });
+      await writer.begin({ namespace, incarnation, reason, after, absentUntilMs });
       log[reason === 'New' ? 'info' : 'warn'](
         { reason, chain: writer.chain?.number },
         'began a chain',
@@ -210,7 +213,7 @@ export class ShardArchiver {
     while (!signal.aborted && !this.#isDone() && this.#endReason === null) {
       const page = await this.#feed.read(builder.last);
       if (page.kind !== 'entries') {
-        if (builder.sizeBytes > 0) yield [builder.header(), builder];
+        if (builder.sizeBytes > 0) yield [this.#headerOf(builder, false, false), builder];
         throw feedError(page);
       }
       builder.add(page.frames);
@@ -221,7 +224,7 @@ export class ShardArchiver {
         retiredIndex = await this.members.retiredIndex();
       const isClosing = builder.last.index >= retiredIndex;
       if (isClosing || this.#isDue(builder, openedMs, isCaughtUp)) {
-        const header = builder.header(isClosing);
+        const header = this.#headerOf(builder, isClosing, isCaughtUp);
         yield [header, builder];
         if (isClosing) return;
         builder = new RangeBuilder(chainEndingAt(header));
@@ -229,6 +232,11 @@ export class ShardArchiver {
       }
       if (isCaughtUp) await pause(POLL_MS, this.#stopping.signal);
     }
+  }
+
+  #headerOf(builder: RangeBuilder, isClosing: boolean, isCaughtUp: boolean): RangeHeader {
+    const nextRangeMs = this.isDraining && isCaughtUp ? 0 : this.#options.limits().ageMs;
+    return { ...builder.header(isClosing), nextRangeMs };
   }
 
   #isDue({ sizeBytes }: RangeBuilder, openedMs: number, isCaughtUp: boolean): boolean {

@@ -4,12 +4,16 @@ import {
   type Base,
   type Chain,
   type ChainId,
+  type Damage,
   highestNumbers,
+  isSameChain,
   type Timeline,
 } from '#backup/timeline/chain.ts';
 
 export class TimelineCache implements Timeline {
   bases: readonly Base[];
+  damage: readonly Damage[] = [];
+  unreadableChains: readonly ChainId[];
   /** The highest chain number of each shard name, including unreadable chains. */
   readonly highest: Record<string, number>;
   readonly #chains = new Map<string, Chain>();
@@ -18,6 +22,7 @@ export class TimelineCache implements Timeline {
     this.bases = bases;
     this.highest = highestNumbers(chainIds);
     for (const chain of chains) this.update(chain);
+    this.unreadableChains = chainIds.filter((id) => !this.#chains.has(keyOf(id)));
   }
 
   get chains(): readonly Chain[] {
@@ -35,6 +40,7 @@ export class TimelineCache implements Timeline {
 
   forget(chain: ChainId): void {
     this.#chains.delete(keyOf(chain));
+    this.unreadableChains = this.unreadableChains.filter((id) => !isSameChain(id, chain));
   }
 }
 

@@ -8,8 +8,12 @@ export const FLUSH_SPREAD_MS = 60_000;
 /** Selects the archive of one cluster in a backup location. */
 export interface ArchiveSource {
   readonly cluster: string;
-  /** May be '' unless several clusters with this name have an archive that covers the requested time. */
+  /** With '', the job chooses among the clusters with this name, or refuses. */
   readonly clusterId: string;
+  /** The namespace of the requester. Its clusters come first in that choice. */
+  readonly namespace?: string;
+  /** A time at which the cluster is known to have existed. `beforeFlush` requires an archive that reaches it. */
+  readonly existedAtMs?: number;
 }
 
 export interface RecoveryTarget {
@@ -66,6 +70,8 @@ export interface HistoryEvent extends ShardCut {
 export interface PlanReport {
   readonly type: 'plan';
   readonly clusterId: string;
+  /** The namespace of the archived cluster. The job of release a8f46a7 omits it. */
+  readonly namespace?: string;
   readonly timeMs: number;
   /** The name of the base backup. */
   readonly base: string;

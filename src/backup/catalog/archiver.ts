@@ -15,6 +15,8 @@ export interface ArchiverConfig
     /** The epoch that a forced promotion ended, which may have begun with a demotion. */
     readonly forcedEpoch?: number;
   };
+  /** The ID of the cluster whose backup or archive this cluster was restored from. */
+  readonly restoredFrom?: string;
   readonly retentionMs: number;
   /** The longest time for which a range stays open. */
   readonly intervalMs: number;

@@ -66,6 +66,27 @@ export interface ArchiveBinding {
   readonly highest: Readonly<Record<string, number>>;
   /** No write in the parts is later. The `shardTimeMs` of a part can be earlier than its last write. */
   readonly timeMs: number;
+  /** Absent in the archives of release a8f46a7. */
+  readonly lineage?: Lineage;
+}
+
+/** Where the data of an archived cluster came from. */
+export interface Lineage {
+  /** The ID of the cluster whose backup or archive it was restored from; '' for none. */
+  readonly restoredFrom: string;
+  /** The state of each shard that follows or has followed another database, by shard name. */
+  readonly following: Readonly<Record<string, FollowedSource>>;
+}
+
+export interface FollowedSource {
+  /** False after the promotion. */
+  readonly isFollowing: boolean;
+  /** The ID of the followed cluster; '' for a Redis server. */
+  readonly sourceId: string;
+  /** The shard has all writes of the source up to this time, by the source's clock. */
+  readonly completeMs: number;
+  /** The shard has no later write of the source. */
+  readonly newestMs: number;
 }
 
 export interface Totals {

@@ -62,3 +62,8 @@ export function hasManifestEnding(name: string): boolean {
 export function isRdbName(name: string): boolean {
   return name.endsWith(RDB_ENDING);
 }
+
+/** Returns the ID of the cluster that a restore source belongs to; '' for RDB files. */
+export function clusterIdIn(source: string): string {
+  return isManifestName(source) ? source.split('/')[1] : '';
+}

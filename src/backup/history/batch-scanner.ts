@@ -1,6 +1,7 @@
 /** Finds the flushes, the deletions and the changes of one key in the effects of a batch. */
 import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { readStateChange } from '#node/following/records.ts';
 import { prefixOf, storedNameIn } from '#node/keyspace/databases.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { EffectReader } from '#node/keyspace/effects/reader.ts';
@@ -21,6 +22,8 @@ export class BatchScanner {
   findings: Finding[] = [];
   /** The number of keys that the last batch deleted or evicted. Expired keys do not count. */
   deletedKeys = 0;
+  /** The source's time of the last batch, if a following shard has logged it; otherwise 0. */
+  sourceTimeMs = 0;
   readonly #reader = new EffectReader();
   readonly #key: WatchedKey | null;
   #physicalDb: number;
@@ -37,9 +40,14 @@ export class BatchScanner {
     const reader = this.#reader;
     this.findings = [];
     this.deletedKeys = 0;
+    this.sourceTimeMs = 0;
     for (reader.open(bytes, start, end); reader.next(); ) {
       if (reader.op === EFFECT.delete) this.deletedKeys++;
-      if (reader.op === EFFECT.flushAll) {
+      const change = readStateChange(reader);
+      if (change !== null) {
+        if (change.kind === 'position')
+          this.sourceTimeMs = Math.max(this.sourceTimeMs, change.position.timeMs);
+      } else if (reader.op === EFFECT.flushAll) {
         this.#add('flush', 'all keys deleted');
       } else if (reader.op === EFFECT.dropSlot) {
         const physicalDb = reader.slot - SLOT_COUNT;

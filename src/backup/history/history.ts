@@ -1,7 +1,6 @@
 /** Lists the newest changes of a key, flushes and mass deletions in a log archive. */
 import type { ArchiveReport, HistoryEvent, HistoryTask } from '#backup/catalog/archive-tasks.ts';
-import { onlyCluster } from '#backup/replay/choice.ts';
-import { type OpenArchive, openArchives } from '#backup/replay/open-archives.ts';
+import { chooseArchive, openArchives } from '#backup/replay/open-archives.ts';
 import type { Store } from '#backup/store/store.ts';
 import { windowsOf } from '#backup/timeline/windows.ts';
 import { DATABASE_COUNT, hasPrefix } from '#node/keyspace/databases.ts';
@@ -14,7 +13,11 @@ export async function readHistory(task: HistoryTask, store: Store): Promise<Arch
   const { period, limit } = task;
   checkInteger('the limit', limit, 1, MAX_LIMIT);
   const key = watchedKeyOf(task);
-  const { archive, timeline, clusterId } = chooseArchive(await openArchives(store, task), task);
+  const { archive, timeline, clusterId } = chooseArchive(
+    await openArchives(store, task),
+    task,
+    period.toMs,
+  );
   const chains = timeline.chains.map((chain) => ({ archive, chain, bases: timeline.bases }));
   // One event more than the limit shows that the list is truncated.
   let events: HistoryEvent[] = [];
@@ -38,13 +41,6 @@ export async function readHistory(task: HistoryTask, store: Store): Promise<Arch
     isTruncated,
     ...(fault === undefined ? {} : { warning: `events may be missing: ${fault}` }),
   };
-}
-
-function chooseArchive(archives: readonly OpenArchive[], { period }: HistoryTask): OpenArchive {
-  const overlapping = archives.filter(({ timeline }) =>
-    windowsOf(timeline).some(({ fromMs, toMs }) => fromMs <= period.toMs && period.fromMs <= toMs),
-  );
-  return onlyCluster(overlapping.length > 0 ? overlapping : archives, 'the search');
 }
 
 function watchedKeyOf({ key, database }: HistoryTask): WatchedKey | null {

@@ -33,12 +33,7 @@ export async function findLastFlush(chains: readonly ArchivedChain[]): Promise<L
     const fix = 'name a time instead, or retry if the flush was only seconds ago';
     throw new BackupJobError('NoFlush', `the log archive contains no FLUSHALL or FLUSHDB: ${fix}`);
   }
-  const all = [...lastOf].toSorted(([, a], [, b]) => b.timeMs - a.timeMs);
-  const [[{ clusterId }, newest]] = all;
-  const group = all.filter(
-    ([chain, { timeMs }]) =>
-      chain.clusterId === clusterId && timeMs >= newest.timeMs - FLUSH_SPREAD_MS,
-  );
+  const group = [...lastOf].filter(([, { timeMs }]) => timeMs >= oldestNeededMs());
   return {
     timeMs: Math.min(...group.map(([, { timeMs }]) => timeMs)),
     flushes: new Map(group.map(([chain, { index }]) => [chain, index])),

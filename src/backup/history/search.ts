@@ -36,7 +36,7 @@ class ChainCursor {
   readonly #source: ArchivedChain;
   readonly #query: Query;
   readonly #massDeletions = new MassDeletions();
-  #segments: Segment[] | null = null;
+  readonly #segments: AsyncGenerator<Segment, void>;
   #endIndex = Infinity;
   /** No unread entry is later. */
   #unreadMs: number;
@@ -44,6 +44,7 @@ class ChainCursor {
   constructor(source: ArchivedChain, query: Query) {
     this.#source = source;
     this.#query = query;
+    this.#segments = segmentsOf(source, query.period, query.key !== null);
     this.#unreadMs = lastTimeOf(source.chain);
   }
 
@@ -54,9 +55,8 @@ class ChainCursor {
 
   /** Reads the next older segment. */
   async advance(): Promise<void> {
-    const { period, key, findsMassDeletions } = this.#query;
-    this.#segments ??= await segmentsOf(this.#source, period, key !== null);
-    const segment = this.#segments.shift();
+    const { period, findsMassDeletions } = this.#query;
+    const { value: segment } = await this.#segments.next();
     if (segment === undefined || this.#unreadMs < period.fromMs) {
       this.#unreadMs = -Infinity;
     } else {

@@ -4,7 +4,7 @@
  */
 import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
 import type { Period } from '#backup/catalog/archiver.ts';
-import { type DecoderEvents, type EffectsSink, EntryDecoder } from '#node/feed/decoder.ts';
+import { type EffectsSink, EntryDecoder, IGNORED_EVENTS } from '#node/feed/decoder.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
 import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#node/feed/payload.ts';
 import type { BatchScanner } from './batch-scanner.ts';
@@ -12,15 +12,6 @@ import type { Deletions } from './mass-deletions.ts';
 
 /** Deletions are counted in intervals of this length, which bounds their memory. */
 const INTERVAL_MS = 1000;
-
-const IGNORED: DecoderEvents = {
-  ownership() {},
-  migrationState() {},
-  migrationEntry: () => 0,
-  migrationPiece() {},
-  formatLevel() {},
-  digest() {},
-};
 
 export interface ScanBounds {
   readonly shard: string;
@@ -40,7 +31,7 @@ export class SegmentScan {
   firstTimeMs = Infinity;
   readonly #bounds: ScanBounds;
   readonly #scanner: BatchScanner;
-  readonly #decoder = new EntryDecoder(IGNORED);
+  readonly #decoder = new EntryDecoder(IGNORED_EVENTS);
   readonly #sink: EffectsSink = {
     effects: (bytes, start, end) => this.#scanBatch(bytes, start, end),
     skipped() {},
@@ -69,8 +60,9 @@ export class SegmentScan {
   #scanBatch(bytes: Uint8Array, start: number, end: number): void {
     const { shard, period, limit } = this.#bounds;
     const index = this.#index;
-    const timeMs = this.#decoder.shardTimeMs;
     this.#scanner.scan(bytes, start, end);
+    // A restore of a standby is cut by the same time.
+    const timeMs = this.#scanner.sourceTimeMs || this.#decoder.shardTimeMs;
     if (timeMs < period.fromMs) return;
     const { findings, deletedKeys: keys } = this.#scanner;
     for (const finding of findings) this.events.push({ shard, index, timeMs, ...finding });

@@ -1,5 +1,6 @@
 /** Divides a chain into the segments that a history search reads. Each segment is read forward, the newest first. */
 import type { Archive } from '#backup/archive/archive.ts';
+import { lastRanges } from '#backup/archive/listing.ts';
 import type { Period } from '#backup/catalog/archiver.ts';
 import type { Part } from '#backup/catalog/manifest.ts';
 import { readPart } from '#backup/job/stored-backups.ts';
@@ -28,36 +29,37 @@ export interface Segment {
 }
 
 /**
- * Returns the segments, newest first. In standalone mode, the stored name of a key depends on all earlier SWAPDB
+ * Yields the segments, newest first. In standalone mode, the stored name of a key depends on all earlier SWAPDB
  * commands, so the search for a key starts each segment at a base backup.
  */
-export async function segmentsOf(
+export async function* segmentsOf(
   source: ArchivedChain,
   period: Period,
   hasKey: boolean,
-): Promise<Segment[]> {
+): AsyncGenerator<Segment, void> {
   const { chain, bases } = source;
   const manifests = bases.filter((base) => isBoundTo(base, chain)).map(({ manifest }) => manifest);
   if (!hasKey || manifests.every(({ cluster }) => cluster.clusterMode))
-    return await segmentsOfRanges(source, period);
-  return manifests
+    return yield* segmentsOfRanges(source, period);
+  yield* manifests
     .flatMap(({ parts }) => parts)
     .filter(({ shard, shardTimeMs }) => shard === chain.shard && shardTimeMs <= period.toMs)
     .toSorted((a, b) => b.index - a.index)
     .map((part) => ({ firstIndex: part.index + 1, part }));
 }
 
-async function segmentsOfRanges(
+async function* segmentsOfRanges(
   { archive, chain }: ArchivedChain,
   { toMs }: Period,
-): Promise<Segment[]> {
+): AsyncGenerator<Segment, void> {
   const newest = toMs < lastTimeOf(chain) ? await archive.findRangeAfter(chain, toMs) : null;
-  const ranges = (await archive.listRanges(chain)).filter((first) => first <= (newest ?? Infinity));
-  const segments: Segment[] = [];
-  for (let count = MIN_RANGES; ranges.length > 0; count = Math.min(2 * count, MAX_RANGES)) {
-    segments.push({ firstIndex: ranges.splice(-count)[0], part: null });
+  let to = newest ?? (chain.tail?.after.index ?? -1) + 1;
+  for (let count = MIN_RANGES; ; count = Math.min(2 * count, MAX_RANGES)) {
+    const firstIndex = (await lastRanges(archive, chain, count, to)).at(0);
+    if (firstIndex === undefined) return;
+    yield { firstIndex, part: null };
+    to = firstIndex - 1;
   }
-  return segments;
 }
 
 /** Reads a part without loading it, and returns the physical database that stores a logical one. */

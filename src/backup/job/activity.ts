@@ -41,6 +41,7 @@ export class Activity {
       create: (name, sizeBytes, content) => store.create(name, sizeBytes, this.#counted(content)),
       read: (name, from) => this.#counted(store.read(name, from)),
       list: (prefix, onSkipped) => store.list(prefix, onSkipped),
+      scan: (prefix) => store.scan(prefix),
       remove: (names) => store.remove(names),
       close: () => store.close(),
     };

@@ -17,7 +17,7 @@ export type BackupJobErrorCode =
   | 'NoArchive'
   /** The log archive does not cover the requested time or index. */
   | 'NotRestorable'
-  /** Several cluster IDs or histories cover the requested time, or a gap may hide the last flush. */
+  /** The name or the time may mean several clusters or histories, or the archive may lack the last flush. */
   | 'Ambiguous'
   /** The log archive contains no FLUSHALL or FLUSHDB. */
   | 'NoFlush'

@@ -154,8 +154,9 @@ export async function listBackups(
 ): Promise<{ readonly backups: ListedBackup[]; readonly unreadable: string[] }> {
   const backups: ListedBackup[] = [];
   const unreadable: string[] = [];
-  for await (const { name } of store.list('')) {
-    if (!isManifestName(name)) continue;
+  const names: string[] = [];
+  for await (const { name } of store.scan('')) if (isManifestName(name)) names.push(name);
+  for (const name of names.sort()) {
     const manifest = await readManifest(store, name).catch(whyUnreadable);
     if (typeof manifest === 'string') unreadable.push(manifest);
     else backups.push({ object: name, manifest });

@@ -1,8 +1,13 @@
-/** Chooses the cluster ID and the base backup for a time, or explains why that is impossible. It does no I/O. */
+/** Chooses the base backup for a time, or explains why that is impossible. It does no I/O. */
 import type { Period } from '#backup/catalog/archiver.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Timeline } from '#backup/timeline/chain.ts';
-import { type Coverage, coveragesOf, historiesAt, windowsOf } from '#backup/timeline/windows.ts';
+import {
+  type Coverage,
+  coveragesOf,
+  datedCoveragesOf,
+  historiesAt,
+} from '#backup/timeline/windows.ts';
 
 /** Keeps a message within the 4 KiB of a pod's termination message. */
 const MAX_NAMES = 20;
@@ -35,47 +40,17 @@ export function withBase<One extends Candidate>(candidates: readonly One[], name
   throw new BackupJobError('NoArchive', `${fault}: choose one of ${listNames(known)}`);
 }
 
-export function allWindows(candidates: readonly Candidate[]): Period[] {
-  return candidates.flatMap(({ timeline }) => windowsOf(timeline));
-}
-
-/**
- * Returns the cluster that covers the time, with its usable bases, newest first; null if there is none. Throws
- * `Ambiguous` if several clusters or histories cover it.
- */
-export function choose<One extends Candidate>(
-  candidates: readonly One[],
-  timeMs: number,
-): { readonly candidate: One; readonly coverages: readonly Coverage[] } | null {
-  const covering = candidates.filter(({ timeline }) => historiesAt(timeline, timeMs).length > 0);
-  if (covering.length === 0) return null;
-  const candidate = onlyCluster(covering, formatTime(timeMs));
-  const histories = historiesAt(candidate.timeline, timeMs);
+/** Returns the bases that cover the time, newest first. Throws `Ambiguous` if several histories cover it. */
+export function coveragesAt(timeline: Timeline, timeMs: number): Coverage[] {
+  const histories = historiesAt(timeline, timeMs);
   if (histories.length > 1) {
     const bases = listNames(histories.map(({ base }) => base.manifest.backup));
     const fault = `the log has forked, and several histories cover ${formatTime(timeMs)}`;
     throw new BackupJobError('Ambiguous', `${fault}: choose one of the base backups ${bases}`);
   }
-  const coverages = coveragesOf(candidate.timeline).filter(
-    ({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs,
-  );
-  return { candidate, coverages: coverages.toReversed() };
-}
-
-/** Returns the first candidate. Throws `Ambiguous` if there are more. */
-export function onlyCluster<One extends Candidate>(covering: readonly One[], subject: string): One {
-  if (covering.length === 1) return covering[0];
-  const ids = listNames(covering.map(describeCandidate));
-  const fault = `several clusters with this name have an archive for ${subject}`;
-  throw new BackupJobError(
-    'Ambiguous',
-    `${fault}: set --cluster-id or restoreFrom.clusterId to one of ${ids}`,
-  );
-}
-
-function describeCandidate({ clusterId, timeline }: Candidate): string {
-  const last = windowsOf(timeline).at(-1);
-  return last === undefined ? clusterId : `${clusterId} (until ${formatTime(last.toMs)})`;
+  return datedCoveragesOf(timeline)
+    .filter(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs)
+    .toReversed();
 }
 
 /** Returns a refusal that names the nearest times outside `excluded`. */

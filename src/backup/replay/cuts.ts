@@ -16,6 +16,8 @@ export interface CutRequest extends Pick<RecoveryTarget, 'indexes'> {
   readonly timeMs: number;
   /** The index of the flush that the cut must precede, for each chain that has one. */
   readonly flushes: ReadonlyMap<Chain, number>;
+  /** A following shard keeps all that it has received, although some streams are ahead of the time. */
+  readonly isLatest: boolean;
 }
 
 export interface PlannedShard {
@@ -28,6 +30,8 @@ export interface Cuts {
   readonly shards: readonly PlannedShard[];
   /** At most one for each shard name. As index overrides with the same time and base, they yield the same result. */
   readonly cuts: readonly ShardCut[];
+  /** The time up to which all following shards have the writes of their source; Infinity if none follows. */
+  readonly completeMs: number;
 }
 
 /** Why a base cannot be used, and for which times the same reason applies. */
@@ -46,6 +50,7 @@ export async function cutShards(
   if (typeof overrides === 'string') return { reason: overrides, period: ALWAYS };
   const limitsOf = (chain: Chain): CutLimits => ({
     timeMs: overrides.has(chain) ? Infinity : request.timeMs,
+    sourceTimeMs: overrides.has(chain) || request.isLatest ? Infinity : request.timeMs,
     index: overrides.get(chain) ?? (request.flushes.get(chain) ?? Infinity) - 1,
   });
   const cut = async (chain: Chain): Promise<ShardLog> => {
@@ -54,7 +59,8 @@ export async function cutShards(
     return log;
   };
   const logs = await Array.fromAsync(prefetched(coverage.chains, CONCURRENT_SHARDS, cut));
-  const assignments = lateBaseBlocker(logs, limitsOf) ?? (await assign(logs, coverage));
+  const assignments =
+    lateBaseBlocker(logs, limitsOf) ?? lagBlocker(logs, limitsOf) ?? (await assign(logs, coverage));
   if ('reason' in assignments) return assignments;
   const all = logs.map((log, at) => ({ log, assignment: assignments[at] }));
   const cuts = all
@@ -68,6 +74,7 @@ export async function cutShards(
   return {
     shards: all.filter(isNeeded),
     cuts: cuts.toSorted((a, b) => a.shard.localeCompare(b.shard)),
+    completeMs: Math.min(...logs.map(({ completeMs }) => completeMs)),
   };
 }
 
@@ -115,6 +122,26 @@ function lateBaseBlocker(
   if (past === undefined) return null;
   const reason = `the base backup already contains shard ${past.name} up to index ${past.baseIndex}`;
   return { reason, period: ALWAYS };
+}
+
+/** Returns a blocker if a following shard never received the source's writes up to the time. */
+function lagBlocker(
+  logs: readonly ShardLog[],
+  limitsOf: (chain: Chain) => CutLimits,
+): Blocker | null {
+  for (const { name, chain, completeMs, promotedMs, isCutBySource } of logs) {
+    const { sourceTimeMs, index } = limitsOf(chain);
+    if (
+      isCutBySource ||
+      index < Infinity ||
+      sourceTimeMs === Infinity ||
+      completeMs >= sourceTimeMs
+    )
+      continue;
+    const reason = `shard ${name} was a standby, and had not received the writes of this time`;
+    return { reason, period: { fromMs: completeMs + 1, toMs: promotedMs - 1 } };
+  }
+  return null;
 }
 
 /** Assigns the slots, and reads past the cuts of the shards whose imports are not prepared there. */

@@ -4,6 +4,8 @@ import { listClusterIds, type LoadedTimeline, loadTimeline } from '#backup/archi
 import type { ArchiveSource } from '#backup/catalog/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
+import { chooseCluster, describeClusters } from '#backup/timeline/cluster-choice.ts';
+import { summaryOf } from '#backup/timeline/lineage.ts';
 import { isAfterBase, isBoundTo } from '#backup/timeline/windows.ts';
 import type { Candidate } from './choice.ts';
 
@@ -32,6 +34,24 @@ export async function openArchives(store: Store, source: ArchiveSource): Promise
     ? `the log archive of ${cluster} in ${store.location} has no base backup: wait until the archiver has completed one`
     : `${store.location} has no log archive of ${cluster}: check the name, the location and spec.pointInTimeRecovery`;
   throw firstUnreadable(opened) ?? new BackupJobError('NoArchive', message);
+}
+
+/**
+ * Returns the archive that the name means. Throws `Ambiguous` if the user must choose.
+ * @param timeMs Infinity for the newest cluster of a line of descent.
+ */
+export function chooseArchive(
+  archives: readonly OpenArchive[],
+  { cluster, namespace = '' }: ArchiveSource,
+  timeMs: number,
+): OpenArchive {
+  const summaries = archives.map(({ clusterId, timeline }) => summaryOf(clusterId, timeline));
+  const chosenId = chooseCluster(summaries, { namespace, timeMs });
+  const chosen = archives.find(({ clusterId }) => clusterId === chosenId);
+  if (chosen !== undefined) return chosen;
+  const fault = `several clusters named ${cluster} have an archive`;
+  const fix = 'set --cluster-id or restoreFrom.clusterId to one of';
+  throw new BackupJobError('Ambiguous', `${fault}: ${fix} ${describeClusters(summaries)}`);
 }
 
 /** Returns the error of an object that is damaged or needs another key. */

@@ -1,10 +1,10 @@
 /** Builds the part of one shard: loads its base, replays its ranges and stores the keyspace. */
+import { scanRanges } from '#backup/archive/listing.ts';
 import type { Part } from '#backup/catalog/manifest.ts';
 import type { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Progress } from '#backup/job/progress.ts';
 import { readPart } from '#backup/job/stored-backups.ts';
 import type { Store } from '#backup/store/store.ts';
-import { parseRangeName, rangesFolder } from '#backup/timeline/names.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -54,11 +54,8 @@ export class PartBuilder {
   async measure(): Promise<void> {
     const { archive } = this.#plan;
     const { chain, baseIndex, part } = this.#log;
-    for await (const { name, sizeBytes } of archive.store.list(rangesFolder(archive, chain))) {
-      const firstIndex = parseRangeName(name) ?? 0;
-      if (firstIndex > this.#lastIndex) break;
-      if (firstIndex > baseIndex) this.#rangeBytes += sizeBytes;
-    }
+    for await (const { sizeBytes } of scanRanges(archive, chain, baseIndex + 1, this.#lastIndex))
+      this.#rangeBytes += sizeBytes;
     this.#progress.expect(this.#rangeBytes + (part?.sizeBytes ?? 0));
   }
 

@@ -62,25 +62,6 @@ test('the sides of a fork are never spliced, and the base chooses between them',
   expect(await failureOf(cluster.plan(4000, { base: first.backup }))).toMatch(/^NotRestorable/);
 });
 
-test('the time selects the cluster ID, unless several cover it', async () => {
-  const any = await RecordedCluster.create();
-  for (const [id, fromMs] of Object.entries({ x: 1000, y: 2000, z: 7000 })) {
-    const cluster = await RecordedCluster.create(id, any.folder);
-    await cluster.addShard('0001', ALL);
-    await cluster.takeBase(fromMs);
-    await cluster.store(fromMs + 2000);
-  }
-  expect(await any.plan(1500)).toMatchObject({ clusterId: 'x' });
-  expect(await any.plan('latest')).toMatchObject({ clusterId: 'z' });
-  expect(await failureOf(any.plan(2500))).toMatch(
-    /^Ambiguous: .* x \(until .*:02.999Z\), y \(until .*:03.999Z\)$/,
-  );
-  expect(await lastReport({ ...any.replayTask(2500), task: 'plan', clusterId: 'y' })).toMatchObject(
-    { clusterId: 'y' },
-  );
-  expect(await failureOf(any.plan(5000))).toMatch(/times are .*:03.999Z and .*:07.000Z$/);
-});
-
 test('beforeFlush precedes the flush in every shard, and its plan is reproducible', async () => {
   const cluster = await RecordedCluster.create();
   const lower = await cluster.addShard('0001', LOWER);
@@ -120,6 +101,32 @@ async function withGap(): Promise<RecordedCluster> {
 test('beforeFlush is refused if a later flush may be in a gap', async () => {
   const refusal = await failureOf((await withGap()).plan('beforeFlush'));
   expect(refusal).toMatch(/^Ambiguous: a gap .*:01.499Z .*:02.999Z/);
+});
+
+test('beforeFlush is refused if a gap follows the last window', async () => {
+  const cluster = await RecordedCluster.create();
+  const before = await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  before.write(1500, ({ keyspace }) => keyspace.flushAll());
+  await cluster.store(3000);
+  await cluster.addShard('0001', ALL, 'Recovered');
+  expect(await failureOf(cluster.plan('beforeFlush'))).toMatch(/^Ambiguous: a gap /);
+});
+
+test('beforeFlush is refused if the archiver was killed, or is behind a cluster that exists', async () => {
+  const cluster = await RecordedCluster.create();
+  const shard = await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  shard.write(1500, ({ keyspace }) => keyspace.flushAll());
+  await cluster.store(3000);
+  const planAt = (existedAtMs: number): ReturnType<typeof lastReport> =>
+    lastReport({ ...cluster.replayTask('beforeFlush'), task: 'plan', existedAtMs });
+  const refusal = /^Ambiguous: the archive does not reach the present.*:01.499Z .*999Z/;
+  expect(await planAt(3000)).toMatchObject({ timeMs: 1499 });
+  expect(await failureOf(planAt(3001))).toMatch(refusal);
+  cluster.nextRangeMs = 5000;
+  await cluster.store(4000);
+  expect(await failureOf(cluster.plan('beforeFlush'))).toMatch(refusal);
 });
 
 test('unreadable objects prevent latest only if they can hold a later time', async () => {

@@ -1,14 +1,13 @@
-/** Plans a replay: resolves the target to a time, chooses the cluster and the base backup, and cuts the shards. */
+/** Plans a replay: chooses the cluster, resolves the target to a time, chooses the base backup, and cuts the shards. */
 import type { Archive } from '#backup/archive/archive.ts';
 import type { ArchiveSource, PlanReport, RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
-import { findLastFlush } from '#backup/history/last-flush.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Base } from '#backup/timeline/chain.ts';
-import { coveragesOf, windowsOf } from '#backup/timeline/windows.ts';
+import { windowsOf } from '#backup/timeline/windows.ts';
+import { awaitLastEntries, type CurrentArchive, findFlush } from './before-flush.ts';
 import {
-  allWindows,
-  choose,
+  coveragesAt,
   formatTime,
   notRestorable,
   type Refusal,
@@ -17,6 +16,7 @@ import {
 } from './choice.ts';
 import { type Blocker, type CutRequest, type Cuts, cutShards } from './cuts.ts';
 import {
+  chooseArchive,
   firstUnreadable,
   firstUnreadableAtEnd,
   type OpenArchive,
@@ -35,10 +35,17 @@ export async function planReplay(
   source: ArchiveSource,
   target: RecoveryTarget,
 ): Promise<Plan> {
-  const archives = withBase(await openArchives(store, source), target.base);
-  const unreadable = firstUnreadable(archives);
-  let request = await resolveTarget(archives, target);
-  const unreadableEnd = firstUnreadableAtEnd(archives);
+  const { time, base } = target;
+  const archives = withBase(await openArchives(store, source), base);
+  const chosen = chooseArchive(archives, source, typeof time === 'number' ? time : Infinity);
+  const current =
+    time === 'beforeFlush' && base === ''
+      ? await awaitLastEntries(chosen, source.existedAtMs)
+      : { opened: chosen, neededMs: 0 };
+  const { opened } = current;
+  const unreadable = firstUnreadable([opened]);
+  let request = await resolveTarget(current, target);
+  const unreadableEnd = firstUnreadableAtEnd([opened]);
   if (unreadableEnd !== undefined && typeof target.time !== 'number') {
     // The unreadable object may hold a later time or flush.
     const timeMs = target.time === 'latest' ? request.timeMs : request.timeMs - 1;
@@ -48,75 +55,62 @@ export async function planReplay(
     );
   }
   for (;;) {
-    const result = await planAt(archives, request);
+    const result = await planAt(opened, request);
     if (!('reason' in result)) return result;
     const hasEarlierTime = Number.isFinite(result.beforeMs) && result.beforeMs < request.timeMs;
     if (target.time !== 'latest' || !hasEarlierTime) {
       const refusal = notRestorable(request.timeMs, result);
       throw unreadable === undefined ? refusal : extended(unreadable, refusal.message);
     }
-    request = { ...request, timeMs: result.beforeMs };
+    request = { ...request, timeMs: result.beforeMs, isLatest: false };
   }
 }
 
 export function planReport({ archive, timeMs, base, cuts }: Plan): PlanReport {
-  return { type: 'plan', clusterId: archive.clusterId, timeMs, base: base.manifest.backup, cuts };
+  const { backup, cluster } = base.manifest;
+  const { namespace } = cluster;
+  return { type: 'plan', clusterId: archive.clusterId, namespace, timeMs, base: backup, cuts };
 }
 
 async function resolveTarget(
-  archives: readonly OpenArchive[],
+  current: CurrentArchive,
   { time, base, indexes }: RecoveryTarget,
 ): Promise<CutRequest> {
-  if (time === 'beforeFlush') {
-    const chains = archives.flatMap(({ archive, timeline }) => {
-      const searched = base === '' ? timeline : coveragesOf(timeline)[0];
-      return searched.chains.map((chain) => ({ archive, chain, bases: timeline.bases }));
-    });
-    const flush = await findLastFlush(chains);
-    refuseLaterGap(archives, flush.timeMs);
-    return { ...flush, indexes };
+  const { opened } = current;
+  if (time === 'beforeFlush')
+    return { ...(await findFlush(current, base !== '')), indexes, isLatest: false };
+  const last = windowsOf(opened.timeline).at(-1);
+  if (last === undefined) {
+    const fault = `the archived log of the cluster with ID ${opened.clusterId} does not reach past any base backup`;
+    throw (
+      firstUnreadable([opened]) ??
+      new BackupJobError('NotRestorable', `no time is restorable: ${fault}`)
+    );
   }
-  const ends = allWindows(archives).map(({ toMs }) => toMs);
-  if (ends.length === 0) {
-    const message = 'no time is restorable: the archived log does not reach past any base backup';
-    throw firstUnreadable(archives) ?? new BackupJobError('NotRestorable', message);
-  }
-  return { timeMs: time === 'latest' ? Math.max(...ends) : time, indexes, flushes: new Map() };
-}
-
-/** A gap may hide the flush that the user means. Restoring to before an older flush would omit archived writes. */
-function refuseLaterGap(archives: readonly OpenArchive[], flushMs: number): void {
-  const interrupted = archives
-    .flatMap(({ timeline }) => windowsOf(timeline).slice(0, -1))
-    .find(({ fromMs, toMs }) => fromMs <= flushMs && flushMs <= toMs);
-  if (interrupted === undefined) return;
-  const fault = 'a gap follows the last archived flush, and may contain a later flush';
-  const fix = `restore to ${formatTime(flushMs - 1)} (before the archived flush) or ${formatTime(interrupted.toMs)} (before the gap)`;
-  throw new BackupJobError('Ambiguous', `${fault}: ${fix}`);
+  const isLatest = time === 'latest';
+  return { timeMs: isLatest ? last.toMs : time, indexes, flushes: new Map(), isLatest };
 }
 
 /** Uses the newest base that precedes every cut. */
 async function planAt(
-  archives: readonly OpenArchive[],
+  { archive, timeline }: OpenArchive,
   request: CutRequest,
 ): Promise<Plan | Refusal> {
   const { timeMs } = request;
-  const choice = choose(archives, timeMs);
   let blocker: Blocker = {
     reason: 'the log archive does not cover this time',
     period: { fromMs: timeMs, toMs: timeMs },
   };
-  if (choice !== null) {
-    const { archive } = choice.candidate;
-    for (const coverage of choice.coverages) {
-      const result = await cutShards(archive, coverage, request);
+  for (const coverage of coveragesAt(timeline, timeMs)) {
+    const result = await cutShards(archive, coverage, request);
+    if ('cuts' in result) {
       // A restore to the time of a flush would include it, so the plan reports the millisecond before.
-      const reportedMs = request.flushes.size > 0 ? Math.max(timeMs - 1, coverage.fromMs) : timeMs;
-      if ('cuts' in result) return { ...result, archive, base: coverage.base, timeMs: reportedMs };
-      blocker = result;
+      const cutMs = Math.min(request.flushes.size > 0 ? timeMs - 1 : timeMs, result.completeMs);
+      return { ...result, archive, base: coverage.base, timeMs: Math.max(cutMs, coverage.fromMs) };
     }
+    blocker = result;
   }
-  return refusalOf(blocker.reason, allWindows(archives), blocker.period);
+  return refusalOf(blocker.reason, windowsOf(timeline), blocker.period);
 }
 
 /** Keeps the error's code. */

@@ -107,5 +107,6 @@ function recordedPlan(
     throw new StoreError('Exists', `${fault}: delete it or choose another name`);
   }
   const { base, cuts } = recovery;
-  return { type: 'plan', clusterId: cluster.clusterId, timeMs: Date.parse(startedAt), base, cuts };
+  const { clusterId, namespace } = cluster;
+  return { type: 'plan', clusterId, namespace, timeMs: Date.parse(startedAt), base, cuts };
 }

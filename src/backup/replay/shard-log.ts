@@ -1,10 +1,13 @@
 /** Reads as much of one chain as a plan needs: the range headers after the base, and the range with the cut. */
 import type { Archive } from '#backup/archive/archive.ts';
+import { FollowingTracker } from '#backup/archive/following-tracker.ts';
 import type { Part, SlotRange } from '#backup/catalog/manifest.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import { damaged } from '#backup/job/stored-backups.ts';
-import type { Base, Chain, RangeHeader } from '#backup/timeline/chain.ts';
+import type { Base, Chain, Following, RangeHeader } from '#backup/timeline/chain.ts';
+import { followedSourceOf } from '#backup/timeline/source-time.ts';
 import { isBoundTo } from '#backup/timeline/windows.ts';
+import { EntryDecoder, IGNORED_EVENTS } from '#node/feed/decoder.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
 import { ShardTracker } from '#node/feed/shard-tracker.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
@@ -12,9 +15,12 @@ import { MigrationLog, type Release } from './migration-log.ts';
 import type { ReplayedShard } from './shard-replayer.ts';
 import type { CutShard } from './slot-assignment.ts';
 
-/** A cut precedes the first entry that exceeds either limit. */
+/** A cut precedes the first entry that exceeds a limit. */
 export interface CutLimits {
+  /** Applies while the shard accepts writes. */
   readonly timeMs: number;
+  /** Applies to the positions of a following shard. */
+  readonly sourceTimeMs: number;
   readonly index: number;
 }
 
@@ -31,7 +37,14 @@ export class ShardLog implements CutShard {
   cutTerm: number;
   /** The time of the last effects entry inside the cut; 0 if there is none. */
   cutTimeMs: number;
+  /** True if the cut precedes a position that is too late. */
+  isCutBySource = false;
+  /** The time of the promotion that the cut precedes; Infinity for any other cut. */
+  promotedMs = Infinity;
   readonly #archive: Archive;
+  readonly #decoder = new EntryDecoder(IGNORED_EVENTS);
+  /** The state at the cut. */
+  #following: Following | undefined;
   /** {@link migrations} includes the entries up to this index. */
   #readIndex: number;
 
@@ -62,17 +75,28 @@ export class ShardLog implements CutShard {
     this.cutTerm = part?.term ?? 0;
     this.cutTimeMs = part?.shardTimeMs ?? 0;
     this.#readIndex = this.baseIndex;
+    this.#following = FollowingTracker.startingAt(head ?? {}).state;
     const slots = this.baseSlots.map(([first, last]) => ({ first, last, epoch: 1 }));
     this.initial = head === null ? {} : { start: head, slots };
     this.migrations = new MigrationLog(new ShardTracker(this.initial).ledger);
   }
 
+  /** The time up to which the shard has the writes of its source at the cut; Infinity unless it follows. */
+  get completeMs(): number {
+    const following = this.#following;
+    return following?.isFollowing === true ? followedSourceOf(following).completeMs : Infinity;
+  }
+
   /** Finds the cut, which is never before the base. Rejects with `Damaged` if a range is missing on the way. */
   async cut(limits: CutLimits): Promise<void> {
     for await (const header of this.#unreadHeaders()) {
-      if (header.timeMs > limits.timeMs || header.last.index >= limits.index) {
-        await this.#cutInRange(header.after.index + 1, limits);
-        break;
+      if (!this.#isInside(header, limits)) {
+        if (await this.#cutInRange(header.after.index + 1, limits)) break;
+        continue;
+      }
+      if (this.#following?.isFollowing === true) {
+        const streams = { ...this.#following.streams, ...header.following?.streams };
+        this.#following = { ...this.#following, streams };
       }
       this.cutIndex = header.last.index;
       this.cutTerm = header.last.term;
@@ -99,14 +123,41 @@ export class ShardLog implements CutShard {
     }
   }
 
-  async #cutInRange(firstIndex: number, limits: CutLimits): Promise<void> {
+  /** True if the header shows that the cut is after the range. */
+  #isInside(header: RangeHeader, limits: CutLimits): boolean {
+    const { following, after, last } = header;
+    const changesRole = following?.changes.some(({ index }) => index > after.index) === true;
+    if (last.index >= limits.index || changesRole) return false;
+    if (this.#following?.isFollowing !== true) return header.timeMs <= limits.timeMs;
+    if (following === undefined || header.hasSplitUnit === true) return false;
+    return followedSourceOf(following).newestMs <= limits.sourceTimeMs;
+  }
+
+  /** Returns false if the cut is after the range. */
+  async #cutInRange(firstIndex: number, limits: CutLimits): Promise<boolean> {
     const frame = new FrameCursor((await this.#archive.readRange(this.chain, firstIndex)).entries);
-    while (frame.next() && frame.index <= limits.index) {
+    const tracker = new FollowingTracker(this.#following);
+    const effects = (bytes: Uint8Array, start: number, end: number): void => {
+      this.isCutBySource = tracker.apply(bytes, start, end, frame) > limits.sourceTimeMs;
+    };
+    const sink = { effects, skipped: (): void => undefined };
+    while (frame.next()) {
       if (frame.index <= this.baseIndex) continue;
-      if (frame.timeMs > limits.timeMs) return;
+      const wasFollowing = tracker.state?.isFollowing === true;
+      if (frame.index > limits.index || (!wasFollowing && frame.timeMs > limits.timeMs))
+        return true;
+      this.#decoder.decode(frame, sink);
+      // A cut before the last entry of a unit excludes the whole unit.
+      if (wasFollowing && this.isCutBySource) return true;
+      if (tracker.state?.isFollowing !== true && frame.timeMs > limits.timeMs) {
+        this.promotedMs = frame.timeMs;
+        return true;
+      }
+      this.#following = tracker.state;
       this.cutIndex = frame.index;
       this.cutTerm = frame.term;
       this.cutTimeMs = Math.max(this.cutTimeMs, frame.timeMs);
     }
+    return this.cutIndex >= limits.index;
   }
 }

@@ -44,15 +44,21 @@ export class BucketStore implements Store {
 
   /** Reads all pages first, because SeaweedFS and rclone do not list in the order of names. */
   async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
-    const objects = await Array.fromAsync(this.#unsorted(prefix));
-    for (const object of objects.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+    const objects = await Array.fromAsync(this.#pages(prefix));
+    for (const object of objects.flat().sort((a, b) => (a.name < b.name ? -1 : 1))) {
       if (isObjectName(object.name)) yield object;
       else if (!HIDDEN_OR_FOLDER.test(object.name)) onSkipped?.(object.name);
     }
   }
 
+  async *scan(prefix: string): AsyncIterable<StoredObject> {
+    for await (const objects of this.#pages(prefix)) {
+      for (const object of objects) if (isObjectName(object.name)) yield object;
+    }
+  }
+
   /** Rejects if the store cannot continue a listing, because a restore from a partial listing would omit files. */
-  async *#unsorted(prefix: string): AsyncIterable<StoredObject> {
+  async *#pages(prefix: string): AsyncIterable<readonly StoredObject[]> {
     const bucket = this.#bucket;
     const used = new Set<string>();
     for (let token = ''; ; ) {
@@ -64,7 +70,7 @@ export class BucketStore implements Store {
         const why = `the store returned an incomplete listing ${how} continuation token`;
         throw new StoreError('Failed', `cannot list objects in ${this.location}: ${why}`);
       }
-      yield* page.objects;
+      yield page.objects;
       if (page.token === null) return;
       token = page.token;
     }

@@ -70,6 +70,12 @@ export class EncryptedStore implements Store {
     }
   }
 
+  async *scan(prefix: string): AsyncIterable<StoredObject> {
+    for await (const object of this.#inner.scan(prefix)) {
+      yield { ...object, sizeBytes: plainSizeOf(object.sizeBytes) };
+    }
+  }
+
   async remove(names: readonly string[]): Promise<void> {
     await this.#inner.remove(names);
   }

@@ -13,7 +13,7 @@ import {
   lstat,
   mkdir,
   open,
-  readdir,
+  opendir,
   readFile,
   rename,
   stat,
@@ -30,6 +30,7 @@ import {
 } from './store.ts';
 
 const READ_BYTES = 1 << 20;
+const ENTRIES_PER_READ = 1024;
 /** Longer than writing one object can take. */
 const ABANDONED_MS = 2 * 86_400_000;
 /** The file is synced in the background after this many bytes, instead of all at once at the end. */
@@ -104,7 +105,19 @@ export class FolderStore implements Store {
   }
 
   async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
-    for (const name of await this.#entries(prefix, onSkipped)) {
+    const names = await Array.fromAsync(this.#entries(prefix, onSkipped));
+    yield* this.#objects(names.sort(), onSkipped);
+  }
+
+  scan(prefix: string): AsyncIterable<StoredObject> {
+    return this.#objects(this.#entries(prefix));
+  }
+
+  async *#objects(
+    names: Iterable<string> | AsyncIterable<string>,
+    onSkipped?: (name: string) => void,
+  ): AsyncIterable<StoredObject> {
+    for await (const name of names) {
       if (name.includes('/.') || name.startsWith('.')) {
         onSkipped?.(name);
         continue;
@@ -139,7 +152,7 @@ export class FolderStore implements Store {
     if (rest.length === 0 || this.#swept.has(folder)) return;
     this.#swept.add(folder);
     const beforeMs = Date.now() - ABANDONED_MS;
-    for (const name of await this.#entries(folder)) {
+    for await (const name of this.#entries(folder)) {
       if (!TEMPORARY.test(name) && !OLD_TEMPORARY.test(name)) continue;
       const path = join(this.location, name);
       const found = await lstat(path);
@@ -148,20 +161,20 @@ export class FolderStore implements Store {
   }
 
   /**
-   * The sorted names that start with `prefix`, of everything except folders. Reads only folders that can hold such
+   * Yields the names that start with `prefix`, of everything except folders. Reads only folders that can hold such
    * names. Below the folder that `prefix` names, it enters no hidden folder and follows no symbolic link.
    */
-  async #entries(prefix: string, onSkipped?: (name: string) => void): Promise<string[]> {
+  async *#entries(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<string> {
     const top = prefix.slice(0, prefix.lastIndexOf('/') + 1);
     if (top !== '') checkName(top.slice(0, -1));
-    const names: string[] = [];
     const folders = [top];
     for (let folder = folders.pop(); folder !== undefined; folder = folders.pop()) {
       try {
-        for (const entry of await readdir(join(this.location, folder), { withFileTypes: true })) {
+        const path = join(this.location, folder);
+        for await (const entry of await opendir(path, { bufferSize: ENTRIES_PER_READ })) {
           const name = folder + entry.name;
           if (!name.startsWith(prefix) || entry.name === LOST_AND_FOUND) continue;
-          if (!entry.isDirectory()) names.push(name);
+          if (!entry.isDirectory()) yield name;
           else if (!entry.name.startsWith('.')) folders.push(`${name}/`);
         }
       } catch (error) {
@@ -170,7 +183,6 @@ export class FolderStore implements Store {
         else if (code !== 'ENOENT') throw this.#describe(error, 'list objects');
       }
     }
-    return names.sort();
   }
 
   #pathOf(name: string): string {

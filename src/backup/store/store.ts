@@ -23,11 +23,13 @@ export interface Store {
    */
   read(name: string, from?: number): AsyncIterable<Uint8Array>;
   /**
-   * Every object whose name starts with `prefix`, sorted by name.
+   * Every object whose name starts with `prefix`, sorted by name. All names are held in memory.
    * @param onSkipped receives the entries that are not listed but may hold data: names that are not valid object names
    * and, with a trailing slash, folders that are unreadable or symbolic links. Hidden entries are not reported.
    */
   list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject>;
+  /** Yields the same objects as {@link list}, but in any order and with bounded memory. */
+  scan(prefix: string): AsyncIterable<StoredObject>;
   /** Deletes the objects. Names that do not exist are ignored. */
   remove(names: readonly string[]): Promise<void>;
   /** Closes the connections. */

@@ -17,6 +17,8 @@ export interface ChainId {
 /** The facts that are fixed when a chain begins. */
 export interface ChainStart extends ChainId {
   readonly clusterId: string;
+  /** Absent in the chains that release a8f46a7 began. */
+  readonly namespace?: string;
   /** Distinguishes shards that had the same name at different times. It derives from the bootstrap record. */
   readonly incarnation: string;
   /** `New` for the first chain of an incarnation; otherwise the reason why the previous chain ended. */
@@ -51,6 +53,31 @@ export interface RangeHeader {
   readonly digests: readonly CheckpointDigest[];
   /** The shard is retired, so no range follows. */
   readonly isClosing: boolean;
+  /**
+   * The next range is due within this time. It is 0 if the archiver stopped after it had stored all committed entries.
+   * Absent in the ranges of release a8f46a7.
+   */
+  readonly nextRangeMs?: number;
+  /** Absent until the chain has an entry that changes the shard's following state. */
+  readonly following?: Following;
+  /** With `following`: the range has a unit of several entries, whose changes `following` omits. */
+  readonly hasSplitUnit?: boolean;
+}
+
+/** A shard's following state, as far as the entries up to some index show it. */
+export interface Following {
+  readonly isFollowing: boolean;
+  /** The ID of the cluster that was last followed; '' for a Redis server or if no entry names it. */
+  readonly sourceId: string;
+  /** The source's time that each stream has reached, by name. An ended stream has null. */
+  readonly streams: Readonly<Record<string, number | null>>;
+  /** The most recent demotions and promotions, oldest first. */
+  readonly changes: readonly RoleChange[];
+}
+
+export interface RoleChange extends Pick<Following, 'isFollowing' | 'sourceId'> {
+  readonly index: number;
+  readonly timeMs: number;
 }
 
 export interface Range {
@@ -72,7 +99,20 @@ export interface Base {
   readonly binding: ArchiveBinding;
 }
 
+/** A range inside a chain that is missing or unreadable. */
+export interface Damage {
+  readonly chain: ChainStart;
+  /** The first entry that cannot be read. */
+  readonly index: number;
+  /** The time that the chain has reached before that entry. */
+  readonly timeMs: number;
+  /** The range may be intact, but its encryption key is not in the key file. */
+  readonly needsKey: boolean;
+}
+
 export interface Timeline {
+  /** Only the archiver searches for damage. A replay finds it when it reads the range. */
+  readonly damage?: readonly Damage[];
   readonly bases: readonly Base[];
   readonly chains: readonly Chain[];
 }

@@ -10,6 +10,7 @@ export interface ArchiveId {
   readonly clusterId: string;
 }
 
+const INDEX_DIGITS = 16;
 const CHAIN_NAME = /^[^/]+\/log-chains\/([^/]+)\/(\d{4,})-([1-9]\d{0,8})\.chain$/;
 const RANGE_NAME = /^[^/]+\/log-ranges\/[^/]+\/[^/]+\/(\d{16})\.range$/;
 const BASE_NAME = /^[^/]+\/[^/]+\/base-\d{8}-\d{6}-\d{3}\.json$/;
@@ -37,7 +38,23 @@ export function rangesFolder(
 
 /** The names of a chain's ranges sort by index. */
 export function rangeName(archive: ArchiveId, chain: ChainId, firstIndex: number): string {
-  return `${rangesFolder(archive, chain)}${String(firstIndex).padStart(16, '0')}.range`;
+  return `${rangesFolder(archive, chain)}${paddedIndex(firstIndex)}.range`;
+}
+
+/** Returns at most two prefixes that include the names of all ranges with a first index from `from` to `to`. */
+export function rangePrefixes(
+  archive: ArchiveId,
+  chain: ChainId,
+  from: number,
+  to: number,
+): string[] {
+  const fixedDigits = INDEX_DIGITS - String(to - from).length;
+  const prefixes = [from, to].map((index) => paddedIndex(index).slice(0, fixedDigits));
+  return [...new Set(prefixes)].map((prefix) => rangesFolder(archive, chain) + prefix);
+}
+
+function paddedIndex(index: number): string {
+  return String(index).padStart(INDEX_DIGITS, '0');
 }
 
 /** Returns the first index of a range, or null for any other name. */

@@ -1,6 +1,6 @@
 /** Decides which parts of an archive have expired. It keeps the newest base before the window and all that follows. */
-import { type Base, type ChainId, type ChainStart, isSameChain, type Timeline } from './chain.ts';
-import { coveragesOf, isAfterBase, isBoundTo } from './windows.ts';
+import { type ChainId, isSameChain, type Timeline } from './chain.ts';
+import { coveragesOf, isAfterBase, isBoundTo, neededFrom } from './windows.ts';
 
 export interface ExpiredRanges {
   readonly chain: ChainId;
@@ -9,7 +9,8 @@ export interface ExpiredRanges {
 }
 
 export interface Expired {
-  readonly bases: readonly Base[];
+  /** The object names of the manifests. */
+  readonly bases: readonly string[];
   readonly ranges: readonly ExpiredRanges[];
 }
 
@@ -17,11 +18,14 @@ export interface RetentionInput {
   readonly timeline: Timeline;
   /** The chains that the cluster's shards are archived to. */
   readonly current: readonly ChainId[];
+  /** The bases and chains that are damaged or need another key, such as those from before encryption was enabled. */
+  readonly unreadable: { readonly bases: readonly string[]; readonly chains: readonly ChainId[] };
   readonly retentionMs: number;
   readonly nowMs: number;
 }
 
-export function expiredOf({ timeline, current, retentionMs, nowMs }: RetentionInput): Expired {
+export function expiredOf(input: RetentionInput): Expired {
+  const { timeline, current, unreadable, retentionMs, nowMs } = input;
   const coverages = coveragesOf(timeline);
   const usable = coverages.filter(({ fromMs, toMs }) => fromMs <= toMs);
   // Both the archiver's clock and shard time must have passed, because either can jump ahead.
@@ -39,11 +43,13 @@ export function expiredOf({ timeline, current, retentionMs, nowMs }: RetentionIn
         ? !current.some((one) => isSameChain(one, chain))
         : keepFrom > chain.after.index + 1,
     );
-  return { bases: timeline.bases.filter((base) => !kept.includes(base)), ranges };
-}
-
-/** Returns the first index of the chain that a base may need; Infinity for none. */
-export function neededFrom(base: Base, chain: ChainStart): number {
-  if (!isBoundTo(base, chain)) return isAfterBase(base, chain) ? chain.after.index + 1 : Infinity;
-  return base.manifest.parts.find(({ shard }) => shard === chain.shard)?.index ?? 0;
+  // The name of a base contains its time, and a chain's number shows whether it preceded a base.
+  const unreadableBases = unreadable.bases.filter((name) =>
+    kept.every(({ object }) => name < object),
+  );
+  const unreadableRanges = unreadable.chains
+    .filter((chain) => !kept.some((base) => isBoundTo(base, chain) || isAfterBase(base, chain)))
+    .map((chain) => ({ chain, keepFrom: Infinity }));
+  const bases = timeline.bases.filter((base) => !kept.includes(base)).map(({ object }) => object);
+  return { bases: [...unreadableBases, ...bases], ranges: [...unreadableRanges, ...ranges] };
 }

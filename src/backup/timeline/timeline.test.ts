@@ -4,9 +4,10 @@ import { clusterFolder, isBackupObjectName, manifestName } from '#backup/catalog
 import { ORIGIN } from '#node/feed/position.ts';
 import type { Base, Chain, ChainStart, RangeHeader, Timeline } from './chain.ts';
 import { baseName, chainName, isBaseManifestName, rangeName } from './names.ts';
-import { expiredOf } from './retention.ts';
+import { expiredOf, type RetentionInput } from './retention.ts';
 import { gapsOf, historiesAt, windowsOf } from './windows.ts';
 
+const NONE: RetentionInput['unreadable'] = { bases: [], chains: [] };
 const MIDDLE = { index: 7, term: 1, checksum: 1 };
 
 /** @param id the shard and the chain number, such as `a1`. */
@@ -129,13 +130,27 @@ describe('retention', () => {
     chains: [...current, chain('b1', 200, {}, true)],
   };
 
-  function expired(retentionMs: number, nowMs: number): string[] {
-    const { bases, ranges } = expiredOf({ timeline, current, retentionMs, nowMs });
-    return [
-      ...bases.map(({ object }) => object),
-      ...ranges.map((one) => `${one.chain.shard} < ${one.keepFrom}`),
-    ];
+  function expired(retentionMs: number, nowMs: number, unreadable = NONE): string[] {
+    const { bases, ranges } = expiredOf({ timeline, current, unreadable, retentionMs, nowMs });
+    return [...bases, ...ranges.map((one) => `${one.chain.shard} < ${one.keepFrom}`)];
   }
+
+  test('unreadable objects, such as those from before encryption, expire with the bases after them', () => {
+    const chains = [
+      { shard: 'a', number: 0 },
+      { shard: 'a', number: 1 },
+      { shard: 'd', number: 1 },
+    ];
+    const unreadable = { bases: ['base-050', 'base-400'], chains };
+    expect(expired(950, 1000, unreadable)).toEqual([]);
+    expect(expired(500, 1000, unreadable)).toEqual([
+      'base-050',
+      'base-100',
+      'a < Infinity',
+      'a < 300',
+      'b < Infinity',
+    ]);
+  });
 
   test('it keeps the newest base before the window and every range after that base', () => {
     expect(expired(950, 1000)).toEqual([]);

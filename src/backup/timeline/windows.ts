@@ -7,11 +7,14 @@ import {
   type Base,
   type Chain,
   type ChainId,
+  type ChainStart,
+  type Damage,
   isClosed,
   isSameChain,
   lastTimeOf,
   type Timeline,
 } from './chain.ts';
+import { sourceTimeOfBase, sourceTimeOfTail } from './source-time.ts';
 
 /** The period that one base can restore. It is empty if `toMs` is less than `fromMs`. */
 export interface Coverage extends Period {
@@ -42,12 +45,38 @@ export function isAfterBase({ binding }: Base, { shard, number }: ChainId): bool
   return number > (binding.highest[shard] ?? 0);
 }
 
-/** Returns the coverage of every base, oldest first. */
-export function coveragesOf({ bases, chains }: Timeline): Coverage[] {
-  return bases.map((base) => coverageOf(base, chains)).sort((a, b) => a.fromMs - b.fromMs);
+/** Returns the first index of the chain that a base may need; Infinity for none. */
+export function neededFrom(base: Base, chain: ChainStart): number {
+  if (!isBoundTo(base, chain)) return isAfterBase(base, chain) ? chain.after.index + 1 : Infinity;
+  return base.manifest.parts.find(({ shard }) => shard === chain.shard)?.index ?? 0;
 }
 
-function coverageOf(base: Base, all: readonly Chain[]): Coverage {
+/** Returns the damage that a replay from the base would reach. */
+export function damageAfter(base: Base, { damage = [] }: Timeline): Damage[] {
+  return damage.filter(({ chain, index }) => neededFrom(base, chain) <= index);
+}
+
+/** Returns the coverage of every base by the cluster's own clock, oldest first. */
+export function coveragesOf(timeline: Timeline): Coverage[] {
+  return timeline.bases
+    .map((base) => coverageOf(base, timeline))
+    .sort((a, b) => a.fromMs - b.fromMs);
+}
+
+/** Like {@link coveragesOf}, but data that the cluster has received as a standby has the time of its source. */
+export function datedCoveragesOf(timeline: Timeline): Coverage[] {
+  const dated = coveragesOf(timeline).map((coverage) => {
+    if (coverage.toMs < coverage.fromMs) return coverage;
+    const { base, chains } = coverage;
+    const fromMs = sourceTimeOfBase(base, chains) ?? coverage.fromMs;
+    const ends = chains.map((chain) => sourceTimeOfTail(base, chain));
+    return { ...coverage, fromMs, toMs: Math.max(fromMs, Math.min(coverage.toMs, ...ends)) };
+  });
+  return dated.sort((a, b) => a.fromMs - b.fromMs);
+}
+
+function coverageOf(base: Base, timeline: Timeline): Coverage {
+  const all = timeline.chains;
   const bound = all.filter((chain) => isBoundTo(base, chain));
   const later = all.filter((chain) => isAfterBase(base, chain) && beginsShard(chain, all));
   const limits: Limit[] = later.map((chain) => ({ limit: chain, toMs: endOfLaterShard(chain) }));
@@ -55,6 +84,8 @@ function coverageOf(base: Base, all: readonly Chain[]): Coverage {
     const chain = bound.find((one) => one.shard === shard);
     limits.push({ limit: { shard, number }, toMs: chain === undefined ? 0 : endOf(chain) });
   }
+  for (const { chain, timeMs } of damageAfter(base, timeline))
+    limits.push({ limit: chain, toMs: timeMs - 1 });
   const { limit, toMs } = limits.reduce((one, other) => (other.toMs < one.toMs ? other : one));
   const chains = [...bound, ...later.filter(({ after }) => after.index === 0)];
   // All chains are closed only if the chain of the shard that took their slots is lost.
@@ -81,7 +112,7 @@ function endOfLaterShard(chain: Chain): number {
 
 /** Returns the restorable periods, in ascending order. */
 export function windowsOf(timeline: Timeline): Period[] {
-  return merged(coveragesOf(timeline)).map(({ fromMs, toMs }) => ({ fromMs, toMs }));
+  return merged(datedCoveragesOf(timeline)).map(({ fromMs, toMs }) => ({ fromMs, toMs }));
 }
 
 /** Joins overlapping periods. Each result has the chains and the limit of the coverage that ends it. */
@@ -100,7 +131,7 @@ function merged(coverages: readonly Coverage[]): Coverage[] {
  * restorable. With several, the log has forked and the user must choose.
  */
 export function historiesAt(timeline: Timeline, timeMs: number): Coverage[] {
-  const covering = coveragesOf(timeline).filter(
+  const covering = datedCoveragesOf(timeline).filter(
     (one) => one.fromMs <= timeMs && timeMs <= one.toMs,
   );
   return covering.filter(
@@ -129,6 +160,7 @@ export function blockerOf(
     !list.some((one) => isSameChain(one, id));
   const bound = Object.entries(base.binding.chains).map(([shard, number]) => ({ shard, number }));
   return (
+    damageAfter(base, timeline).at(0)?.chain ??
     bound.find((id) => lacks(chains, id)) ??
     chains.find((chain) => !isClosed(chain) && lacks(current, chain)) ??
     current.find((chain) => !isClosed(chain) && lacks(chains, chain)) ??
@@ -142,7 +174,7 @@ export function blockerOf(
  * @param current as for {@link blockerOf}.
  */
 export function gapsOf(timeline: Timeline, current: readonly Chain[]): Gap[] {
-  const windows = merged(coveragesOf(timeline));
+  const windows = merged(datedCoveragesOf(timeline));
   return windows.flatMap((window, at): Gap[] => {
     const next = windows.at(at + 1);
     const cause = next === undefined ? blockerOf(window, timeline, current) : window.limit;
@@ -153,7 +185,10 @@ export function gapsOf(timeline: Timeline, current: readonly Chain[]): Gap[] {
   });
 }
 
-function reasonOf(cause: ChainId, coverage: Coverage, { chains }: Timeline): Gap['reason'] {
+function reasonOf(cause: ChainId, coverage: Coverage, timeline: Timeline): Gap['reason'] {
+  const { chains } = timeline;
+  if (damageAfter(coverage.base, timeline).some(({ chain }) => isSameChain(chain, cause)))
+    return 'Damaged';
   if (!coverage.chains.some((chain) => isSameChain(chain, cause))) return 'Compacted';
   const successor = chains.find((one) => isSameChain(one, { ...cause, number: cause.number + 1 }));
   return successor === undefined || successor.reason === 'New' ? 'Unclosed' : successor.reason;

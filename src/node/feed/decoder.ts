@@ -151,3 +151,13 @@ function checkLevel(level: number, index: number): void {
     `entry ${index} needs format level ${level}, but this version reads up to level ${FORMAT_LEVEL}; use a newer version of Holdfast`,
   );
 }
+
+/** For a reader that needs only the effects. */
+export const IGNORED_EVENTS: DecoderEvents = {
+  ownership() {},
+  migrationState() {},
+  migrationEntry: () => 0,
+  migrationPiece() {},
+  formatLevel() {},
+  digest() {},
+};

@@ -3,6 +3,7 @@
  * request. The reader lists the chain only if it has stalled, and then at doubling intervals.
  */
 import type { Archive } from '#backup/archive/archive.ts';
+import { lastRanges } from '#backup/archive/listing.ts';
 import { ifMissing } from '#backup/store/store.ts';
 import type { ChainId, ChainStart, Range } from '#backup/timeline/chain.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
@@ -82,8 +83,8 @@ export class ChainReader {
     const successor = await this.#archive
       .readChainStart({ shard, number: number + 1 })
       .catch(ifMissing(null));
-    const indexes = await this.#archive.listRanges(this.#chain);
-    const earlier = indexes.filter((first) => first < next).slice(-SEARCHED_RANGES);
+    const newest = (await lastRanges(this.#archive, this.#chain, 1)).at(0);
+    const earlier = await lastRanges(this.#archive, this.#chain, SEARCHED_RANGES, next - 1);
     for (const first of [next, ...earlier.toReversed()]) {
       const range = await this.#read(first);
       if (range !== null) return range;
@@ -93,11 +94,11 @@ export class ChainReader {
       const fault = `the archive ends before ${this.#nextEntry}, because ${END_CAUSES[successor.reason]}`;
       throw cannotResume(isFork ? 'ArchiveForked' : 'ArchiveGap', fault);
     }
-    if (earlier.length === 0 && indexes.length > 0) {
+    if (earlier.length === 0 && newest !== undefined) {
       throw cannotResume('ArchivePruned', `the archive no longer retains ${this.#nextEntry}`);
     }
     // A replicated bucket receives objects out of order, so the range may still arrive.
-    this.#isMissing = indexes.some((first) => first > next) || (indexes.length === 0 && next > 1);
+    this.#isMissing = newest === undefined ? next > 1 : newest > next;
     return null;
   }
 

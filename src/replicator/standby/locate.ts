@@ -1,10 +1,12 @@
 /** Finds the source's archive, its newest base backup, and the positions at which its chains continue that base. */
 import { Archive } from '#backup/archive/archive.ts';
-import { listClusterIds } from '#backup/archive/load.ts';
+import { listClusterIds, loadTimeline } from '#backup/archive/load.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import { firstUnreadableAtEnd, openArchives } from '#backup/replay/open-archives.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Base, Chain, ChainId } from '#backup/timeline/chain.ts';
+import { chooseCluster, describeClusters } from '#backup/timeline/cluster-choice.ts';
+import { type ArchiveSummary, summaryOf } from '#backup/timeline/lineage.ts';
 import { type Coverage, coveragesOf, isAfterBase } from '#backup/timeline/windows.ts';
 import { ShardTracker } from '#node/feed/shard-tracker.ts';
 import type { ArchiveSourceConfig } from '#replicator/protocol/config.ts';
@@ -14,7 +16,10 @@ import { stateOf } from './source-shard.ts';
 
 export type SourceName = Pick<ArchiveSourceConfig, 'clusterName' | 'clusterId'>;
 
-/** The target may have the same name and location as its source. */
+/**
+ * The target may have the same name and location as its source. No namespace comes first, because the namespace of a
+ * standby is more likely to hold an earlier standby than the source.
+ */
 export async function findArchive(
   store: Store,
   source: SourceName,
@@ -31,7 +36,17 @@ export async function findArchive(
       `${store.location} has no log archive of another cluster named ${cluster}: ${fix}`,
     );
   }
-  const fix = `set spec.follow.archive.clusterId to one of ${ids.join(', ')}`;
+  const summaries: ArchiveSummary[] = [];
+  for (const clusterId of ids) {
+    const timeline = await loadTimeline(new Archive(store, { cluster, clusterId }));
+    summaries.push(summaryOf(clusterId, timeline));
+  }
+  // A target that has standbys is being demoted, and follows one of them.
+  const standbys = summaries.filter(({ sourceId }) => sourceId === targetId);
+  const candidates = standbys.length > 0 ? standbys : summaries;
+  const clusterId = chooseCluster(candidates, { namespace: '', timeMs: Infinity });
+  if (clusterId !== null) return new Archive(store, { cluster, clusterId });
+  const fix = `set spec.follow.archive.clusterId to one of ${describeClusters(summaries)}`;
   throw archiveFault(
     'Ambiguous',
     `${store.location} has archives of several clusters named ${cluster}: ${fix}`,

@@ -1,5 +1,6 @@
 /** Verifies in a standby's archive that it follows this cluster, and finds the positions from which to follow it. */
 import type { Archive } from '#backup/archive/archive.ts';
+import { lastRanges } from '#backup/archive/listing.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import { tokenOf } from '#backup/switchover/record.ts';
 import {
@@ -103,10 +104,8 @@ async function findLastChange(archive: Archive, chain: Chain): Promise<LastChang
 async function* newestRanges(archive: Archive, { tail }: Chain): AsyncGenerator<number> {
   if (tail === null) return;
   yield tail.after.index + 1;
-  const earlier = (await archive.listRanges(tail.chain)).filter(
-    (first) => first <= tail.after.index,
-  );
-  yield* earlier.slice(-MAX_SEARCHED_RANGES).toReversed();
+  const earlier = await lastRanges(archive, tail.chain, MAX_SEARCHED_RANGES, tail.after.index);
+  yield* earlier.toReversed();
 }
 
 /** Ignores an execution unit that is not completely inside the range. */

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { Archive } from '#backup/archive/archive.ts';
+import { lineageOf } from '#backup/archive/binding.ts';
 import { RangeBuilder } from '#backup/archive/range-builder.ts';
 import type { RecoveryTarget, ReplayTask } from '#backup/catalog/archive-tasks.ts';
 import type { Manifest, Part, SlotRange } from '#backup/catalog/manifest.ts';
@@ -38,6 +39,10 @@ export class RecordedCluster {
   readonly archive: Archive;
   readonly shards: RecordedShard[] = [];
   clusterMode = true;
+  namespace = 'app';
+  restoredFrom = '';
+  /** See `RangeHeader`. */
+  nextRangeMs = 0;
   #replays = 0;
 
   static async create(
@@ -71,6 +76,7 @@ export class RecordedCluster {
       shard,
       number,
       clusterId,
+      namespace: this.namespace,
       incarnation: `${number}`,
       reason,
       after: ORIGIN,
@@ -124,7 +130,7 @@ export class RecordedCluster {
       source: 'automated',
       cluster: {
         name: 'shop',
-        namespace: 'app',
+        namespace: this.namespace,
         clusterId,
         engineVersion: '7.2',
         clusterMode: this.clusterMode,
@@ -135,7 +141,12 @@ export class RecordedCluster {
       keyId: '',
       parts,
       ...sumStatistics([]),
-      archive: { chains, highest, timeMs },
+      archive: {
+        chains,
+        highest,
+        timeMs,
+        lineage: await lineageOf(this.archive, parts, this.restoredFrom),
+      },
     };
     await putManifest(store, name, manifest);
     return manifest;
@@ -150,7 +161,8 @@ export class RecordedCluster {
       while (shard.entries.length > 0) {
         const range = new RangeBuilder(shard.chain);
         range.add(encodeFrames(shard.entries.splice(0, entriesPerRange)));
-        const header = range.header(retired && shard.entries.length === 0);
+        const { nextRangeMs } = this;
+        const header = { ...range.header(retired && shard.entries.length === 0), nextRangeMs };
         writes.push(this.archive.createRange(header, range.pages));
         shard.chain = chainEndingAt(header);
       }
@@ -168,6 +180,7 @@ export class RecordedCluster {
       from,
       cluster: 'shop',
       clusterId: '',
+      namespace: this.namespace,
       target,
       backup,
       memoryBytes: 0,
@@ -196,6 +209,10 @@ export class RecordedCluster {
   /** Replays the archive, and returns its string keys as `shard key=value`, sorted. */
   async stringsAt(time: Time, choices: Choices = {}): Promise<string[]> {
     const { manifest } = expectReport('backup', await lastReport(this.replayTask(time, choices)));
+    return this.stringsIn(manifest);
+  }
+
+  stringsIn(manifest: Manifest): string[] {
     const strings: string[] = [];
     for (const { shard, object } of manifest.parts) {
       // A short value follows its key and one byte for its length. A keyspace for each part would slow the tests.

@@ -17,6 +17,8 @@ import {
   LAST_PART,
 } from '#node/feed/payload.ts';
 import { ShardTracker } from '#node/feed/shard-tracker.ts';
+import { modeRecord, positionRecord } from '#node/following/records.ts';
+import { NEVER_FOLLOWED } from '#node/following/state.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from '#node/migration/entries.ts';
 import { epochOf } from '#node/migration/spans.ts';
@@ -66,6 +68,24 @@ export class RecordedShard {
     return this.tracker.index;
   }
 
+  /** Logs a demotion, the start of a standby, or a promotion. */
+  setFollowing(clockMs: number, isFollowing: boolean): void {
+    const mode = modeRecord({ ...NEVER_FOLLOWED, epoch: 1, isFollowing });
+    this.write(clockMs, ({ keyspace }) => keyspace.following.put(mode));
+  }
+
+  /** Logs changes that a standby has received, with its new position in a stream of the source. */
+  receive(
+    clockMs: number,
+    { clusterId, timeMs, stream = '0001' }: { clusterId: string; timeMs: number; stream?: string },
+    change: (driver: Driver) => unknown = () => null,
+    parts = 1,
+  ): void {
+    const position = { offset: timeMs, timeMs, detail: JSON.stringify({ clusterId }) };
+    const record = positionRecord(stream, position);
+    this.write(clockMs, (driver) => [change(driver), driver.keyspace.following.put(record)], parts);
+  }
+
   /** Logs effects without executing them. */
   logEffects(timeMs: number, flags: number, effects: Uint8Array): void {
     const payload = new ByteWriter();
@@ -89,6 +109,7 @@ export class RecordedShard {
       ownership: encodeOwnership(slots),
       migrations: ledger.encode(),
       libraries: keyspace.libraries.all,
+      following: keyspace.following.all,
     };
   }
 

@@ -33,7 +33,10 @@ export function behaveAsStore(
   afterAll(() => store.close());
 
   async function names(prefix: string): Promise<string[]> {
-    return (await Array.fromAsync(store.list(prefix))).map(({ name }) => name);
+    const listed = await Array.fromAsync(store.list(prefix));
+    const scanned = await Array.fromAsync(store.scan(prefix));
+    expect(scanned.sort((a, b) => (a.name < b.name ? -1 : 1))).toEqual(listed);
+    return listed.map(({ name }) => name);
   }
 
   test('an object can be written, read, listed and removed', async () => {
