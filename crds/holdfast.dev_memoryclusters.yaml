@@ -908,7 +908,7 @@ spec:
                       pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       maxLength: 32
                 restoreFrom:
-                  description: The backup to restore into a new cluster. Set snapshotName; or backups and manifest if the backup has no Snapshot; or clusterName with time or beforeFlush to restore a past state from an archive.
+                  description: The backup to restore into a new cluster. Set snapshotName; or backups and manifest if the backup has no Snapshot; or clusterName with time or beforeFlush to restore a past state from an archive. Remove it once the cluster is available.
                   type: object
                   properties:
                     snapshotName:
@@ -1096,16 +1096,16 @@ spec:
                       maxLength: 40
                       pattern: ^([a-z]([-a-z0-9]*[a-z0-9])?)?$
                     clusterId:
-                      description: The ID of that cluster. Required only if the archives of several clusters with its name cover the time.
+                      description: The ID of that cluster. Required if the location has archives of unrelated clusters with its name.
                       type: string
                       maxLength: 36
                       pattern: ^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$
                     time:
-                      description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed.
+                      description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed, except in a cluster whose restore was refused.
                       type: string
                       maxLength: 40
                     beforeFlush:
-                      description: If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed.
+                      description: If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed, except in a cluster whose restore was refused.
                       type: boolean
                     base:
                       description: The base backup to start from. Required only if two histories cover the time.
@@ -1915,12 +1915,6 @@ spec:
                 - rule: "(has(self.snapshotName) ? self.snapshotName : '') == (has(oldSelf.snapshotName) ? oldSelf.snapshotName : '')"
                   message: "snapshotName cannot be changed: only a new cluster can be restored from a snapshot"
                   fieldPath: .snapshotName
-                - rule: "(has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.manifest) ? oldSelf.restoreFrom.manifest : '') && (has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.snapshotName) ? oldSelf.restoreFrom.snapshotName : '') && (has(self.restoreFrom) && has(self.restoreFrom.clusterName) ? self.restoreFrom.clusterName : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.clusterName) ? oldSelf.restoreFrom.clusterName : '') && (has(self.restoreFrom) && has(self.restoreFrom.clusterId) ? self.restoreFrom.clusterId : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.clusterId) ? oldSelf.restoreFrom.clusterId : '')"
-                  message: "restoreFrom cannot be changed to another backup: only a new cluster can be restored"
-                  fieldPath: .restoreFrom
-                - rule: "!has(self.restoreFrom) || !has(oldSelf.restoreFrom) || ((has(self.restoreFrom.time) ? self.restoreFrom.time : '') == (has(oldSelf.restoreFrom.time) ? oldSelf.restoreFrom.time : '') && (has(self.restoreFrom.beforeFlush) && self.restoreFrom.beforeFlush) == (has(oldSelf.restoreFrom.beforeFlush) && oldSelf.restoreFrom.beforeFlush) && (has(self.restoreFrom.base) ? self.restoreFrom.base : '') == (has(oldSelf.restoreFrom.base) ? oldSelf.restoreFrom.base : '') && (has(self.restoreFrom.indexes) && self.restoreFrom.indexes.size() > 0) == (has(oldSelf.restoreFrom.indexes) && oldSelf.restoreFrom.indexes.size() > 0) && (!(has(self.restoreFrom.indexes) && self.restoreFrom.indexes.size() > 0) || self.restoreFrom.indexes == oldSelf.restoreFrom.indexes))"
-                  message: "restoreFrom cannot be changed to another time: only a new cluster can be restored"
-                  fieldPath: .restoreFrom
                 - rule: "(has(oldSelf.storage.encryption) && has(oldSelf.storage.encryption.secretName) ? oldSelf.storage.encryption.secretName : '') == '' || (has(self.storage.encryption) && has(self.storage.encryption.secretName) ? self.storage.encryption.secretName : '') == (has(oldSelf.storage.encryption) && has(oldSelf.storage.encryption.secretName) ? oldSelf.storage.encryption.secretName : '')"
                   message: storage.encryption.secretName cannot be changed once set
                   fieldPath: .storage
@@ -2692,6 +2686,10 @@ spec:
                           description: The ID of the archived cluster.
                           type: string
                           maxLength: 63
+                        namespace:
+                          description: The namespace of the archived cluster.
+                          type: string
+                          maxLength: 63
                         base:
                           description: The base backup that the replay started from.
                           type: string
@@ -2725,6 +2723,179 @@ spec:
                                 type: string
                                 maxLength: 64
                                 format: date-time
+                    request:
+                      description: Identifies the fields of restoreFrom that recoveryPoint was chosen for.
+                      type: string
+                      maxLength: 63
+                    archive:
+                      description: The location of the archive, while it differs from that of the temporary backup.
+                      type: object
+                      properties:
+                        volumeClaim:
+                          description: Stores backups on a PersistentVolumeClaim in the same namespace.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              description: The name of the PersistentVolumeClaim.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            path:
+                              description: The folder on the volume. Defaults to the root of the volume.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                        s3:
+                          description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            bucket:
+                              description: The name of the bucket, which must exist.
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                              pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            region:
+                              description: The region of the bucket.
+                              type: string
+                              maxLength: 63
+                              pattern: ^[-a-zA-Z0-9]*$
+                              default: us-east-1
+                            pathStyle:
+                              description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
+                              type: boolean
+                              default: false
+                            secretName:
+                              description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serverSideEncryption:
+                              description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
+                              type: string
+                              enum:
+                                - ""
+                                - AES256
+                                - aws:kms
+                            kmsKeyId:
+                              description: The KMS key for aws:kms. Defaults to the key of the bucket.
+                              type: string
+                              maxLength: 2048
+                        gcs:
+                          description: Stores backups in a bucket of Google Cloud Storage.
+                          type: object
+                          required:
+                            - bucket
+                          properties:
+                            bucket:
+                              description: The name of the bucket, which must exist.
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                              pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the service. Defaults to https://storage.googleapis.com.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            secretName:
+                              description: A Secret whose GOOGLE_CREDENTIALS contains the JSON key of a service account. If unset, the workload identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        azure:
+                          description: Stores backups in a container of Azure Blob Storage.
+                          type: object
+                          required:
+                            - account
+                            - container
+                          properties:
+                            account:
+                              description: The name of the storage account.
+                              type: string
+                              minLength: 3
+                              maxLength: 24
+                              pattern: ^[a-z0-9]+$
+                            container:
+                              description: The name of the container, which must exist.
+                              type: string
+                              minLength: 3
+                              maxLength: 63
+                              pattern: ^[a-z0-9][-a-z0-9]*[a-z0-9]$
+                            prefix:
+                              description: The prefix of all object names, without a leading or trailing slash.
+                              type: string
+                              maxLength: 512
+                              pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
+                            endpoint:
+                              description: The URL of the storage account. Defaults to https://ACCOUNT.blob.core.windows.net.
+                              type: string
+                              maxLength: 1024
+                              pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
+                            secretName:
+                              description: A Secret with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. If unset, the workload identity of the ServiceAccount is used.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            serviceAccountName:
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            caSecretName:
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        encryption:
+                          description: Encrypts the backup before it leaves the cluster.
+                          type: object
+                          properties:
+                            secretName:
+                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                              type: string
+                              maxLength: 253
+                              pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     backups:
                       description: The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.
                       type: object
@@ -3057,3 +3228,9 @@ spec:
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$') && !self.metadata.name.contains('--')
               message: the name must be 1 to 40 lower-case letters, digits and single hyphens, start with a letter and end with a letter or digit
+            - rule: "((has(self.spec.restoreFrom) && has(self.spec.restoreFrom.manifest) ? self.spec.restoreFrom.manifest : '') == (has(oldSelf.spec.restoreFrom) && has(oldSelf.spec.restoreFrom.manifest) ? oldSelf.spec.restoreFrom.manifest : '') && (has(self.spec.restoreFrom) && has(self.spec.restoreFrom.snapshotName) ? self.spec.restoreFrom.snapshotName : '') == (has(oldSelf.spec.restoreFrom) && has(oldSelf.spec.restoreFrom.snapshotName) ? oldSelf.spec.restoreFrom.snapshotName : '') && (has(self.spec.restoreFrom) && has(self.spec.restoreFrom.clusterName) ? self.spec.restoreFrom.clusterName : '') == (has(oldSelf.spec.restoreFrom) && has(oldSelf.spec.restoreFrom.clusterName) ? oldSelf.spec.restoreFrom.clusterName : '') && (has(self.spec.restoreFrom) && has(self.spec.restoreFrom.clusterId) ? self.spec.restoreFrom.clusterId : '') == (has(oldSelf.spec.restoreFrom) && has(oldSelf.spec.restoreFrom.clusterId) ? oldSelf.spec.restoreFrom.clusterId : '')) || (!has(self.spec.restoreFrom) && ((has(oldSelf.status) && has(oldSelf.status.phase) ? oldSelf.status.phase : '') == 'available' || (has(oldSelf.status) && has(oldSelf.status.phase) ? oldSelf.status.phase : '') == 'updating' || (has(oldSelf.status) && has(oldSelf.status.phase) ? oldSelf.status.phase : '') == 'unavailable')) || ((has(oldSelf.status) && has(oldSelf.status.phase) ? oldSelf.status.phase : '') == 'restore-failed' && (has(oldSelf.status) && has(oldSelf.status.restore) && has(oldSelf.status.restore.manifest) ? oldSelf.status.restore.manifest : '') == '' && (has(self.spec.restoreFrom) && has(self.spec.restoreFrom.clusterName) ? self.spec.restoreFrom.clusterName : '') != '' && (has(oldSelf.spec.restoreFrom) && has(oldSelf.spec.restoreFrom.clusterName) ? oldSelf.spec.restoreFrom.clusterName : '') != '')"
+              message: "restoreFrom cannot be changed to another backup: only a new cluster can be restored. It can be removed once the cluster is available"
+              fieldPath: .spec.restoreFrom
+            - rule: "!has(self.spec.restoreFrom) || !has(oldSelf.spec.restoreFrom) || ((has(self.spec.restoreFrom.time) ? self.spec.restoreFrom.time : '') == (has(oldSelf.spec.restoreFrom.time) ? oldSelf.spec.restoreFrom.time : '') && (has(self.spec.restoreFrom.beforeFlush) && self.spec.restoreFrom.beforeFlush) == (has(oldSelf.spec.restoreFrom.beforeFlush) && oldSelf.spec.restoreFrom.beforeFlush) && (has(self.spec.restoreFrom.base) ? self.spec.restoreFrom.base : '') == (has(oldSelf.spec.restoreFrom.base) ? oldSelf.spec.restoreFrom.base : '') && (has(self.spec.restoreFrom.indexes) && self.spec.restoreFrom.indexes.size() > 0) == (has(oldSelf.spec.restoreFrom.indexes) && oldSelf.spec.restoreFrom.indexes.size() > 0) && (!(has(self.spec.restoreFrom.indexes) && self.spec.restoreFrom.indexes.size() > 0) || self.spec.restoreFrom.indexes == oldSelf.spec.restoreFrom.indexes)) || ((has(oldSelf.status) && has(oldSelf.status.phase) ? oldSelf.status.phase : '') == 'restore-failed' && (has(oldSelf.status) && has(oldSelf.status.restore) && has(oldSelf.status.restore.manifest) ? oldSelf.status.restore.manifest : '') == '' && (has(self.spec.restoreFrom) && has(self.spec.restoreFrom.clusterName) ? self.spec.restoreFrom.clusterName : '') != '' && (has(oldSelf.spec.restoreFrom) && has(oldSelf.spec.restoreFrom.clusterName) ? oldSelf.spec.restoreFrom.clusterName : '') != '')"
+              message: "restoreFrom cannot be changed to another time: only a new cluster can be restored"
+              fieldPath: .spec.restoreFrom

@@ -17,6 +17,7 @@ import {
   parameterGroupStatus,
 } from './parameter-group.ts';
 import type { ParameterGroupSpec, ParameterGroupStatus } from './parameter-group.ts';
+import { restoreRules } from './restore-rules.ts';
 import { nameRule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';
 import type { Node } from './schema/schema.ts';
@@ -74,6 +75,8 @@ export interface KindDefinition {
   readonly status: Node;
   /** Rules on the root object. CEL can access only the name in its metadata. */
   readonly rootRules: readonly Rule<Named>[];
+  /** Transition rules on the root object, which can also read the previous status. */
+  readonly updateRules?: readonly Rule<never>[];
   readonly specRules: readonly Rule<never>[];
   readonly columns: readonly Column[];
   readonly scale?: {
@@ -102,6 +105,7 @@ const memoryCluster: KindDefinition = {
   spec: memoryClusterSpec,
   status: memoryClusterStatus,
   rootRules: [nameRule('N1')],
+  updateRules: restoreRules,
   specRules: memoryClusterRules,
   columns: [
     ready,

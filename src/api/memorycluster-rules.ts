@@ -10,7 +10,6 @@ import {
   hasTarget,
   hasValidTime,
   isOneTarget,
-  isSameTarget,
   TARGET_CEL,
   TARGET_RULE,
   TIME_RULE,
@@ -323,31 +322,6 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
     cel: `${orEmpty('self', ['snapshotName'])} == ${orEmpty('oldSelf', ['snapshotName'])}`,
     message: 'snapshotName cannot be changed: only a new cluster can be restored from a snapshot',
     check: (self, old) => self.snapshotName === old.snapshotName,
-  }),
-  transition({
-    id: 'S5',
-    name: 'RestoreFromImmutable',
-    field: 'restoreFrom',
-    cel: [MANIFEST, ORIGIN, ARCHIVED, ARCHIVED_ID]
-      .map((path) => `${orEmpty('self', path)} == ${orEmpty('oldSelf', path)}`)
-      .join(' && '),
-    message: 'restoreFrom cannot be changed to another backup: only a new cluster can be restored',
-    check: (self, old) =>
-      self.restoreFrom?.manifest === old.restoreFrom?.manifest &&
-      self.restoreFrom?.snapshotName === old.restoreFrom?.snapshotName &&
-      self.restoreFrom?.clusterName === old.restoreFrom?.clusterName &&
-      self.restoreFrom?.clusterId === old.restoreFrom?.clusterId,
-  }),
-  transition({
-    id: 'S5',
-    name: 'RestoreTargetImmutable',
-    field: 'restoreFrom',
-    cel:
-      '!has(self.restoreFrom) || !has(oldSelf.restoreFrom) || ' +
-      `(${TARGET_CEL.isSameTarget('self.restoreFrom', 'oldSelf.restoreFrom')})`,
-    message: 'restoreFrom cannot be changed to another time: only a new cluster can be restored',
-    check: ({ restoreFrom }, { restoreFrom: old }) =>
-      restoreFrom === undefined || old === undefined || isSameTarget(restoreFrom, old),
   }),
   transition({
     id: 'S10',

@@ -257,6 +257,12 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
       maximum: 100,
     }),
     recoveryPoint,
+    request: text('Identifies the fields of restoreFrom that recoveryPoint was chosen for.', word),
+    archive: {
+      ...optionalBackupLocation,
+      description:
+        'The location of the archive, while it differs from that of the temporary backup.',
+    },
     backups: {
       ...optionalBackupLocation,
       description:

@@ -280,7 +280,7 @@ const backupFields = {
   pointInTimeRecovery,
   restoreFrom: object(
     'The backup to restore into a new cluster. Set snapshotName; or backups and manifest if the backup has no Snapshot; ' +
-      'or clusterName with time or beforeFlush to restore a past state from an archive.',
+      'or clusterName with time or beforeFlush to restore a past state from an archive. Remove it once the cluster is available.',
     {
       snapshotName: objectName('The name of a Snapshot in the same namespace.'),
       backups: backupLocation(
@@ -306,7 +306,7 @@ const backupFields = {
       ),
       clusterId: defaulted(
         text(
-          'The ID of that cluster. Required only if the archives of several clusters with its name cover the time.',
+          'The ID of that cluster. Required if the location has archives of unrelated clusters with its name.',
           CLUSTER_ID,
         ),
         '',

@@ -87,6 +87,7 @@ export type ArchiveStatus = ValueOf<typeof archiveStatus>;
 export const recoveryPoint = object('The past state that was rebuilt from the archive.', {
   time: required(timestamp('The restored time.')),
   clusterId: required(text('The ID of the archived cluster.', { maxLength: 63 })),
+  namespace: text('The namespace of the archived cluster.', { maxLength: 63 }),
   base: required(text('The base backup that the replay started from.', OBJECT_NAME)),
   cuts: present(
     listByKey(
@@ -107,13 +108,13 @@ export type RecoveryPoint = ValueOf<typeof recoveryPoint>;
 export const targetFields = {
   time: defaulted(
     text(
-      'The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed.',
+      'The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed, except in a cluster whose restore was refused.',
       { maxLength: 40 },
     ),
     '',
   ),
   beforeFlush: flag(
-    'If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed.',
+    'If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed, except in a cluster whose restore was refused.',
   ),
   base: defaulted(
     text('The base backup to start from. Required only if two histories cover the time.', {

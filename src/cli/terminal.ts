@@ -100,9 +100,12 @@ export function seconds(ms: number): string {
 }
 
 /** Formats the manifest path, completion time, key count and size of a backup. */
-export function backupLine({ object, manifest: { parts, completedAt } }: ListedBackup): string {
+export function backupLine({
+  object,
+  manifest: { parts, completedAt, cluster },
+}: ListedBackup): string {
   const { records, sizeBytes } = totalsOf(parts);
-  return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}`;
+  return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}  namespace ${cluster.namespace}`;
 }
 
 const INTERRUPTS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

@@ -86,6 +86,8 @@ export interface LocalClusterOptions {
    * existing cluster.
    */
   readonly bringContent?: (cluster: ClusterAccess) => Promise<unknown>;
+  /** The ID of the cluster that this content comes from, which the log archive records. */
+  readonly restoredFrom?: string;
   readonly onEvent?: (event: ClusterEvent) => void;
 }
 
@@ -260,7 +262,12 @@ export class LocalCluster {
         desiredPorts,
         spec.storage.adoptClusterId,
       );
-      return new LiveState(this.#files, { ...known, serving });
+      const { restoredFrom } = this.#options;
+      return new LiveState(this.#files, {
+        ...known,
+        serving,
+        ...(restoredFrom && { restoredFrom }),
+      });
     });
     this.#state = state;
     if (encryptionKey !== null) writeFile(this.#files.encryptionKey, encryptionKey, 0o600);

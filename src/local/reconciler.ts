@@ -209,7 +209,8 @@ export class Reconciler {
     if (isWhole) this.#remember(shards);
     const { archiving, following, definition, state } = this.#options;
     // An archiver that is switched off needs the previous settings to store its last entries.
-    if (state.now.served === true) await archiving.reconcile(definition, following.status);
+    if (state.now.served === true)
+      await archiving.reconcile(definition, following.status, state.now.restoredFrom);
     const settings = this.#settingsOf(shards);
     await this.#recovery.advance(shards, this.#ownedBefore);
     const missing: string[] = [];

@@ -33,6 +33,8 @@ export interface ClusterState {
   readonly served?: boolean;
   /** True if the control plane created the cluster from a backup. The restore is complete once `served` is set. */
   readonly fromBackup?: boolean;
+  /** The ID of the cluster whose backup or archive this one was restored from. */
+  readonly restoredFrom?: string;
   /** The target assignment of slots to shards, if it was computed from slot sizes. */
   readonly division?: SlotAssignment;
   /** Names of the shards that are being emptied. */

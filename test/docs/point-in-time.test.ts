@@ -12,6 +12,7 @@ const [START, MIDDLE, END] = [1, 2, 3].map((day) => `2026-03-0${day}T00:00:00.00
 const CUT = { shard: '0001', index: 7, time: START };
 const POINT = { time: MIDDLE, clusterId: ID, base: 'base-1', cuts: [CUT] };
 const PLAN = `replaying to ${MIDDLE} from the base backup base-1
+the archived cluster has the ID ${ID}
 SHARD  LAST INDEX  LAST ENTRY
 0001   7           ${START}
 `;

@@ -140,10 +140,13 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
   });
 
   test('after the namespace is deleted, the bucket alone restores the keys', async () => {
+    // The archive ends after the flush.
+    const { status } = await namespace.get<Snapshot>('snapshot', 'past');
     // `create` first deletes the namespace and waits until it is gone.
     namespace = await Namespace.create(NAMESPACE);
     await namespace.apply(bucketKeys());
-    const manifest = withReal(blockOf('docs/how-to/point-in-time-recovery.md', 'beforeFlush'), {
+    const manifest = withReal(blockOf('docs/how-to/point-in-time-recovery.md', 'time: latest'), {
+      'time: latest': `time: '${status?.recoveryPoint?.time}'`,
       '{bucket: backups, prefix: production, secretName: bucket-keys}': JSON.stringify(s3),
     });
     await terminal.paste('kubectl apply -f -', manifest);
@@ -162,6 +165,7 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
     'the restored cluster is archived, and its deletion waits for the last write',
     async () => {
       await patch({
+        restoreFrom: null,
         backups: { s3 },
         pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 10 },
       });

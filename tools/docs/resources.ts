@@ -38,9 +38,12 @@ export function renderResources(): string {
 }
 
 function kindSections(definition: KindDefinition): readonly string[] {
-  const { kind, description, spec, status, rootRules, specRules } = definition;
+  const { kind, description, spec, status, rootRules, updateRules = [], specRules } = definition;
   const immutable = `${kind} immutable fields`;
-  const transitions = specRules.filter((rule) => rule.checkTransition !== undefined);
+  const transitions = [
+    ...specRules.filter((rule) => rule.checkTransition !== undefined),
+    ...updateRules.map((rule) => ({ ...rule, field: rule.field.replace(/^spec\./, '') })),
+  ];
   const specRow = ({ path, node }: Field): string[] => {
     const isRestricted = transitions.some((rule) => path === `spec.${subjectOf(rule)}`);
     const restriction = isRestricted ? [linkTo(immutable, 'changes are restricted')] : [];

@@ -371,7 +371,7 @@ export const CLUSTER_CONDITIONS = {
         'The backup cannot be restored, and none of its data is served. The operator retries every few minutes, ' +
           'and immediately when the spec changes.',
         'Fix the error in the message. You can change the backup location but not `restoreFrom.manifest`. If the backup ' +
-          'is too large, raise the memory limit. To restore another time, delete the cluster and create it again.',
+          'is too large, raise the memory limit. If an archive was refused, correct the time or `clusterId` in `restoreFrom`.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
       MajorityLost: MAJORITY_LOST,

@@ -55,6 +55,7 @@ function rootSchema({
   spec,
   status,
   rootRules,
+  updateRules = [],
   specRules,
 }: KindDefinition): JsonObject {
   return {
@@ -68,7 +69,7 @@ function rootSchema({
       spec: { ...openApi(spec), ...validations(specRules) },
       status: openApi(status),
     },
-    ...validations(rootRules),
+    ...validations([...rootRules, ...updateRules]),
   };
 }
 

@@ -36,9 +36,35 @@ test.each(RULE_SAMPLES)('the parser returns the expected result for $title', (sa
   expect(errorsOf(sample).map(({ rule, field }) => ({ rule, field }))).toEqual(expected);
 });
 
+test('restoreFrom can be removed after the restore, and corrected after a refusal', () => {
+  const from = { clusterName: 'shop', time: 'latest' };
+  const accepts = (
+    restoreFrom: object | undefined,
+    status: object,
+    old: object | undefined,
+  ): boolean => {
+    const previous = { ...cluster({ restoreFrom: old }), status } as MemoryCluster;
+    return parseManifest('MemoryCluster', manifest('MemoryCluster', { restoreFrom }), { previous })
+      .ok;
+  };
+  const statuses = [
+    { phase: 'creating' },
+    { phase: 'restore-failed', restore: { manifest: '' } },
+    { phase: 'restore-failed', restore: { manifest: 'shop/id/temporary.json' } },
+    { phase: 'available' },
+  ];
+  const results = (to: object | undefined): boolean[] =>
+    statuses.map((one) => accepts(to, one, from));
+  expect(results(undefined)).toEqual([false, false, false, true]);
+  expect(results({ clusterName: 'shop', beforeFlush: true })).toEqual([false, true, false, false]);
+  expect(results({ ...from, clusterName: 'other' })).toEqual([false, true, false, false]);
+  expect(statuses.filter((one) => accepts(from, one, undefined))).toEqual([]);
+});
+
 test('every rule has a sample that it rejects', () => {
   const refused = new Set(RULE_SAMPLES.map((sample) => sample.refusedBy));
-  const rules = Object.values(KINDS).flatMap(({ rootRules, specRules }) => [
+  const rules = Object.values(KINDS).flatMap(({ rootRules, updateRules = [], specRules }) => [
+    ...updateRules,
     ...rootRules,
     ...specRules,
   ]);

@@ -85,6 +85,13 @@ export function parseManifest<K extends Kind>(
       .filter((rule) => isWritten || !rule.onlyWhenWritten)
       .filter((rule) => !options.mayExist || rule.exemption === undefined);
     checkRules(rules, spec as never, old, 'spec.', report);
+    checkRules(
+      definition.updateRules ?? [],
+      { spec } as never,
+      options.previous as never,
+      '',
+      report,
+    );
   }
   if (errors.length > 0) return { ok: false, errors };
   const status = parseStatus(definition.status, object.status);

@@ -126,7 +126,7 @@ export const local: Subcommand = {
   },
 };
 
-export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
+export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent' | 'restoredFrom'> {
   readonly directory: string;
   /** Null to use the ports of the previous run, or those in the manifests. */
   readonly basePort: number | null;
@@ -275,14 +275,14 @@ function makeCluster(
   definition: ClusterDefinition,
   basePort: number | null,
   beside: readonly MemberPorts[],
-  { directory, testCommands, bringContent }: RunOptions,
+  { directory, testCommands, bringContent, restoredFrom = '' }: RunOptions,
 ): LocalCluster {
   const cluster: LocalCluster = new LocalCluster({
     definition,
     directory,
     ...(basePort === null ? {} : { basePort }),
     beside: [...beside],
-    ...(bringContent === undefined ? {} : { bringContent }),
+    ...(bringContent === undefined ? {} : { bringContent, restoredFrom }),
     ...(testCommands ? { nodeOptions: { enableTestCommands: 'yes', maxmemory: 0 } } : {}),
     onEvent: (event) => {
       const line = eventLine(event);

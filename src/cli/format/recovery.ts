@@ -19,10 +19,11 @@ export function archiveLines(archive: ArchiveView, nowMs: number): string[] {
   ]);
 }
 
-export function planLines({ timeMs, base, cuts }: ReplayPlan): string[] {
+export function planLines({ clusterId, namespace = '', timeMs, base, cuts }: ReplayPlan): string[] {
   const rows = cuts.map((cut) => [cut.shard, String(cut.index), formatTime(cut.timeMs)]);
   return [
     `replaying to ${formatTime(timeMs)} from the base backup ${base}`,
+    `the archived cluster has the ID ${clusterId}${namespace === '' ? '' : ` and the namespace ${namespace}`}`,
     ...columns([['SHARD', 'LAST INDEX', 'LAST ENTRY'], ...rows]),
   ];
 }

@@ -22,6 +22,7 @@ import {
   archiveWaitMs,
   hasArchivedPast,
   isChainClosed,
+  unarchivedShards,
 } from '#operator/topology/archiving.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { ArchiverProcess } from './archiver-process.ts';
@@ -53,6 +54,8 @@ export class Archiving {
   readonly #reportedGaps = new Set<string>();
   /** The time at which each wait for the archive began, by the name of the waiting step. */
   readonly #waits = new Map<string, number>();
+  /** The time since which each new shard has waited for the archiver. */
+  #newShards = new Map<string, number>();
 
   constructor(files: ClusterFiles, onEvent: (event: ArchiveEvent | ProcessEvent) => void) {
     this.#files = files;
@@ -70,7 +73,11 @@ export class Archiving {
   }
 
   /** Starts, reconfigures or stops the archiver, and polls it. The cluster's initial shards must all be formed. */
-  async reconcile(definition: ClusterDefinition, follow: FollowStatus | undefined): Promise<void> {
+  async reconcile(
+    definition: ClusterDefinition,
+    follow: FollowStatus | undefined,
+    restoredFrom = '',
+  ): Promise<void> {
     const { spec, archiveLocation } = definition;
     if (!isDeepStrictEqual(this.#process?.location, archiveLocation)) await this.#stopProcess();
     if (this.#isStopped) return;
@@ -83,6 +90,7 @@ export class Archiving {
       this.#process.run({
         ...archiverOptions(spec, this.#settings, follow),
         cluster: source.cluster,
+        restoredFrom,
       });
       this.#status = await this.#process.status();
       if (this.#status !== null) this.#lastSeen = { status: this.#status, atMs: performance.now() };
@@ -122,7 +130,15 @@ export class Archiving {
 
   /** Returns why slots must not migrate now, or '' if they may. */
   migrationPause(shards: readonly ShardView[]): string {
-    return this.#settings === null ? '' : archivePause(this.#status, shards);
+    if (this.#settings === null) return '';
+    const nowMs = Date.now();
+    const waiting = unarchivedShards(this.#status, shards);
+    this.#newShards = new Map(waiting.map((name) => [name, this.#newShards.get(name) ?? nowMs]));
+    return archivePause(
+      this.#status,
+      shards,
+      (name) => nowMs - (this.#newShards.get(name) ?? nowMs),
+    );
   }
 
   /** Returns true if the members of a retired shard must keep running for the archiver. */

@@ -9,6 +9,7 @@ import { type ClusterEvent, LocalCluster, type Observation } from '#local/cluste
 import type { ClusterDefinition } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { LOOPBACK, PortError } from '#local/ports.ts';
+import { describeRecoveryPoint } from '#operator/topology/archive-status.ts';
 import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
 import { prepareRestore, type RestoreRun } from './restore.ts';
@@ -89,11 +90,14 @@ export class ClusterRun {
       onReplay: (restore) => {
         this.restore = restore;
         this.waitingFor = 'the log archive is being replayed';
+        if (restore?.recoveryPoint === undefined) return;
+        const note = `restoring ${describeRecoveryPoint(restore.recoveryPoint)}`;
+        announce(this.#context, object, { type: 'Normal', reason: 'RecoveryPlanned', note });
       },
     };
-    const upload = restores ? await prepareRestore(this.#context, definition, run) : null;
+    const prepared = restores ? await prepareRestore(this.#context, definition, run) : null;
     const bringContent = async (access: ClusterAccess): Promise<void> => {
-      for (const what of (await upload?.(access)) ?? []) {
+      for (const what of (await prepared?.upload(access)) ?? []) {
         announce(this.#context, object, {
           type: 'Warning',
           reason: 'Restoring',
@@ -107,7 +111,7 @@ export class ClusterRun {
       directory,
       freePortsFrom: basePort,
       readyWithinMs: READY_WITHIN_MS,
-      ...(restores ? { bringContent } : {}),
+      ...(prepared && { bringContent, restoredFrom: prepared.restoredFrom }),
       onEvent: (event) => this.#onEvent(event),
     });
     this.cluster = cluster;

@@ -239,6 +239,10 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
   const { clusterId, pointInTimeRecovery: window } = statusOf('shop') ?? {};
   await call('shop', {}, 'SET', KEY, 'kept');
   await call('shop', {}, 'FLUSHALL');
+  await create('Snapshot', 'past', { clusterName: 'shop', beforeFlush: true });
+  await untilPhase('Snapshot', 'past', 'available');
+  const recoveryPoint = { clusterId, cuts: [{ shard: '0001' }] };
+  expect(plane.store.find('Snapshot', 'past')?.status).toMatchObject({ keys: 1, recoveryPoint });
 
   await change('MemoryCluster', 'shop', { pointInTimeRecovery: { retentionDays: 0 } });
   await expect.poll(health, PATIENTLY).toBeUndefined();
@@ -248,10 +252,14 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
   const history = await new LocalPlatform(plane).history(shop, query, new AbortController().signal);
   expect(history).toMatchObject({ clusterId, events: [{ type: 'flush' }] });
 
-  await create('Snapshot', 'past', { clusterName: 'shop', beforeFlush: true });
-  await untilPhase('Snapshot', 'past', 'available');
-  const recoveryPoint = { clusterId, cuts: [{ shard: '0001' }] };
-  expect(plane.store.find('Snapshot', 'past')?.status).toMatchObject({ keys: 1, recoveryPoint });
+  // The cluster may have been flushed again since its archive ended.
+  const latestMs = Math.max(...history.windows.map(({ toMs }) => toMs));
+  await expect.poll(Date.now, PATIENTLY).toBeGreaterThan(latestMs + 1001);
+  await create('Snapshot', 'stale', { clusterName: 'shop', beforeFlush: true });
+  await expect
+    .poll(() => JSON.stringify(plane.store.find('Snapshot', 'stale')?.status), PATIENTLY)
+    .toContain('does not reach the present');
+  await remove('Snapshot', 'stale');
   await change('MemoryCluster', 'shop', { pointInTimeRecovery });
   await expect.poll(health, PATIENTLY).toBe('Archiving');
   await call('shop', {}, 'SET', KEY, 'last');
@@ -267,9 +275,26 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
       ?.conditions.map(({ message }) => message)
       .join(),
   ).toContain(window?.earliestTime);
+  await change('MemoryCluster', 'early', restoredTo('latest'));
+  await untilPhase('MemoryCluster', 'early', 'available');
   await remove('MemoryCluster', 'early');
   await untilPhase('MemoryCluster', 'shop', 'available');
   expect(await call('shop', {}, 'GET', KEY)).toBe('last');
   expect(statusOf('shop')?.restore).toMatchObject({ recoveryPoint });
   expect(globSync(join(directory, 'local.jobs', '*'))).toEqual([]);
-}, 300_000);
+
+  // The restored cluster succeeds the first, so the name means it, and its archive has no flush.
+  await change('MemoryCluster', 'shop', { restoreFrom: null, pointInTimeRecovery });
+  await expect.poll(health, PATIENTLY).toBe('Archiving');
+  expect(statusOf('shop')?.restore).toMatchObject({ recoveryPoint });
+  await call('shop', {}, 'SET', KEY, 'second');
+  await change('MemoryCluster', 'shop', DISPOSABLE);
+  await remove('MemoryCluster', 'shop');
+  await create('MemoryCluster', 'shop', {
+    restoreFrom: { clusterName: 'shop', beforeFlush: true },
+  });
+  await untilPhase('MemoryCluster', 'shop', 'restore-failed');
+  await change('MemoryCluster', 'shop', { restoreFrom: { beforeFlush: null, time: 'latest' } });
+  await untilPhase('MemoryCluster', 'shop', 'available');
+  expect(await call('shop', {}, 'GET', KEY)).toBe('second');
+}, 400_000);

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type BackupLocation, describeLocation, hasLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { clusterIdIn } from '#backup/catalog/names.ts';
 import type { Access, ClusterAccess } from '#backup/catalog/task.ts';
 import type { OpenLocation } from '#local/backups/backup-job.ts';
 import { archiveLocationOf } from '#local/backups/location.ts';
@@ -10,7 +11,7 @@ import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
-import { planStartMs } from '#operator/controllers/backup-job/recovery.ts';
+import { existenceOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
 import { recoveryPointOf } from '#operator/topology/archive-status.ts';
 import { recoveryTarget } from '#operator/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
@@ -28,6 +29,13 @@ export interface RestoreRun {
   readonly onReplay: (status: MemoryClusterStatus['restore']) => void;
 }
 
+export interface PreparedRestore {
+  /** The ID of the cluster that the data comes from; '' for RDB files. */
+  readonly restoredFrom: string;
+  /** Resolves to the omitted kinds of data. */
+  readonly upload: (cluster: ClusterAccess) => Promise<readonly string[]>;
+}
+
 interface Backup {
   readonly access: (open: OpenLocation<BackupLocation>) => Access;
   readonly manifest: string;
@@ -42,12 +50,12 @@ export function originOf({ spec }: HasSpec): string {
   return spec.restoreFrom?.snapshotName ?? spec.snapshotName;
 }
 
-/** Waits for the backup and checks it. Resolves to a function that uploads it and returns the omitted kinds of data. */
+/** Waits for the backup and checks it. */
 export async function prepareRestore(
   context: PlaneContext,
   definition: ClusterDefinition,
   run: RestoreRun,
-): Promise<(cluster: ClusterAccess) => Promise<readonly string[]>> {
+): Promise<PreparedRestore> {
   const { signal } = run;
   const { access, manifest } =
     (await replayArchive(context, definition, run)) ??
@@ -70,25 +78,26 @@ export async function prepareRestore(
     };
   });
   if (checked.type === 'failed') throw new Error(checked.message);
-  return async (cluster) => {
+  const upload: PreparedRestore['upload'] = async (cluster) => {
     const restored = await runStoreJob(context, signal, 'restored', (open) => {
       return { ...access(open), ...source, task: 'restore', cluster };
     });
     if (restored.type === 'failed') throw new Error(restored.message);
     return restored.leftOut;
   };
+  return { restoredFrom: clusterIdIn(manifest), upload };
 }
 
 /** Builds a backup of the past state that `restoreFrom` selects. Resolves to null if it selects none. */
 async function replayArchive(
   context: PlaneContext,
-  { name, spec }: ClusterDefinition,
+  { name, namespace, spec }: ClusterDefinition,
   { signal, scratch, onReplay }: RestoreRun,
 ): Promise<Backup | null> {
   if (spec.restoreFrom === undefined) return null;
   const target = recoveryTarget(spec.restoreFrom);
   if (target === null) return null;
-  const { clusterName: cluster, clusterId, backups: given } = spec.restoreFrom;
+  const { clusterName: cluster, clusterId: givenId, backups: given } = spec.restoreFrom;
   const { store } = context;
   const original = cluster === name ? undefined : store.find('MemoryCluster', cluster);
   const requestedAt = store.find('MemoryCluster', name)?.metadata.creationTimestamp;
@@ -97,10 +106,16 @@ async function replayArchive(
   const backups = hasLocation(given) ? given : archiveLocationOf(original?.spec ?? spec);
   const place = describeLocation(backups);
   const access: Backup['access'] = (open) => scratch.open(open(backups));
+  const isItsPlace =
+    original !== undefined && describeLocation(archiveLocationOf(original.spec)) === place;
+  const currentId = isItsPlace ? original.status?.clusterId : undefined;
+  const clusterId = givenId || (currentId ?? '');
   const task = {
     task: 'replay',
     cluster,
     clusterId,
+    namespace,
+    ...existenceOf(target, clusterId === currentId ? (original ?? null) : null, requestedAt),
     target,
     backup: name,
     memoryBytes: 0,

@@ -104,9 +104,15 @@ export function recoveryPointOf(
   return {
     time: timeOf(plan.timeMs),
     clusterId: plan.clusterId,
+    ...(plan.namespace === undefined ? {} : { namespace: plan.namespace }),
     base: plan.base,
     cuts: plan.cuts.map(({ shard, index, timeMs }) => ({ shard, index, time: timeOf(timeMs) })),
   };
+}
+
+export function describeRecoveryPoint({ time, clusterId, namespace, base }: RecoveryPoint): string {
+  const cluster = clusterId + (namespace === undefined ? '' : ` in namespace ${namespace}`);
+  return `the data of ${time} from the cluster with ID ${cluster}, starting from base backup ${base}`;
 }
 
 function timeOf(timeMs: number): string {

@@ -15,6 +15,9 @@ import type { ShardView } from './shard.ts';
 
 export const LOG_RETENTION_PARAMETER = 'log-retention-bytes';
 
+/** A full cluster needs its new shard more than its archive. The members retain the log for the archiver. */
+export const NEW_SHARD_WAIT_MS = 300_000;
+
 const DAY_MS = 86_400_000;
 /** The value 0 would also stop the entries that advance the time of an idle shard. */
 const MIN_LOG_RETENTION_BYTES = 2 ** 20;
@@ -85,20 +88,34 @@ export function withLogRetention(
   return Object.fromEntries(all.toSorted(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-/** Returns why slots must not migrate in an archived cluster, or '' if they may. */
+/**
+ * Returns why slots must not migrate in an archived cluster, or '' if they may.
+ * @param waitedMs returns the time for which a shard without slots has waited
+ */
 export function archivePause(
   archiver: ArchiverStatus | null,
   shards: readonly Pick<ShardView, 'name' | 'primary' | 'leaving'>[],
+  waitedMs: (shard: string) => number,
 ): string {
   if (archiver?.pauseMigrations === true) {
     return 'slot migration is paused until the base backup has captured every shard';
   }
-  const waiting = shards.find(
-    ({ name, primary, leaving }) =>
-      !leaving && primary?.status.slots.length === 0 && stateOf(archiver, name) !== 'archiving',
+  const waiting = unarchivedShards(archiver, shards).find(
+    (name) => waitedMs(name) < NEW_SHARD_WAIT_MS,
   );
   if (waiting === undefined) return '';
-  return `shard ${waiting.name} gets no slots until its log is archived: see the condition ArchiveHealthy`;
+  return `shard ${waiting} gets no slots until its log is archived, for up to five minutes: see the condition ArchiveHealthy`;
+}
+
+/** Returns the names of the shards that have no slots yet, and whose log is not being archived. */
+export function unarchivedShards(
+  archiver: ArchiverStatus | null,
+  shards: readonly Pick<ShardView, 'name' | 'primary' | 'leaving'>[],
+): string[] {
+  return shards
+    .filter(({ primary, leaving }) => !leaving && primary?.status.slots.length === 0)
+    .map(({ name }) => name)
+    .filter((name) => stateOf(archiver, name) !== 'archiving');
 }
 
 /** Returns the longest time for which a shard's removal, a suspension or a deletion waits for the archiver. */

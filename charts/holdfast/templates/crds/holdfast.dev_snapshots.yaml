@@ -251,11 +251,11 @@ spec:
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 time:
-                  description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed.
+                  description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed, except in a cluster whose restore was refused.
                   type: string
                   maxLength: 40
                 beforeFlush:
-                  description: If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed.
+                  description: If true, restores the moment before the last archived FLUSHALL or FLUSHDB. Set it instead of time. Cannot be changed, except in a cluster whose restore was refused.
                   type: boolean
                 base:
                   description: The base backup to start from. Required only if two histories cover the time.
@@ -785,6 +785,10 @@ spec:
                       format: date-time
                     clusterId:
                       description: The ID of the archived cluster.
+                      type: string
+                      maxLength: 63
+                    namespace:
+                      description: The namespace of the archived cluster.
                       type: string
                       maxLength: 63
                     base:

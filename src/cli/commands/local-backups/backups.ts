@@ -60,7 +60,7 @@ export const backups: Subcommand = {
   summary: 'List the backups in a folder or bucket',
   synopsis: 'backups LOCATION',
   description: [
-    'List the backups in a location, with their completion time, key count and size.',
+    'List the backups in a location, with their completion time, key count, size and namespace.',
     LOCATION_HELP,
   ],
   examples: ['backups /tmp/backups', 'backups s3://backups/production --region eu-west-1'],

@@ -1,5 +1,6 @@
 /** The local form of `holdfast restore`: runs a new cluster with the data of a backup or of a past time. */
 import type { ReplayTask } from '#backup/catalog/archive-tasks.ts';
+import { clusterIdIn } from '#backup/catalog/names.ts';
 import type { Access, Expiry, RestoreTask } from '#backup/catalog/task.ts';
 import {
   accessOf,
@@ -47,7 +48,7 @@ export const localRestore: CommandForm = {
   description: [
     'Run a new cluster on this machine, as `local` does, with the data of a backup. `MANIFEST` is the Kubernetes manifest of the new cluster, which may have any number of shards.',
     '`BACKUP` is a path that `backups` prints, an RDB file of Redis or Valkey, or a folder of RDB files (ending in `/`). An RDB file may be compressed with gzip or zstd. The source is checked before any member starts. Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',
-    'With `--at` or `--before-flush`, pass the name of an archived cluster as `BACKUP`. The command prints the last log entry that it includes from each shard, and writes nothing to `LOCATION`.',
+    'With `--at` or `--before-flush`, pass the name of an archived cluster as `BACKUP`. If several clusters have that name, those in the namespace of `MANIFEST` come first. The command prints the chosen cluster, the time and the last log entry that it includes from each shard, and writes nothing to `LOCATION`.',
     TIME_HELP,
     LOCATION_HELP,
   ],
@@ -79,7 +80,8 @@ export const localRestore: CommandForm = {
       if (isDryRun) console.log(`${source} can be restored as ${cluster.definition.name}`);
       else await start(cluster, backup);
     } else {
-      const archive = { cluster: source, clusterId: readClusterId(options), target };
+      const { namespace } = cluster.definition;
+      const archive = { cluster: source, clusterId: readClusterId(options), namespace, target };
       if (isDryRun) await runTask({ ...from, ...archive, task: 'plan' }, 'plan');
       else await replayAndStart(cluster, { from, ...archive });
     }
@@ -118,7 +120,7 @@ function readNewCluster(options: ParsedFlags, files: readonly string[]): NewClus
 /** Restores through a temporary backup, which is complete and checked before any member starts. */
 async function replayAndStart(
   cluster: NewCluster,
-  archive: Pick<ReplayTask, 'from' | 'cluster' | 'clusterId' | 'target'>,
+  archive: Pick<ReplayTask, 'from' | 'cluster' | 'clusterId' | 'namespace' | 'target'>,
 ): Promise<void> {
   const scratch = new ScratchFolder(cluster.directory);
   const backup = await exitingOnInterrupt(async () => {
@@ -143,6 +145,7 @@ async function check(cluster: NewCluster, backup: Backup): Promise<void> {
 async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => void): Promise<void> {
   await runClusters([cluster.definition], {
     ...cluster,
+    restoredFrom: clusterIdIn(backup.manifest),
     bringContent: async (members) => {
       const task = { ...taskFields(cluster, backup), task: 'restore', cluster: members } as const;
       const { leftOut } = await runTask(task, 'restored');

@@ -178,8 +178,11 @@ function ScalarInput({
 }
 
 function isImmutable({ kind, operation }: Change, path: string): boolean {
+  const { specRules, updateRules = [] } = KINDS[kind];
   return (
     operation.type === 'update' &&
-    KINDS[kind].specRules.some(({ field, name }) => field === path && name.endsWith('Immutable'))
+    [...specRules, ...updateRules].some(
+      ({ field, name }) => [path, `spec.${path}`].includes(field) && name.endsWith('Immutable'),
+    )
   );
 }

@@ -5,6 +5,8 @@ import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/obje
 import { formatTime } from './time.ts';
 
 export interface ReplayPlan {
+  readonly clusterId: string;
+  readonly namespace?: string;
   readonly timeMs: number;
   readonly base: string;
   readonly cuts: readonly ShardCut[];
@@ -31,6 +33,8 @@ export function replayPlanOf({ status }: KubeObject): ReplayPlan | null {
   const point = fieldAt(status, 'recoveryPoint') ?? fieldAt(status, 'restore', 'recoveryPoint');
   if (point === undefined) return null;
   return {
+    clusterId: stringAt(point, 'clusterId'),
+    namespace: stringAt(point, 'namespace'),
     timeMs: Date.parse(stringAt(point, 'time')),
     base: stringAt(point, 'base'),
     cuts: listAt(point, 'cuts').map((cut) => ({

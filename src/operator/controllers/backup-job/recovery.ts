@@ -39,6 +39,20 @@ export function planStartMs(
   return neededMs + settings.intervalSeconds * 1000 + UPLOAD_MS;
 }
 
+/**
+ * Returns the part of a task that requires the archive of an existing cluster to reach the request. Otherwise
+ * `beforeFlush` would select an older flush if the archiver has stopped.
+ */
+export function existenceOf(
+  { time }: RecoveryTarget,
+  archived: MemoryCluster | null,
+  requestedAt: string | undefined,
+): Pick<ArchiveSource, 'existedAtMs'> {
+  const isRunning = archived !== null && !archived.spec.suspend;
+  if (time !== 'beforeFlush' || !isRunning || requestedAt === undefined) return {};
+  return { existedAtMs: Date.parse(requestedAt) };
+}
+
 /** Treats the refusal of a very recent time as a running job, because the Job's next attempt may succeed. */
 export function toleratingLag(job: BackupJobState, { time }: RecoveryTarget): BackupJobState {
   if (job.state !== 'failed' || job.isRetried !== true || typeof time !== 'number') return job;

@@ -9,7 +9,6 @@ import type { KubeObject } from '#kube/object.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { logStorageSize, planMemory, smallestStorageBytes } from '#operator/resources/memory.ts';
 import type { MemoryPlan } from '#operator/resources/memory.ts';
-import { archivePause } from '#operator/topology/archiving.ts';
 import { followingPause } from '#operator/topology/following/inputs.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { planResharding, unownedSlots } from '#operator/topology/resharding.ts';
@@ -19,8 +18,7 @@ import type { ShardView } from '#operator/topology/shard.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
 import { accept } from './accept.ts';
 import type { DesiredState } from './accept.ts';
-import { isArchived } from './archive/blockers.ts';
-import { type ArchiveWait, isWaiting, suspensionWait } from './archive/waits.ts';
+import { type ArchiveWait, isWaiting, migrationPause, suspensionWait } from './archive/waits.ts';
 import { planRestoration } from './backups/restore.ts';
 import type { Restoration } from './backups/restoration.ts';
 import { type ExternalAccess, externalAccess } from './external/addresses.ts';
@@ -122,9 +120,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     // A demotion waits for the end of a migration.
     (follow?.phase === 'demoting' ? '' : followingPause(follow)) ||
     whyUnreachableByClients({ observed, context, external }, shards, now) ||
-    (isArchived({ observed, context, shards })
-      ? archivePause(observed.archiver?.status ?? null, shards)
-      : '');
+    migrationPause({ observed, context, shards }, now);
   return {
     observed,
     intent,

@@ -196,6 +196,10 @@ export interface RestoreState {
   readonly hasBackupJob: boolean;
   /** Present if a past time is restored. The manifest in `origin` is then '' until the replay is complete. */
   readonly archive?: {
+    /** The location of the archive. `origin` has that of the temporary backup. */
+    readonly backups: BackupLocation;
+    /** The value of `status.restore.request`. */
+    readonly request: string;
     readonly source: ArchiveSource;
     readonly target: RecoveryTarget;
     /** The earliest time for the plan job. */

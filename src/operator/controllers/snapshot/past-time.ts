@@ -3,7 +3,12 @@ import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
-import { planJob, planStartMs, replayJob } from '#operator/controllers/backup-job/recovery.ts';
+import {
+  existenceOf,
+  planJob,
+  planStartMs,
+  replayJob,
+} from '#operator/controllers/backup-job/recovery.ts';
 import { podSettings } from '#operator/resources/backup-job.ts';
 import { withIdentity } from '#operator/resources/backup-location.ts';
 import type { JobInput } from './step.ts';
@@ -43,7 +48,15 @@ export function pastTimeJobInput(
   if (point === undefined) {
     return Date.parse(now) < planStartMs(target, cluster.value, metadata.creationTimestamp)
       ? { reason: 'Creating', message: 'waiting for the latest log entries to be archived' }
-      : planJob(archive, { cluster: clusterName, clusterId }, target);
+      : planJob(
+          archive,
+          {
+            cluster: clusterName,
+            clusterId,
+            ...existenceOf(target, cluster.value, metadata.creationTimestamp),
+          },
+          target,
+        );
   }
   const locations = hasLocation(spec.backups)
     ? { backups: withIdentity(spec.backups, of.serviceAccountName), source: archive }

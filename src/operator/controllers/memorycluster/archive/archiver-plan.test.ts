@@ -191,6 +191,17 @@ test('a new shard gets slots only after it is archived, and not while a base bac
   expect(migrates(withEmptyShard({ ...spec, ...OFF }, 'starting'))).toBe(true);
 });
 
+test('a new shard waits at most five minutes for the archiver', () => {
+  const observed = withEmptyShard({ numShards: 2 }, 'starting');
+  const metadata = { name: 'shop-0002-identity', creationTimestamp: NOW };
+  const record = { apiVersion: 'v1', kind: 'ConfigMap', metadata };
+  const live = new Map([...observed.live, [`ConfigMap/${metadata.name}`, record]]);
+  expect(actionOf(plan({ ...observed, live }, after(299)), 'put-moves')).toBeUndefined();
+  const expired = plan({ ...observed, live }, after(300));
+  expect(actionOf(expired, 'put-moves')).toBeDefined();
+  expect(expired.events.map(({ reason }) => reason)).toContain('ArchiveIncomplete');
+});
+
 test('a retired shard stays until its chain is closed or the wait has expired', () => {
   const retiring = (state: ShardArchiveStatus['state'], seconds: number): Plan => {
     const observed = withEmptyShard({}, state);

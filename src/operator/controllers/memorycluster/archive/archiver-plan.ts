@@ -2,6 +2,7 @@
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
+import { clusterIdIn } from '#backup/catalog/names.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {
@@ -49,7 +50,9 @@ export function archiverActions(
     }));
   const { engineVersion = spec.engineVersion, durability = spec.durability } =
     status.effective ?? {};
+  const restoredFrom = clusterIdIn(status.restore?.manifest ?? '');
   const config = {
+    ...(restoredFrom === '' ? {} : { restoredFrom }),
     ...accessTo(spec.backups),
     ...archiverOptions(spec, settings, status.follow),
     engineVersion,

@@ -1,6 +1,6 @@
 /**
- * Decides whether the removal of a shard, a suspension or a deletion still waits for the archiver. Each wait is
- * bounded. Its start is stored in Kubernetes, so that an operator restart does not extend it. Pure.
+ * Decides whether a new shard, the removal of a shard, a suspension or a deletion still waits for the archiver. Each
+ * wait is bounded. Its start is stored in Kubernetes, so that an operator restart does not extend it. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { ANNOTATIONS, FINALIZERS, identityConfigMapName } from '#api/names.ts';
@@ -8,7 +8,14 @@ import { archiveSettings } from '#api/point-in-time.ts';
 import { fieldAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { archiveWaitMs, hasArchivedPast, isChainClosed } from '#operator/topology/archiving.ts';
+import {
+  archivePause,
+  archiveWaitMs,
+  hasArchivedPast,
+  isChainClosed,
+  NEW_SHARD_WAIT_MS,
+  unarchivedShards,
+} from '#operator/topology/archiving.ts';
 import { type ArchiveInputs, isArchived } from './blockers.ts';
 
 export interface ArchiveWait {
@@ -22,6 +29,24 @@ const TRUNCATION_MS = 1000;
 
 export function isWaiting(wait: ArchiveWait | null): wait is ArchiveWait {
   return wait?.isExpired === false;
+}
+
+/** Returns why slots must not migrate because of the archive, or '' if they may. */
+export function migrationPause(view: ArchiveInputs, now: string): string {
+  if (!isArchived(view)) return '';
+  const waitedMs = (shard: string): number =>
+    Date.parse(now) - Date.parse(newShardWait(view, shard, now).since);
+  return archivePause(view.observed.archiver?.status ?? null, view.shards, waitedMs);
+}
+
+function newShardWait(
+  { observed, context }: ArchiveInputs,
+  shard: string,
+  now: string,
+): ArchiveWait {
+  const record = observed.live.get(`ConfigMap/${identityConfigMapName(context.name, shard)}`);
+  const since = record?.metadata.creationTimestamp ?? now;
+  return { since, isExpired: Date.parse(now) - Date.parse(since) >= NEW_SHARD_WAIT_MS };
 }
 
 /** Returns null if the empty shard can be removed without a gap. */
@@ -80,7 +105,12 @@ export function expiredWaitEvents(
   view: ArchiveInputs & { readonly suspension: ArchiveWait | null },
   now: string,
 ): readonly EventInput[] {
+  const archiver = view.observed.archiver?.status ?? null;
   const waits = [
+    ...(isArchived(view) ? unarchivedShards(archiver, view.shards) : []).map((shard) => ({
+      step: `the migration to shard ${shard}`,
+      wait: newShardWait(view, shard, now),
+    })),
     { step: 'the suspension', wait: view.suspension },
     { step: 'the deletion', wait: deletionWait(view, now) },
     ...[...view.observed.retiring].map((shard) => ({

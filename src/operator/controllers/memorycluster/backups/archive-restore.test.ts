@@ -58,17 +58,17 @@ class Restore {
   source: MemoryCluster | null = null;
   /** The state that a task ends in, if it does not succeed. */
   failures: Readonly<Record<string, BackupJobState>> = {};
-  readonly #written: Observed;
+  written: Observed;
 
-  constructor(restoreFrom: object = FROM) {
-    this.#written = created({ spec: { restoreFrom } });
+  constructor(restoreFrom: object = FROM, spec: object = {}) {
+    this.written = created({ spec: { ...spec, restoreFrom } });
   }
 
   /** If `crashes` is true, the actions are executed but the status is not written. */
   reconcile(now = NOW, crashes = false): Plan {
     const { backupJob, status: previous } = this;
-    const { object, cluster } = this.#written;
-    const origin = archiveOrigin(clusterOf(this.#written, previous), this.source);
+    const { object, cluster } = this.written;
+    const origin = archiveOrigin(clusterOf(this.written, previous), this.source);
     const restore = origin && { ...origin, backupJob, hasBackupJob: backupJob !== NO_BACKUP_JOB };
     const planned = plan({ ...this.stage, object, cluster, previous, restore }, now);
     if (plannedChanges(planned).includes('apply StatefulSet shop-0001-001')) this.stage = UNFORMED;
@@ -157,7 +157,9 @@ test('an existing source supplies its location and ID, gets one interval to arch
   expect(restore.tasks).toEqual([]);
   restore.reconcile(after(8));
   restore.reconcile(after(8));
-  expect(restore.tasks).toMatchObject([{ clusterId: CLUSTER_ID, target: { time: 'beforeFlush' } }]);
+  expect(restore.tasks).toMatchObject([
+    { clusterId: CLUSTER_ID, existedAtMs: NOW_MS, target: { time: 'beforeFlush' } },
+  ]);
   restore.source = null;
   expect(reasonOf(restore.settle(after(9)).status, 'Accepted')).toBe('Accepted');
   expect(restore.tasks).toMatchObject(
@@ -179,3 +181,51 @@ test('a failed removal of the temporary backup is reported and retried while the
   restore.failures = {};
   expect(restore.settle(after(300)).status.restore).not.toHaveProperty('backups');
 });
+
+test('the plan prefers the namespace of the new cluster, and an event names the chosen cluster and time', () => {
+  const restore = new Restore();
+  const events = Array.from({ length: 15 }, () => restore.reconcile().events).flat();
+  expect(restore.tasks[0]).toMatchObject({ namespace: restore.written.object.metadata.namespace });
+  expect(events.find(({ reason }) => reason === 'RecoveryPlanned')?.note).toContain(
+    `the data of ${after(-0.005)} from the cluster with ID id`,
+  );
+});
+
+test('the archive is only read if the new cluster has its own backup location', () => {
+  const [own, archive] = [{ bucket: 'own' }, { bucket: 'backups' }];
+  for (let crashAt = -1; crashAt < 12; crashAt++) {
+    const restore = new Restore(FROM, { backups: { s3: own } });
+    const { status } = restore.settle(NOW, crashAt);
+    expect(restore.tasks).toMatchObject([
+      { task: 'plan', store: archive },
+      { task: 'replay', store: own, from: { store: archive } },
+      { task: 'restore', store: own },
+      { task: 'remove', store: own },
+    ]);
+    expect(status.restore).not.toHaveProperty('archive');
+  }
+});
+
+test('an encrypted archive is not replayed into a location without encryption', () => {
+  const backups = { ...FROM.backups, encryption: { secretName: 'keys' } };
+  const restore = new Restore({ ...FROM, backups }, { backups: { s3: { bucket: 'own' } } });
+  restore.settle();
+  expect(restore.tasks[1]).toMatchObject({ task: 'replay', store: { bucket: 'backups' } });
+});
+
+test.each(['plan', 'replay'])(
+  'a restore whose %s failed is planned again after its correction',
+  (task) => {
+    const restore = new Restore();
+    restore.failures = { [task]: failure('Damaged') };
+    expect(restore.settle().status).toMatchObject({
+      phase: 'restore-failed',
+      restore: { manifest: '' },
+    });
+    restore.failures = {};
+    restore.tasks.length = 0;
+    restore.written = created({ spec: { restoreFrom: { ...FROM, time: after(-3600) } } });
+    expect(restore.settle().status.phase).toBe('available');
+    expect(restore.tasks[0]).toMatchObject({ task: 'plan', target: { time: NOW_MS - 3_600_000 } });
+  },
+);

@@ -1,14 +1,17 @@
 /**
  * Plans the steps that surround the restore of a past time. Before any member exists, a plan job and a replay job build
- * a temporary backup beside the archive. Once the cluster serves, another job removes that backup. A step begins only
- * after the result of the previous one is read back from `status.restore`, so the operator may crash at any time. Pure.
+ * a temporary backup. Once the cluster serves, another job removes that backup. A step begins only after the result of
+ * the previous one is read back from `status.restore`, so the operator may crash at any time. Pure.
  */
-import { describeLocation, hasLocation } from '#api/backups.ts';
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { describeLocation, hasLocation, isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import {
+  existenceOf,
   planJob,
   planStartMs,
   replayJob,
@@ -17,9 +20,10 @@ import {
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 import { podSettings, taskHash } from '#operator/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
+import { identitiesOf } from '#operator/resources/backup-pod.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { recoveryPointOf } from '#operator/topology/archive-status.ts';
+import { describeRecoveryPoint, recoveryPointOf } from '#operator/topology/archive-status.ts';
 import { recoveryTarget } from '#operator/topology/archiving.ts';
 import type { RestoreRequest, Restoration } from './restoration.ts';
 
@@ -36,31 +40,72 @@ export function archiveOrigin(
   const from = cluster.spec.restoreFrom;
   const target = from === undefined ? null : recoveryTarget(from);
   if (from === undefined || target === null) return null;
-  const recorded = cluster.status?.restore;
+  const { namespace = '', creationTimestamp } = cluster.metadata;
+  const request = createHash('sha256')
+    .update(JSON.stringify([from.clusterName, from.clusterId, target]))
+    .digest('hex')
+    .slice(0, 16);
+  const status = cluster.status?.restore;
+  // A refused request may have been corrected. Release a8f46a7 recorded none.
+  const recorded = (status?.request ?? request) === request ? status : undefined;
   const its = archived && withIdentity(archived.spec.backups, archived.spec.serviceAccountName);
   // The recorded location keeps the restore going if the archived cluster is deleted meanwhile.
-  const backups = [from.backups, recorded?.backups, its, cluster.spec.backups].find(
-    (location): location is BackupLocation => !!location && hasLocation(location),
-  );
-  const place = backups && describeLocation(backups);
+  const backups =
+    [from.backups, recorded?.archive, recorded?.backups, its].find(
+      (location): location is BackupLocation => !!location && hasLocation(location),
+    ) ?? cluster.spec.backups;
+  const place = describeLocation(backups);
   const source = its !== null && describeLocation(its) === place ? archived : null;
   const progress = recorded?.place === place ? recorded : undefined;
+  const clusterId = from.clusterId || (source?.status?.clusterId ?? '');
+  const running = source?.status?.clusterId === clusterId ? source : null;
   const archive = {
+    backups,
+    request,
     source: {
       cluster: from.clusterName,
-      // Clusters with the same name in other namespaces may share the location.
-      clusterId: from.clusterId || (source?.status?.clusterId ?? ''),
+      clusterId,
+      namespace,
+      ...existenceOf(target, running, creationTimestamp),
     },
     target,
-    startMs: planStartMs(target, source, cluster.metadata.creationTimestamp),
+    startMs: planStartMs(target, source, creationTimestamp),
     maxmemoryBytes: source?.status?.effective?.maxmemoryBytes ?? 0,
     point: progress?.recoveryPoint,
   };
-  if (backups === undefined) {
+  if (!hasLocation(backups)) {
     const problem = `the location of the archive of ${from.clusterName} is unknown: set restoreFrom.backups`;
     return { origin: null, problem, archive };
   }
-  return { origin: { backups, manifest: progress?.manifest ?? '' }, problem: '', archive };
+  const manifest = progress?.manifest ?? '';
+  const wanted = temporaryLocation(backups, cluster.spec);
+  const stored = manifest === '' ? wanted : (progress?.backups ?? wanted);
+  // The user may have corrected the credentials of the location that has the temporary backup.
+  const temporary = [wanted, backups].find((one) => isSamePlace(one, stored)) ?? stored;
+  return { origin: { backups: temporary, manifest }, problem: '', archive };
+}
+
+/**
+ * Prefers the new cluster's own location, so that read access to the archive is enough. That location must not store
+ * encrypted data in plain text, and one pod must be able to reach both.
+ */
+function temporaryLocation(
+  archive: BackupLocation,
+  { backups: own, serviceAccountName }: MemoryCluster['spec'],
+): BackupLocation {
+  const [backups, source] = [own, archive].map((one) => withIdentity(one, serviceAccountName));
+  const isUsable =
+    hasLocation(own) &&
+    (isEncrypted(own) || !isEncrypted(archive)) &&
+    identitiesOf({ backups, source }).length <= 1 &&
+    (own.volumeClaim === undefined || own.volumeClaim.name !== archive.volumeClaim?.name);
+  return isUsable ? own : archive;
+}
+
+function isSamePlace(one: BackupLocation, other: BackupLocation): boolean {
+  return (
+    describeLocation(one) === describeLocation(other) && isEncrypted(one) === isEncrypted(other)
+  );
 }
 
 /** Returns null if the cluster is not restored from an archive, or if the temporary backup is complete. */
@@ -73,10 +118,11 @@ export function planReplay(
   if (archive === undefined || origin?.manifest !== '') return null;
   const { source, target, point } = archive;
   const backups = withIdentity(origin.backups, spec.serviceAccountName);
+  const archived = withIdentity(archive.backups, spec.serviceAccountName);
   if (point === undefined) {
     const preparation = 'the requested time is being looked up in the archive';
     if (Date.parse(now) < archive.startMs) return { jobRequest: null, problem: '', preparation };
-    const jobRequest = planJob(backups, source, target);
+    const jobRequest = planJob(archived, source, target);
     return {
       jobRequest,
       preparation,
@@ -84,7 +130,7 @@ export function planReplay(
     };
   }
   const jobRequest = replayJob(
-    { backups },
+    isDeepStrictEqual(backups, archived) ? { backups } : { backups, source: archived },
     {
       cluster: source.cluster,
       backup: `restore-${uid.replaceAll('-', '').slice(0, 8)}-${Date.parse(point.time)}`,
@@ -121,16 +167,18 @@ export function reportReplay(
   const job = stateOf(restore, request);
   const result = job.state === 'done' ? job.result : null;
   const recoveryPoint = result?.type === 'plan' ? recoveryPointOf(result) : archive.point;
-  if (recoveryPoint === undefined) return {};
+  const place = describeLocation(archive.backups);
+  if (recoveryPoint === undefined) return { place };
   const manifest = result?.type === 'backup' ? result.object : origin.manifest;
-  return { recoveryPoint, manifest, backups: origin.backups };
+  const { backups } = origin;
+  const apart = isDeepStrictEqual(backups, archive.backups) ? {} : { archive: archive.backups };
+  return { place, request: archive.request, recoveryPoint, manifest, backups, ...apart };
 }
 
 /** Returns the job that removes the temporary backup of a restored cluster; null if there is no such backup. */
 export function cleanupJob({ restore, cluster, previous }: Observed): RestoreRequest | null {
   const { backups: recorded, manifest = '' } = previous?.restore ?? {};
-  if (restore?.archive === undefined || !cluster.ok || recorded === undefined || manifest === '')
-    return null;
+  if (restore === null || !cluster.ok || recorded === undefined || manifest === '') return null;
   // The user may have corrected the credentials of the same location.
   const location = restore.origin?.manifest === manifest ? restore.origin.backups : recorded;
   const backups = withIdentity(location, cluster.value.spec.serviceAccountName);
@@ -143,9 +191,9 @@ function cleanupState(observed: Observed): BackupJobState {
     : stateOf(observed.restore, cleanupJob(observed));
 }
 
-/** Drops the location of the temporary backup from the status once that backup is removed. */
+/** Drops the locations from the status once the temporary backup is removed. */
 export function reportCleanup(observed: Observed, before: RestoreStatus): RestoreStatus {
-  const { backups: _, ...rest } = before;
+  const { backups: _, archive: _archive, ...rest } = before;
   return cleanupState(observed).state === 'done' ? rest : before;
 }
 
@@ -156,7 +204,7 @@ export function archiveRestoreEvents(
   const point = restore?.recoveryPoint;
   if (restore === undefined || point === undefined) return [];
   if (observed.previous?.restore?.recoveryPoint === undefined) {
-    const note = `restoring the data of ${point.time}, starting from base backup ${point.base}`;
+    const note = `restoring ${describeRecoveryPoint(point)}`;
     return [{ type: 'Normal', reason: 'RecoveryPlanned', action: 'Restore', note }];
   }
   const job = cleanupState(observed);

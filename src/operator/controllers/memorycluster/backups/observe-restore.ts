@@ -25,10 +25,13 @@ export async function observeRestore(
 ): Promise<RestoreState | null> {
   const { env, backupJobs } = tools;
   const { spec, status, metadata } = cluster;
-  if (!isRestoredFromBackup(spec)) return null;
   const { name, namespace = '', uid = '' } = metadata;
   const jobName = restoreJobName({ name, uid });
   const hasTemporaryBackup = status?.restore?.backups !== undefined;
+  // The temporary backup and its job are also removed if `restoreFrom` no longer exists.
+  const hasRemains =
+    status?.restore !== undefined && (hasTemporaryBackup || backupJobs.exists(namespace, jobName));
+  if (!isRestoredFromBackup(spec) && !(hasServed(status) && hasRemains)) return null;
   const needsJob = hasServed(status) ? hasTemporaryBackup : records.size < spec.numShards;
   return {
     ...(archiveOrigin(cluster, archivedCluster(tools, cluster)) ?? originOf(env, spec, namespace)),

@@ -7,6 +7,7 @@
 import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { SERVED_PHASES } from '#api/restore-rules.ts';
 import { hasManifestEnding } from '#backup/catalog/names.ts';
 import type { CheckTask, RestoreTask } from '#backup/catalog/task.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
@@ -253,7 +254,7 @@ export function reportRestore(
 
 /** Returns true if the cluster has served clients. If an administrator forms such a cluster again, it starts empty. */
 export function hasServed(status: MemoryClusterStatus | undefined): boolean {
-  return ['available', 'updating', 'unavailable'].includes(status?.phase ?? '');
+  return SERVED_PHASES.includes(status?.phase ?? '');
 }
 
 /** Returns true if a new cluster with this spec is restored from a backup. */
