@@ -214,3 +214,16 @@ test('routine bases replace expired bases and chains, but not a copy of a base',
     type: 'verified',
   });
 });
+
+test('objects that the current keys cannot read are deleted when they expire', async () => {
+  const { base } = await statusWhen(() => true);
+  const before = (await loadTimeline(await openArchive())).chainIds;
+  replaceFile(access.encryptionKeyFile, `third ${'3'.repeat(64)}\n`);
+  const archive = await openArchive();
+  const remains = async (): Promise<unknown[]> => [
+    ...(await Promise.all(before.map((chain) => lastRanges(archive, chain, 1)))).flat(),
+    ...(await Array.fromAsync(archive.store.list(base.replace('.json', '')))),
+  ];
+  await expect.poll(remains, { timeout: 45_000 }).toEqual([]);
+  await caughtUp();
+});

@@ -8,7 +8,7 @@ import { Audit } from './audit.ts';
 import { lastRanges } from './listing.ts';
 import { loadTimeline } from './load.ts';
 
-/** Returns an archive with bases at 1 s and 5.5 s, and the files of its ranges, which end at 2 s, 3 s and so on to 9 s. */
+/** Returns an archive with bases at 1 s and 5.5 s, and the files of its ranges, which end each second up to 9 s. */
 async function archived(): Promise<{ cluster: RecordedCluster; paths: string[] }> {
   const cluster = await RecordedCluster.create();
   const shard = await cluster.addShard('0001', ALL);
@@ -24,7 +24,7 @@ async function archived(): Promise<{ cluster: RecordedCluster; paths: string[] }
 
 function alter(path: string): void {
   const bytes = readFileSync(path);
-  writeFileSync(path, bytes.with(-1, bytes[bytes.length - 1] ^ 1));
+  writeFileSync(path, bytes.with(bytes.length - 1, bytes[bytes.length - 1] ^ 1));
 }
 
 async function audited(

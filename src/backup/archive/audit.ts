@@ -1,6 +1,6 @@
 /**
- * Finds ranges that another program has deleted or altered. It counts the ranges between the bases, and reads each range
- * once after it was written. Damage that changes no modification time goes unnoticed after that.
+ * Finds ranges that another program has deleted or altered. It counts the ranges between the bases, and reads each
+ * range once after it was written. Damage that changes no modification time goes unnoticed after that.
  */
 import { StoreError } from '#backup/store/store.ts';
 import {
@@ -64,7 +64,7 @@ export class Audit {
     return found;
   }
 
-  /** The first run reads the last stretch of each chain, and the ranges that were modified after their stretch ended. */
+  /** The first run reads the last stretch of each chain, and the ranges that were modified after their stretch. */
   #stretchesOf(chain: Chain, bases: readonly Base[]): Stretch[] {
     const lastIndex = chain.tail?.last.index ?? -1;
     const starts = bases

@@ -3,7 +3,7 @@ import type { Following, RoleChange } from '#backup/timeline/chain.ts';
 import { readStateChange, stateOf } from '#node/following/records.ts';
 import type { FollowingMode, StreamPosition } from '#node/following/state.ts';
 import { EffectReader } from '#node/keyspace/effects/reader.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
+import type { LibraryMap } from '#node/keyspace/libraries.ts';
 
 /** Every range header repeats the changes. */
 const MAX_CHANGES = 32;
@@ -17,6 +17,13 @@ export function mayChangeFollowing({ buffer, byteOffset, length }: Uint8Array): 
   return RECORD_MARKS.some((mark) => bytes.includes(mark));
 }
 
+/** Returns the source's time if the reader's current effect stores a position; 0 for a mode; otherwise null. */
+export function sourceTimeIn(effect: EffectReader): number | null {
+  const change = readStateChange(effect);
+  if (change === null) return null;
+  return change.kind === 'position' ? change.position.timeMs : 0;
+}
+
 export class FollowingTracker {
   /** Undefined if the shard is not known to have followed. */
   state: Following | undefined;
@@ -26,7 +33,7 @@ export class FollowingTracker {
     this.state = state;
   }
 
-  static startingAt({ following }: Pick<SnapshotHead, 'following'>): FollowingTracker {
+  static startingAt({ following }: { readonly following?: LibraryMap }): FollowingTracker {
     const tracker = new FollowingTracker();
     const { epoch, isFollowing, positions } = stateOf(following ?? new Map());
     if (epoch === 0) return tracker;

@@ -34,7 +34,7 @@ test('start, restore and retention work in a 64 MiB heap with 3,000,000 ranges i
     ...words,
   ]);
   const result = JSON.parse(stdout) as { manifests: Manifest[]; peakMiB: Record<string, number> };
-  console.log(`peak memory in MiB: ${JSON.stringify(result.peakMiB)}`);
+  process.stdout.write(`peak memory in MiB: ${JSON.stringify(result.peakMiB)}\n`);
   expect(result).toMatchObject({
     windows: [[{ fromMs: 1000, toMs: endMs + 9 }], [{ fromMs: endMs, toMs: endMs + 9 }]],
     damage: [],

@@ -152,8 +152,8 @@ export class BaseScheduler {
   }
 
   /**
-   * Removes the times behind damaged ranges from the windows, and ends each chain that is damaged after the newest base.
-   * Returns false if the audit was interrupted.
+   * Removes the times behind damaged ranges from the windows, and ends each chain that is damaged after the newest
+   * base. Returns false if the audit was interrupted.
    */
   async #findDamage(): Promise<boolean> {
     const { timeline } = this.#host;

@@ -1,7 +1,7 @@
 /** Finds the flushes, the deletions and the changes of one key in the effects of a batch. */
+import { sourceTimeIn } from '#backup/archive/following-tracker.ts';
 import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { readStateChange } from '#node/following/records.ts';
 import { prefixOf, storedNameIn } from '#node/keyspace/databases.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { EffectReader } from '#node/keyspace/effects/reader.ts';
@@ -43,10 +43,9 @@ export class BatchScanner {
     this.sourceTimeMs = 0;
     for (reader.open(bytes, start, end); reader.next(); ) {
       if (reader.op === EFFECT.delete) this.deletedKeys++;
-      const change = readStateChange(reader);
-      if (change !== null) {
-        if (change.kind === 'position')
-          this.sourceTimeMs = Math.max(this.sourceTimeMs, change.position.timeMs);
+      const sourceTimeMs = sourceTimeIn(reader);
+      if (sourceTimeMs !== null) {
+        this.sourceTimeMs = Math.max(this.sourceTimeMs, sourceTimeMs);
       } else if (reader.op === EFFECT.flushAll) {
         this.#add('flush', 'all keys deleted');
       } else if (reader.op === EFFECT.dropSlot) {

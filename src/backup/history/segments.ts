@@ -39,8 +39,10 @@ export async function* segmentsOf(
 ): AsyncGenerator<Segment, void> {
   const { chain, bases } = source;
   const manifests = bases.filter((base) => isBoundTo(base, chain)).map(({ manifest }) => manifest);
-  if (!hasKey || manifests.every(({ cluster }) => cluster.clusterMode))
-    return yield* segmentsOfRanges(source, period);
+  if (!hasKey || manifests.every(({ cluster }) => cluster.clusterMode)) {
+    yield* segmentsOfRanges(source, period);
+    return;
+  }
   yield* manifests
     .flatMap(({ parts }) => parts)
     .filter(({ shard, shardTimeMs }) => shard === chain.shard && shardTimeMs <= period.toMs)

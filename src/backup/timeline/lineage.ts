@@ -17,7 +17,7 @@ export interface ArchiveSummary {
   readonly namespace: string;
   /** In ascending order. */
   readonly writes: readonly WritePeriod[];
-  /** The ID of the cluster that it follows at the end of its archive; '' for a Redis server; null if it follows none. */
+  /** The ID of the cluster that it follows at the end of its archive; '' for a Redis server; null for none. */
   readonly sourceId: string | null;
   /** From the earliest to the latest restorable time; null if there is none. */
   readonly window: Period | null;

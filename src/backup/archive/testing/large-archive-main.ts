@@ -60,6 +60,6 @@ measure('retention');
 
 const windows = [timeline, await loadTimeline(archive)].map(windowsOf);
 const { firstIndex } = store;
-console.log(
+process.stdout.write(
   JSON.stringify({ windows, damage, manifests, backups: backups.length, firstIndex, peakMiB }),
 );

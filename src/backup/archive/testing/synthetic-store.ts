@@ -71,7 +71,10 @@ export class SyntheticStore extends FolderStore {
 
   override async *read(name: string, from = 0): AsyncIterable<Uint8Array> {
     const index = this.#computedIndex(name);
-    if (index === null) return yield* super.read(name, from);
+    if (index === null) {
+      yield* super.read(name, from);
+      return;
+    }
     const { header, entries } = syntheticRange(this.#tail, index - this.#tail.last.index);
     let pieces: Uint8Array[] = [];
     const create: Store['create'] = async (_name, _size, content) => {

@@ -69,7 +69,8 @@ class Restore {
     const { backupJob, status: previous } = this;
     const { object, cluster } = this.written;
     const origin = archiveOrigin(clusterOf(this.written, previous), this.source);
-    const restore = origin && { ...origin, backupJob, hasBackupJob: backupJob !== NO_BACKUP_JOB };
+    const source = origin ?? { origin: null, problem: 'Snapshot not found' };
+    const restore = { ...source, backupJob, hasBackupJob: backupJob !== NO_BACKUP_JOB };
     const planned = plan({ ...this.stage, object, cluster, previous, restore }, now);
     if (plannedChanges(planned).includes('apply StatefulSet shop-0001-001')) this.stage = UNFORMED;
     for (const action of planned.actions) {
@@ -229,3 +230,15 @@ test.each(['plan', 'replay'])(
     expect(restore.tasks[0]).toMatchObject({ task: 'plan', target: { time: NOW_MS - 3_600_000 } });
   },
 );
+
+test('the temporary backup is removed, and the source is kept, if restoreFrom is removed first', () => {
+  const restore = new Restore();
+  restore.failures = { remove: failure('Denied') };
+  restore.settle();
+  restore.failures = {};
+  restore.written = created();
+  const { status } = restore.settle(after(300));
+  expect([status.phase, reasonOf(status, 'Accepted')]).toEqual(['available', 'Accepted']);
+  expect(status.restore).toMatchObject({ manifest: MANIFEST, recoveryPoint: { clusterId: 'id' } });
+  expect(status.restore).not.toHaveProperty('backups');
+});
