@@ -36,11 +36,15 @@ const CELLS = [
   { server: 'valkey-9.1', mode: 'cluster', isDefault: true },
 ] as const;
 
-/** Sends a write that changes no data to the first shard. */
-async function probeWrite(target: LocalCluster): Promise<string> {
+async function firstPrimaryPort(target: LocalCluster): Promise<number> {
   const [primary] = await primariesOf(target);
   const [{ ports }] = target.members().filter(({ name }) => name === primary);
-  return await call(ports.client, 'DEL', '{b}:absent');
+  return ports.client;
+}
+
+/** Sends a write that changes no data to the first shard. */
+async function probeWrite(target: LocalCluster): Promise<string> {
+  return await call(await firstPrimaryPort(target), 'DEL', '{b}:absent');
 }
 
 test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
@@ -80,7 +84,7 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
 
     const { keys, examples } = await compareEndpoints(
       urlEndpoint(`redis://127.0.0.1:${source.replicas[0].port}`, { password: PASSWORD }),
-      urlEndpoint(`redis://127.0.0.1:${target.endpoints[0].port}`),
+      urlEndpoint(`redis://127.0.0.1:${await firstPrimaryPort(target)}`),
     );
     expect(examples).toEqual([]);
     expect(keys).toBeGreaterThan(100 * writers.length);
