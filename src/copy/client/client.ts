@@ -90,7 +90,7 @@ export class Client {
     const replies: (Value | Refusal)[] = [];
     const run = async (address: string, database: number, indexes: number[]): Promise<void> => {
       const commands: Command[] = [];
-      for (const index of indexes) commands.push(...commandsOf(keys[index]));
+      for (const index of indexes) for (const one of commandsOf(keys[index])) commands.push(one);
       const received = await this.#callAll(address, database, commands);
       const count = commands.length / indexes.length;
       for (let i = 0; i < received.length; i++)

@@ -20,6 +20,14 @@ interface Waiter {
 const REPLY_TIMEOUT_MS = 60_000;
 const MAX_ERROR_BYTES = 4096;
 const TRANSIENT = /^(?:MOVED|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|READONLY|BUSY) /;
+const ARRAY_HEADERS: readonly (string | undefined)[] = Array.from(
+  { length: 64 },
+  (_, count) => `*${count}`,
+);
+const BULK_HEADERS: readonly (string | undefined)[] = Array.from(
+  { length: 256 },
+  (_, bytes) => `\r\n$${bytes}\r\n`,
+);
 
 export class Connection {
   readonly #stream: Duplex;
@@ -80,9 +88,13 @@ export class Connection {
   /** Sends a command without waiting for its reply. */
   send(command: Command): void {
     if (this.#output === '') process.nextTick(() => this.#flush());
-    let text = `*${command.length}\r\n`;
-    for (const word of command) text += `$${String(word).length}\r\n${word}\r\n`;
-    this.#output += text;
+    // The line break that ends each part is in the next header, which halves the number of strings to join.
+    let text = ARRAY_HEADERS[command.length] ?? `*${command.length}`;
+    for (const word of command) {
+      const string = typeof word === 'string' ? word : String(word);
+      text += (BULK_HEADERS[string.length] ?? `\r\n$${string.length}\r\n`) + string;
+    }
+    this.#output += `${text}\r\n`;
   }
 
   /** Passes on each reply that no call awaits, such as a Pub/Sub message. Resolves when the connection is closed. */

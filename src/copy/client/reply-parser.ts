@@ -15,7 +15,22 @@ export class Refusal {
 const MAX_LINE_BYTES = 1024 * 1024;
 const MAX_DEPTH = 32;
 const CRLF_BYTES = 2;
+const MAX_DIGITS = 15;
+const ZERO = 0x30;
 const INVALID = 'the reply is not valid RESP2';
+
+/** Returns -1 for a null. */
+function lengthAt(text: string, start: number, end: number): number {
+  if (end === start || end - start > MAX_DIGITS) throw new Error(INVALID);
+  let length = 0;
+  for (let at = start; at < end; at++) {
+    const digit = text.charCodeAt(at) - ZERO;
+    if (digit >= 0 && digit <= 9) length = 10 * length + digit;
+    else if (text.slice(start, end) === '-1') return -1;
+    else throw new Error(INVALID);
+  }
+  return length;
+}
 
 export class ReplyParser {
   readonly #onReply: (reply: Value | Refusal) => void;
@@ -48,14 +63,13 @@ export class ReplyParser {
       return at;
     }
     const marker = text[at];
-    const line = text.slice(at + 1, end);
     const next = end + CRLF_BYTES;
-    if (marker === '-' && this.#open.length === 0) this.#onReply(new Refusal(line));
-    else if (marker === '+' || marker === ':' || marker === '-') this.#add(line);
+    if (marker === '-' && this.#open.length === 0)
+      this.#onReply(new Refusal(text.slice(at + 1, end)));
+    else if (marker === '+' || marker === ':' || marker === '-') this.#add(text.slice(at + 1, end));
     else {
-      const length = line === '' ? NaN : Number(line);
-      if ((marker !== '$' && marker !== '*') || !Number.isSafeInteger(length) || length < -1)
-        throw new Error(INVALID);
+      if (marker !== '$' && marker !== '*') throw new Error(INVALID);
+      const length = lengthAt(text, at + 1, end);
       if (length === -1) this.#add(null);
       else if (marker === '*') this.#openArray(length);
       else if (next + length + CRLF_BYTES > text.length) {
