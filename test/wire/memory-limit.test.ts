@@ -200,6 +200,17 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     }
   });
 
+  test('a range of 200,000 members under a long key name can be removed from a full keyspace', async () => {
+    const client = await logIn();
+    const key = 'k'.repeat(300);
+    const members = (batch: number): Word[] =>
+      times(1000, (at) => [batch, batch * 1000 + at]).flat();
+    await client.exchange(pipeline(201, (batch) => ['ZADD', key, ...members(batch)]));
+    expect(await client.call('ZREMRANGEBYSCORE', key, 0, 199)).toBe(':200000');
+    expect(await client.call('ZCARD', key)).toBe(':1000');
+    await client.call('DEL', key);
+  });
+
   describe.each([1, 10])('input times %i', (scale) => {
     test(`x${scale} SETBIT and SETRANGE at a huge offset are refused`, async () => {
       const client = await logIn();

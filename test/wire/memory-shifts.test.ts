@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { Prng } from '#base/prng.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
@@ -100,7 +99,7 @@ test.skipIf(cgroups === null).concurrent.for(['allkeys-lru', 'noeviction'])(
     const members = cluster.members();
     const port = members.find(({ name }) => name === primary)?.ports.client ?? 0;
     const client = await RawClient.open(port, null);
-    const load = new ShiftingLoad(new Prng(SEED + policy.length));
+    const load = new ShiftingLoad(SEED + policy.length);
     const endMs = performance.now() + DURATION_MS;
     let highestMib = 0;
     while (performance.now() < endMs) {

@@ -1,5 +1,5 @@
 /** A seeded workload whose phases change the type and the size of its values, and the indexes over them. */
-import type { Prng } from '#base/prng.ts';
+import { Prng } from '#base/prng.ts';
 import type { Word } from './raw-client.ts';
 
 const KIB = 1024;
@@ -55,17 +55,20 @@ const WRITES: Readonly<Record<string, Write>> = {
 export class ShiftingLoad {
   /** The type of the current phase. */
   kind = '';
+  /** Separate from the writes, whose number depends on the machine's speed. */
+  readonly #phases: Prng;
   readonly #random: Prng;
   /** For each type, the number of keys that were written. */
   readonly #counts = new Map<string, number>();
 
-  constructor(random: Prng) {
-    this.#random = random;
+  constructor(seed: number) {
+    this.#phases = new Prng(seed);
+    this.#random = new Prng(seed + 1);
   }
 
   /** Begins a phase. Returns the commands that create or drop an index for it. */
   shift(): Word[][] {
-    const random = this.#random;
+    const random = this.#phases;
     const kinds = Object.keys(WRITES);
     this.kind = kinds[random.below(kinds.length)];
     return SCHEMAS.flatMap((schema, at): Word[][] => {
