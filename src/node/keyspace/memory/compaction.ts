@@ -64,7 +64,7 @@ export class Compaction {
   /** The waste that urgent compaction could not reduce, or the lowest since then; 0 for none. */
   #wasteStuck = 0;
   /** No deleted data waited to be freed at that time. Such data cannot move, but it blocks compaction only briefly. */
-  #isStuckForGood = false;
+  #isStranded = false;
   #idleSlices = 0;
   #postponedSlices = 0;
   /** The size of the arena when the postponement began. */
@@ -92,7 +92,7 @@ export class Compaction {
 
   /** The unused memory beyond the budget that compaction has failed to return. Keys must leave that much free. */
   get strandedBytes(): number {
-    return this.#isStuckForGood ? this.#excessBytes : 0;
+    return this.#isStranded ? this.#excessBytes : 0;
   }
 
   get #excessBytes(): number {
@@ -148,7 +148,7 @@ export class Compaction {
       return false;
     }
     const isTooEarly = this.#wasteGivenUp > 0 && waste < this.#wasteGivenUp + RETRY_AFTER_BYTES;
-    const pauseSlices = this.#isStuckForGood ? STUCK_SLICES : BLOCKED_SLICES;
+    const pauseSlices = this.#isStranded ? STUCK_SLICES : BLOCKED_SLICES;
     const isDue = this.#excessBytes > 0 && ++this.#idleSlices >= pauseSlices;
     if ((isTooEarly || waste < usedBytes * STARTS_ABOVE) && !isDue && !this.isUrgent) return false;
     this.active = true;
@@ -245,7 +245,7 @@ export class Compaction {
       this.#wasteGivenUp = isStalled ? waste : 0;
       if (!isStalled || !this.#wasUrgent) return;
       this.#wasteStuck = waste;
-      this.#isStuckForGood = this.#store.memory.deadBytes === 0;
+      this.#isStranded = this.#store.memory.deadBytes === 0;
       return;
     }
     this.#beginRound();
