@@ -187,7 +187,7 @@ test('the commands of the manual report their result in the exit code', async ()
 });
 
 test('every type travels through a sharded and a standalone Holdfast cluster and back', async () => {
-  const [[cluster, sharded], [, standalone]] = await Promise.all([
+  const [[cluster, sharded], [single, standalone]] = await Promise.all([
     startHoldfast('a', 'numShards: 2'),
     startHoldfast('b', 'clusterMode: false'),
   ]);
@@ -206,7 +206,10 @@ test('every type travels through a sharded and a standalone Holdfast cluster and
   };
   expect(await copy({ untilWritesStop }, sharded, standalone)).toMatchObject(COMPLETE);
   await client.call('JSON.SET', 'json', '.', '{"b":1,"a":9007199254740993}');
-  expect(await compareEndpoints(sharded, standalone)).toMatchObject({ examples: [] });
+  for (const { host, port } of single.endpoints) {
+    const member = urlEndpoint(`rediss://${host}:${port}`, { ca: single.ca ?? '' });
+    expect(await compareEndpoints(sharded, member)).toMatchObject({ examples: [] });
+  }
   await client.call('JSON.SET', 'json', '.a', '9007199254740992');
   expect(await compareEndpoints(sharded, standalone)).toMatchObject({
     examples: [{ detail: 'path "$.a" differs' }],
@@ -361,13 +364,19 @@ test('a comparison detects a changed function library', async () => {
   expect(await compareEndpoints(source.readOnly, target.readOnly)).toMatchObject({ different: 1 });
 });
 
-test('a replica is not accepted as a source', async () => {
+test('a replica leads to its primary, and is refused while it is disconnected', async () => {
   const replica = await start('redis-server');
+  onTestFinished(() => run(replica, 'REPLICAOF NO ONE'));
+  await run(source, 'CONFIG SET repl-diskless-sync-delay 0; SET a old');
   await run(replica, `REPLICAOF 127.0.0.1 ${source.port}`);
-  await expect(copy({}, replica.readOnly)).rejects.toThrow(
+  await expect.poll(() => replica.admin.info('replication'), POLL).toContain('link_status:up');
+  expect(await copy({}, replica.readOnly)).toMatchObject({ ...COMPLETE, keys: 1 });
+  expect(await replica.admin.info('commandstats')).not.toContain('cmdstat_scan');
+
+  await run(replica, 'CONFIG SET masterauth wrong masteruser app; CLIENT KILL TYPE master');
+  await expect(copy({ existing: 'mirror' }, replica.readOnly)).rejects.toThrow(
     `use its primary, 127.0.0.1:${source.port}`,
   );
-  await run(replica, 'REPLICAOF NO ONE');
 });
 
 test('a leftover state file does not overwrite what an application has written since', async () => {

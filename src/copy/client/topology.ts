@@ -62,7 +62,16 @@ async function slotRanges(endpoint: Endpoint, address: string): Promise<SlotRang
   if (/^\w+_mode:sentinel/m.test(info)) {
     throw new RefusedError(`${endpoint.label} is a Sentinel: add ?master=NAME to the URL`);
   }
-  if (!/^cluster_enabled:1/m.test(info)) return [{ first: 0, last: SLOT_COUNT - 1, address }];
+  if (!/^cluster_enabled:1/m.test(info)) {
+    const isConnectedReplica = infoField(info, 'master_link_status') === 'up';
+    const primary = isConnectedReplica ? primaryOf(info) : address;
+    if (isConnectedReplica) {
+      await ask(endpoint, primary, ['INFO']).catch((error: Error) => {
+        throw new TransientError(`${address} is a replica of ${primary}: ${error.message}`);
+      });
+    }
+    return [{ first: 0, last: SLOT_COUNT - 1, address: primary }];
+  }
   const slots = await ask<[string, string, string[]][]>(endpoint, address, ['CLUSTER', 'SLOTS']);
   const ranges = slots.map(([first, last, [host, port]]) => ({
     first: Number(first),
@@ -75,14 +84,17 @@ async function slotRanges(endpoint: Endpoint, address: string): Promise<SlotRang
   return ranges.sort((a, b) => a.first - b.first);
 }
 
+function primaryOf(info: string): string {
+  return `${infoField(info, 'master_host')}:${infoField(info, 'master_port')}`;
+}
+
 async function inspect(endpoint: Endpoint, address: string): Promise<Primary> {
   const info = await ask(endpoint, address, ['INFO']);
   if (/^loading:1/m.test(info)) throw new TransientError(`${endpoint.label} is loading its data`);
   // A replica can be arbitrarily far behind, even if its link is up.
   if (infoField(info, 'role') === 'slave') {
-    const primary = `${infoField(info, 'master_host')}:${infoField(info, 'master_port')}`;
     throw new TransientError(
-      `${address} is a replica and may have old data: use its primary, ${primary}`,
+      `${address} is a replica and may have old data: use its primary, ${primaryOf(info)}`,
     );
   }
   const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
