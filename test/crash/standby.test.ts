@@ -4,6 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { Archive } from '#backup/archive/archive.ts';
+import { loadTimeline } from '#backup/archive/load.ts';
+import { FolderStore } from '#backup/store/folder.ts';
+import { chooseCluster } from '#backup/timeline/cluster-choice.ts';
+import { type ArchiveSummary, summaryOf } from '#backup/timeline/lineage.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
@@ -41,6 +46,11 @@ async function demote(cluster: LocalCluster, standby: LocalCluster): Promise<voi
 
 async function promote({ name }: LocalCluster, ...options: string[]): Promise<void> {
   await holdfast('promote', name, ...options, '--yes', '--data', directory);
+}
+
+async function summarize({ name, clusterId }: LocalCluster): Promise<ArchiveSummary> {
+  const store = new FolderStore(join(directory, 'volume.backups'));
+  return summaryOf(clusterId, await loadTimeline(new Archive(store, { cluster: name, clusterId })));
 }
 
 describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () => {
@@ -104,6 +114,18 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
     await promote(east);
     await load.untilWritten();
     await load.untilReadable(westClient);
+  });
+
+  test('the archives record both switchovers as one line of descent', async () => {
+    const summaries = await Promise.all([east, west].map(summarize));
+    expect(summaries).toMatchObject([
+      { sourceId: null, writes: [{ parentId: '' }, { parentId: west.clusterId }] },
+      { sourceId: east.clusterId, writes: [{ parentId: east.clusterId, isPromotion: true }] },
+    ]);
+    const times = [summaries[0].writes[0].toMs, summaries[1].writes[0].toMs, Infinity];
+    expect(
+      times.map((timeMs) => chooseCluster(summaries, { namespace: 'default', timeMs })),
+    ).toEqual([east, west, east].map(({ clusterId }) => clusterId));
   });
 
   test('is not promoted after a cancellation that has not reached the archive', async () => {
