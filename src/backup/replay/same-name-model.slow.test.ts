@@ -3,18 +3,21 @@ import { RecordedCluster } from './testing/recorded-cluster.ts';
 import { World } from './testing/same-name-world.ts';
 
 const FIRST_SEED = Number(process.env['MODEL_SEED'] ?? Date.now() % 1_000_000);
-const SEEDS = Number(process.env['MODEL_SEEDS'] ?? 5);
-/** Together, these reach every kind of outcome. */
-const COVERING_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+const SEEDS = Number(process.env['MODEL_SEEDS'] ?? 10);
+/** With fixed seeds, these histories reach every kind of outcome. */
+const SCRIPTS = [
+  'create write flush delete restore write delete restore create create',
+  'create follow write sync switch write switch delete promote write',
+].map((script) => script.split(' '));
 const STEPS = 14;
 
 test(`a restore by name gives the intended data or a refusal (${SEEDS} seeds from ${FIRST_SEED})`, async () => {
   const outcomes = new Set<string>();
-  const fresh = Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at);
-  for (const seed of [...fresh, ...COVERING_SEEDS]) {
+  const fresh = Array.from({ length: SEEDS }, (_, at) => ({ seed: FIRST_SEED + at, script: [] }));
+  for (const { seed, script } of [...fresh, ...SCRIPTS.map((one) => ({ seed: 1, script: one }))]) {
     const world = new World(seed, await RecordedCluster.create());
-    world.log.push(`MODEL_SEED=${seed} MODEL_SEEDS=1`);
-    for (let step = 0; step < STEPS; step++) await world.step();
+    world.log.push(`seed ${seed}`);
+    for (let step = 0; step < STEPS; step++) await world.step(script.at(step));
     for (const outcome of world.outcomes) outcomes.add(outcome);
   }
   const expected =

@@ -64,9 +64,10 @@ export class World {
     this.#location = location;
   }
 
-  async step(): Promise<void> {
+  /** Performs the operation, or a random one. */
+  async step(operation = this.#pick(OPERATIONS) ?? ''): Promise<void> {
     this.#nowMs += STEP_MS;
-    await this.#operate(this.#pick(OPERATIONS) ?? '');
+    await this.#operate(operation);
     const writing = this.#live().flatMap(({ era }) => era ?? []);
     for (const era of writing) {
       era.toMs = this.#nowMs + STEP_MS / 2;
@@ -253,7 +254,7 @@ export class World {
       `wrong time: ${context}`,
     );
     this.outcomes.add(typeof time === 'number' ? 'time' : time);
-    if (cluster.era?.parent?.namespace === namespace)
+    if (cluster.era !== null && cluster.era.parent !== null)
       this.outcomes.add(cluster.era.isPromotion ? 'promoted' : 'restored');
     if (cluster.source !== null) this.outcomes.add('standby');
     return { cluster, data };

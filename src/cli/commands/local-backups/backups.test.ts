@@ -51,7 +51,9 @@ test('a running cluster is backed up, listed, exported and restored from a termi
 
   const made = await holdfast('backup', 'shop', location, '--data', data, '--name', 'monday');
   await shop.stop();
-  expect(made).toMatch(/^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}1 keys {2}\d+ B\n$/);
+  expect(made).toMatch(
+    /^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}1 keys {2}\d+ B {2}namespace default\n$/,
+  );
   expect(await holdfast('backups', location)).toBe(made);
   const [object] = made.split(' ');
   const { parts } = JSON.parse(readFileSync(join(location, object), 'utf8')) as Manifest;
