@@ -4,7 +4,7 @@
  */
 import type { Client } from './client/client.ts';
 import { historyOf, infoField } from './client/history.ts';
-import { CopyError } from './errors.ts';
+import { CopyError, orNull } from './errors.ts';
 
 /** Numbers of calls by command name, in lower case and without a subcommand. */
 export type Calls = Readonly<Record<string, number>>;
@@ -35,13 +35,10 @@ export async function activityOf(client: Client): Promise<Activity> {
 async function inspect(client: Client, address: string): Promise<Activity> {
   const info = await client.call(address, 0, ['INFO', 'all']);
   const rows = [...info.matchAll(COMMAND_STATISTICS)];
-  const command = ['COMMAND', 'INFO', ...rows.map(([, name]) => name)];
-  const specs =
-    rows.length === 0
-      ? null
-      : await client.call<([string, string, string[]] | null)[]>(address, 0, command);
+  const names = rows.map(([, name]) => name);
+  const isWrite = rows.length === 0 ? null : await areWrites(client, address, names);
   const writes = rows
-    .filter((_, index) => specs?.[index]?.[2].includes('write') === true)
+    .filter((_, index) => isWrite?.[index] === true)
     .map(([, name, calls, failed = '0']): [string, number] => [
       name.split('|')[0].toLowerCase(),
       Number(calls) - Number(failed),
@@ -49,8 +46,28 @@ async function inspect(client: Client, address: string): Promise<Activity> {
   return {
     processes: historyOf(address, info).runId,
     evictedKeys: Number(infoField(info, 'evicted_keys') ?? 0),
-    writes: specs === null ? null : sumOf(writes),
+    writes: isWrite === null ? null : sumOf(writes),
   };
+}
+
+/** If the user may not run COMMAND INFO, Holdfast's own table decides, and an unknown command counts as a write. */
+async function areWrites(
+  client: Client,
+  address: string,
+  names: readonly string[],
+): Promise<boolean[]> {
+  const command = ['COMMAND', 'INFO', ...names];
+  const reply = client.call<([string, string, string[]] | null)[]>(address, 0, command);
+  const specs = await orNull(reply, /^NOPERM/);
+  if (specs !== null) return specs.map((spec) => spec?.[2].includes('write') === true);
+  const { admittedCommands } = await import('#node/commands/table.ts');
+  const table = new Map(admittedCommands(true, '7.3').map((spec) => [spec.name, spec]));
+  return names.map((name) => {
+    const [parent, child] = name.toLowerCase().split('|');
+    const spec = table.get(parent);
+    const own = spec?.subcommands?.find((one) => one.name === child) ?? spec;
+    return own?.flags.includes('write') ?? true;
+  });
 }
 
 function sumOf(entries: readonly (readonly [string, number])[]): Calls {

@@ -53,7 +53,7 @@ async function start(name: ServerName): Promise<Server> {
   const server = await startStandalone(name, { 'notify-keyspace-events': 'KEAm' });
   const admin = new Redis(server.port, '127.0.0.1');
   const rules = `on >${password} ~* &* +@all -psync -sync -replconf -config -debug`;
-  await run({ admin }, `ACL SETUSER app ${rules}; ACL SETUSER reader ${rules} -@write`);
+  await run({ admin }, `ACL SETUSER app ${rules}; ACL SETUSER reader ${rules} -@write -command`);
   const url = `redis://app@127.0.0.1:${server.port}`;
   const readOnly = urlEndpoint(url, { user: 'reader', password });
   const started = { ...server, admin, url, readOnly, endpoint: urlEndpoint(url, { password }) };

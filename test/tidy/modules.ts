@@ -373,7 +373,10 @@ export const MODULES: Record<string, Module> = {
       'yaml',
     ],
   },
-  'src/copy': { pure: false, may: ['#base', '#kube/object.ts', '#management', 'node:'] },
+  'src/copy': {
+    pure: false,
+    may: ['#base', '#kube/object.ts', '#management', '#node/commands/table.ts', 'node:'],
+  },
   'src/replicator/redis': {
     pure: false,
     may: [
