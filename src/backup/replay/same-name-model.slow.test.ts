@@ -7,6 +7,7 @@ const SEEDS = Number(process.env['MODEL_SEEDS'] ?? 10);
 /** With fixed seeds, these histories reach every kind of outcome. */
 const SCRIPTS = [
   'create write flush delete restore write delete restore create create',
+  'create delete create delete create write flush delete restore write',
   'create follow write sync switch write switch delete promote write',
 ].map((script) => script.split(' '));
 const STEPS = 14;

@@ -83,6 +83,11 @@ export class World {
     return items.length === 0 ? undefined : items[this.#random.below(items.length)];
   }
 
+  /** Chooses how a history continues if no cluster is left. */
+  #revival(): string {
+    return this.#clusters.length > 0 && this.#random.chance(0.6) ? 'restore' : 'create';
+  }
+
   #live(): Cluster[] {
     return this.#clusters.filter(({ isDeleted }) => !isDeleted);
   }
@@ -90,10 +95,15 @@ export class World {
   async #operate(wanted: string): Promise<void> {
     const nowMs = this.#nowMs;
     const live = this.#live();
-    const operation = this.#clusters.length === 0 ? 'create' : wanted;
+    const operation =
+      this.#clusters.length === 0 || (live.length === 0 && !['create', 'restore'].includes(wanted))
+        ? this.#revival()
+        : wanted;
     // Several Kubernetes clusters can share a bucket, so a namespace is not always free.
     const free = NAMESPACES.filter((one) => !live.some(({ namespace }) => namespace === one));
-    const namespace = this.#pick(free) ?? this.#pick(NAMESPACES) ?? '';
+    // Most clusters succeed one in the same namespace, where the choice is hardest.
+    const preferred = this.#random.chance(0.7) ? free.at(0) : undefined;
+    const namespace = preferred ?? this.#pick(NAMESPACES) ?? '';
     const writer = this.#pick(live.filter(({ era }) => era !== null));
     const standby = this.#pick(live.filter(({ source }) => source !== null));
     const any = this.#pick(live);
