@@ -33,9 +33,11 @@ const STREAM_IDS = ['*', '*', '>', '>', '0', '0', '$', '+', '1-1', '2-1', '3-*',
 const RANGE_ENDS = ['-', '+', '-', '+', '0', '-1', '2', '(1', '[a', '(c', '-inf', '+inf', '2-1'];
 
 const JSON_PATHS =
-  '$ $ $ $ . . $.a .a a[0] $.n $.new $.* $..* $..a $[-1] $.a[1:] $..[?(@>1)] $['.split(' ');
+  '$ $ $ $ $ $ $ $ . . $.a .a a[0] $.n $.new $.* $..* $..a $[-1] $.a[1:] $..[?(@>1)] $['.split(' ');
 const JSON_VALUES = [
-  ...'1 "x" "x" true null [] [1,[2]] {"a":null} {"a":[1,2],"n":1,"s":"","b":true} {'.split(' '),
+  ...'1 "x" "x" "" "y" true null [] [1,[2]] {"a":null} {"a":[1,2],"n":1,"s":"","b":true} {'.split(
+    ' ',
+  ),
   JSON.stringify({ a: Array<string>(30).fill('x'.repeat(100)), n: 1, s: 'y'.repeat(5000) }),
 ];
 
