@@ -34,7 +34,7 @@ test('the fuzzer reaches every state, and every command with keys succeeds', TIM
 // Each search starts at a seed that is known to find the bug, and continues with later seeds if it no longer does.
 test.each([
   ['unit-slot-trusted', '1', /table of its slot/],
-  ['first-store-checked', '4', /in \["georadius/],
+  ['first-store-checked', '218', /in \["georadius/],
   ['compile-in-paused-interpreter', '4', /a script is paused/],
 ])('the planted bug %s is found', TIMEOUT, (mutant, seed, failure) => {
   const { status, output } = fuzz('--seed', seed, '--mutant', mutant, '--commands', '3000000');
