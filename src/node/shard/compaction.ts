@@ -2,6 +2,7 @@
 import type { Clock } from '#base/clock.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 
+/** The keys and elements that a slice frees, and those that it scans for compaction: half a millisecond each. */
 const SLICE_ELEMENTS = 2000;
 /** Reads and messages from peers wait this long for urgent compaction. */
 const MAX_URGENT_MS = 4;
