@@ -1,5 +1,5 @@
-/** Tests two real clusters that share only a backup location, under load. Each test continues the previous one. */
-import { mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+/** Tests two real clusters that read each other's backup location, under load. Each test continues the previous one. */
+import { mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Cluster } from 'ioredis';
@@ -22,9 +22,20 @@ const LIBRARY =
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-standby-'));
 const directory = join(folder, 'data');
 
+/** Each cluster archives to a volume with its own name. */
 function define(name: string, spec: object): ClusterDefinition {
-  const manifest = writeManifest(folder, name, { ...ARCHIVED, numReplicasPerShard: 0, ...spec });
+  const backups = { volumeClaim: { name } };
+  const manifest = writeManifest(folder, name, {
+    ...ARCHIVED,
+    numReplicasPerShard: 0,
+    backups,
+    ...spec,
+  });
   return defineClusters(loadManifests([manifest]))[0];
+}
+
+function standbyOf(clusterName: string): object {
+  return { follow: { archive: { clusterName, backups: { volumeClaim: { name: clusterName } } } } };
 }
 
 function create(name: string, spec: object): LocalCluster {
@@ -49,13 +60,13 @@ async function promote({ name }: LocalCluster, ...options: string[]): Promise<vo
 }
 
 async function summarize({ name, clusterId }: LocalCluster): Promise<ArchiveSummary> {
-  const store = new FolderStore(join(directory, 'volume.backups'));
+  const store = new FolderStore(join(directory, `volume.${name}`));
   return summaryOf(clusterId, await loadTimeline(new Archive(store, { cluster: name, clusterId })));
 }
 
 describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () => {
   const east = create('east', { numShards: 1 });
-  const west = create('west', { numShards: 2, follow: { archive: { clusterName: 'east' } } });
+  const west = create('west', { numShards: 2, ...standbyOf('east') });
   let eastClient: Cluster;
   let westClient: Cluster;
   let load: StandbyLoad;
@@ -103,6 +114,8 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
   });
 
   test('switches over and back without losing a write', async () => {
+    await east.follow(define('east', { numShards: 1, ...standbyOf('west') }));
+    await vi.waitUntil(() => east.archiving.health()?.condition.status === 'True', PATIENTLY);
     await demote(east, west);
     await killReplicator(east);
     await promote(west);
@@ -164,12 +177,15 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
   });
 
   test('reports a split on both sides after a forced promotion without the store', async () => {
-    const records = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-    const path = join(directory, records.filter((name) => name.endsWith('_switchovers'))[0]);
+    const path = join(directory, 'volume.west', '_switchovers');
     renameSync(path, `${path}.away`);
     symlinkSync(path, path);
     await promote(east, '--force');
     expect(await eastClient.set('key', 'other')).toBe('OK');
+    await expect(holdfast('status', east.name, '--data', directory)).rejects.toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('has not checked the switchover record'),
+    });
     rmSync(path);
     renameSync(`${path}.away`, path);
     for (const { name, following } of [east, west]) {

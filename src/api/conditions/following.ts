@@ -41,7 +41,12 @@ export const FOLLOWING = {
     Demoting: 'The cluster is becoming read-only for a switchover to its standby.',
     Demoted: 'The cluster is read-only and waits for the promotion of its standby.',
     Promoting: 'The shards are becoming writable.',
-    Promoted: 'The cluster is writable, and `spec.follow` has no effect.',
+    Promoted: 'The cluster is writable, and no longer follows its source.',
+    PromotionUnverified: [
+      'The cluster was promoted by force without the switchover record, so the other cluster may accept writes too.',
+      "Give the archiver access to the backup locations of both clusters. If the other cluster's location is lost, " +
+        'make sure that this cluster is the only writable one, and remove `spec.follow`.',
+    ],
     SplitBrain: [
       'Both clusters of a switchover accept writes, because one was promoted by force without the switchover record.',
       'Keep applications away from one of them. See [Resolve a split](../how-to/disaster-recovery.md#resolve-a-split).',

@@ -53,7 +53,7 @@ const archive = object('A Holdfast cluster with pointInTimeRecovery, to be a sta
 
 export const follow = object(
   'The database that a new cluster replicates. Set redis or archive. The cluster is read-only until it is promoted; ' +
-    'removing this field does not promote it. On a writable cluster, the field has no effect until the cluster is demoted.',
+    'removing this field does not promote it. A writable cluster follows nothing until it is demoted.',
   { redis, archive },
 );
 

@@ -78,9 +78,16 @@ export const followStatus = object('The state of following. It is kept after the
     time: required(timestamp('The time when it began.')),
     forced: required(flag('Whether it began without proof that the cluster had all writes.')),
     switchoverToken: text('The token that the demoted source published.', { maxLength: 1024 }),
-    offeredToken: text('The token of a switchover that a forced promotion did not wait for.', {
-      maxLength: 1024,
-    }),
+    peerToken: text(
+      'After a forced promotion during a switchover: the ID and epoch of the other cluster.',
+      {
+        maxLength: 1024,
+      },
+    ),
+  }),
+  unverified: flag('True after a forced promotion until the switchover record has been checked.'),
+  split: text('Present while the other cluster of a switchover is writable too: the fix.', {
+    maxLength: FOLLOW_LIMITS.message,
   }),
 });
 

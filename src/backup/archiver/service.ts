@@ -50,9 +50,9 @@ export class ArchiverService {
   status(): ArchiverStatus | null {
     const error = this.#configError.value ?? this.#startError.value;
     const status = this.#archiver?.status();
-    const { message: split } = this.#splitWatcher;
+    const { result: splitCheck } = this.#splitWatcher;
     if (status !== undefined)
-      return { ...status, error: status.error ?? error, ...(split !== '' && { split }) };
+      return { ...status, error: status.error ?? error, ...(splitCheck && { splitCheck }) };
     if (error === null) return null;
     const { clusterId, shards } = this.config.cluster;
     return {

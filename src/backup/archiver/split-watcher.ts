@@ -1,15 +1,16 @@
-/** Reports if both clusters of a switchover are writable. The archiver runs it, as it outlives the replicator. */
+/** Checks whether both clusters of a switchover are writable. The archiver runs it, as it outlives the replicator. */
 import type { Logger } from 'pino';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
+import type { ArchiverConfig, SplitCheck } from '#backup/catalog/archiver.ts';
+import { switchoverToken } from '#backup/catalog/names.ts';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
-import { openRecordStore, SwitchoverRecord, tokenOf } from '#backup/switchover/record.ts';
+import { SwitchoverRecord, withRecordStores } from '#backup/switchover/record.ts';
 
 const POLL_MS = 5000;
 
 export class SplitWatcher {
-  /** '' if no split is known. The last result stays while the store is unreachable. */
-  message = '';
+  /** Null until a check has succeeded. The last result stays while a store is unreachable. */
+  result: SplitCheck | null = null;
   readonly #error: LastError;
 
   constructor(log: Logger) {
@@ -20,7 +21,7 @@ export class SplitWatcher {
   async run(config: () => ArchiverConfig, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
-        this.message = await findSplit(config());
+        this.result = await checkSplit(config());
         this.#error.clear();
       } catch (error) {
         this.#error.set(error);
@@ -30,19 +31,18 @@ export class SplitWatcher {
   }
 }
 
-async function findSplit(config: ArchiverConfig): Promise<string> {
-  const { sourceToken, forcedEpoch } = config.promotion ?? {};
-  if (sourceToken === undefined && forcedEpoch === undefined) return '';
-  const store = await openRecordStore(config);
-  try {
-    const asStandby =
-      sourceToken === undefined
-        ? ''
-        : await new SwitchoverRecord(store, sourceToken).findSplit('promoted');
-    if (asStandby !== '' || forcedEpoch === undefined) return asStandby;
-    const ownToken = tokenOf(config.cluster.clusterId, forcedEpoch);
-    return await new SwitchoverRecord(store, ownToken).findSplit('canceled');
-  } finally {
-    store.close();
-  }
+async function checkSplit(config: ArchiverConfig): Promise<SplitCheck | null> {
+  const { promotion, cluster, store, peerStore = store } = config;
+  if (promotion === undefined) return null;
+  const { epoch, peerToken, isForced } = promotion;
+  return await withRecordStores(store, peerStore, async (stores) => {
+    let split = '';
+    if (peerToken !== undefined)
+      split = await new SwitchoverRecord(stores, peerToken).findSplit('promoted');
+    if (split === '' && isForced) {
+      const ownToken = switchoverToken(cluster.clusterId, epoch);
+      split = await new SwitchoverRecord(stores, ownToken).findSplit('canceled');
+    }
+    return { epoch, split };
+  });
 }

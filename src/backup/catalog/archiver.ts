@@ -3,18 +3,22 @@
  * reads its configuration from a JSON file, and reads it again when it changes. It serves `/status`, `/metrics` and
  * `/healthz` over HTTP. Times are in milliseconds since the epoch.
  */
-import type { Access, BackupTask } from './task.ts';
+import type { Access, BackupTask, StoreLocation } from './task.ts';
 
 export interface ArchiverConfig
   extends Access,
     Pick<BackupTask, 'cluster' | 'engineVersion' | 'clusterMode' | 'durability'> {
   /** Set while the cluster is writable after following an archive. */
   readonly promotion?: {
-    /** The token of the switchover in which the cluster took over. */
-    readonly sourceToken?: string;
-    /** The epoch that a forced promotion ended, which may have begun with a demotion. */
-    readonly forcedEpoch?: number;
+    /** The epoch that the promotion ended. */
+    readonly epoch: number;
+    /** The token of the record in which the cluster claims to be `promoted`. */
+    readonly peerToken?: string;
+    /** If the epoch began with a demotion, the promotion has canceled that switchover. */
+    readonly isForced: boolean;
   };
+  /** The backup location of the other cluster of a switchover, unless it is `store`. */
+  readonly peerStore?: StoreLocation;
   /** The ID of the cluster whose backup or archive this cluster was restored from. */
   readonly restoredFrom?: string;
   readonly retentionMs: number;
@@ -51,6 +55,13 @@ export interface ShardArchiveStatus {
   readonly timeMs: number;
 }
 
+export interface SplitCheck {
+  /** The epoch of the promotion that was checked. */
+  readonly epoch: number;
+  /** A message with the fix if the other cluster of a switchover is writable too; otherwise ''. */
+  readonly split: string;
+}
+
 /** The body of `GET /status`. It contains no keys, values or credentials. */
 export interface ArchiverStatus {
   readonly clusterId: string;
@@ -65,8 +76,8 @@ export interface ArchiverStatus {
   readonly base: string;
   /** True while a base backup waits for its checkpoints. Slots must not migrate meanwhile. */
   readonly pauseMigrations: boolean;
-  /** Present if the other cluster of a switchover is writable too: a message with the fix. */
-  readonly split?: string;
+  /** Present once the switchover records of `promotion` have been read. */
+  readonly splitCheck?: SplitCheck;
   /** The error that currently prevents archiving or a base backup. */
   readonly error: { readonly code: string; readonly message: string } | null;
 }

@@ -67,3 +67,8 @@ export function isRdbName(name: string): boolean {
 export function clusterIdIn(source: string): string {
   return isManifestName(source) ? source.split('/')[1] : '';
 }
+
+/** Returns the token of the switchover that began with this epoch of the demoted cluster. */
+export function switchoverToken(clusterId: string, epoch: number): string {
+  return `${clusterId}/${epoch}`;
+}

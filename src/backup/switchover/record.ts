@@ -1,75 +1,110 @@
 /**
- * Decides a switchover with one create-only object in the store that both clusters share. The first cluster to create
- * the record may become writable. The objects contain no data and are never encrypted, because the clusters may have
+ * Decides a switchover with create-only objects. Each cluster creates them only in its own backup location, and then
+ * reads the other's. At most one cluster can therefore miss the other's record. If the clusters share a location, both
+ * records are one object. The objects contain no data and are never encrypted, because the clusters may have
  * different keys.
  */
 import { Readable } from 'node:stream';
-import type { Access } from '#backup/catalog/task.ts';
+import type { StoreLocation } from '#backup/catalog/task.ts';
 import { openStore } from '#backup/store/open.ts';
 import { ifMissing, type Store, StoreError } from '#backup/store/store.ts';
 
 /** `promoted`: the standby takes over. `canceled`: the demoted source becomes writable again. */
 export type Outcome = 'promoted' | 'canceled';
 
-export function openRecordStore(access: Access): Promise<Store> {
-  return openStore({ store: access.store, encryptionKeyFile: '' });
+/** The backup locations of this cluster and of the other one. They may be the same. */
+export interface RecordStores {
+  readonly own: Store;
+  /** Read access is enough. */
+  readonly peer: Store;
 }
 
-/** Returns the token of the switchover that began with this epoch of the demoted cluster. */
-export function tokenOf(clusterId: string, epoch: number): string {
-  return `${clusterId}/${epoch}`;
+/** Opens both locations for the duration of `use`. */
+export async function withRecordStores<T>(
+  own: StoreLocation,
+  peer: StoreLocation,
+  use: (stores: RecordStores) => Promise<T>,
+): Promise<T> {
+  const opened: Store[] = [];
+  try {
+    for (const store of [own, peer]) opened.push(await openStore({ store, encryptionKeyFile: '' }));
+    return await use({ own: opened[0], peer: opened[1] });
+  } finally {
+    for (const store of opened) store.close();
+  }
 }
 
 export class SwitchoverRecord {
-  readonly #store: Store;
+  readonly #own: Store;
+  readonly #peer: Store;
   /** No cluster name starts with an underscore. */
   readonly #prefix: string;
 
-  constructor(store: Store, token: string) {
-    this.#store = store;
+  constructor({ own, peer }: RecordStores, token: string) {
+    this.#own = own;
+    this.#peer = peer;
     this.#prefix = `_switchovers/${token}.`;
   }
 
-  /** The location of the record, for messages. */
-  get path(): string {
-    return `${this.#store.location}/${this.#prefix}decision`;
+  /** The location of the other cluster's record, for messages. */
+  get peerPath(): string {
+    return `${this.#peer.location}/${this.#prefix}decision`;
   }
 
-  /** Returns null while the switchover is undecided. */
-  async read(): Promise<Outcome | null> {
-    const text = await this.#read('decision');
-    if (text === null || text === 'promoted' || text === 'canceled') return text;
-    throw new StoreError('Damaged', `${this.path} is not a switchover record`);
+  /** Returns the record in the other cluster's location; null if there is none. */
+  readPeer(): Promise<Outcome | null> {
+    return this.#readDecision(this.#peer);
   }
 
-  /** Returns the decision, which is `wanted` unless the other cluster has decided first. */
-  async decide(wanted: Outcome): Promise<Outcome> {
-    for (;;) {
-      const outcome = await this.read();
-      if (outcome !== null) return outcome;
-      if (await this.#create('decision', wanted)) return wanted;
-    }
+  /**
+   * Returns true if this cluster may become writable. Two clusters with separate locations that claim at the same time
+   * can both get false.
+   */
+  async claim(wanted: Outcome): Promise<boolean> {
+    // A claim that is already lost leaves no record. If this read fails, the record must still block the other cluster.
+    const known = await this.readPeer().catch(() => null);
+    return (known ?? wanted) === wanted && (await this.#record(wanted));
   }
 
   /**
    * A writable cluster calls this repeatedly with the outcome that made it writable. It returns a message if both
-   * clusters are writable, and '' otherwise. The loser creates `overridden`, and the winner answers with `split`, so a
-   * winner that no longer exists causes no report.
+   * clusters are writable, and '' otherwise. Each cluster that sees the opposite record creates a marker, and a split
+   * needs both markers. A cluster that no longer exists therefore causes no report.
    */
   async findSplit(own: Outcome): Promise<string> {
-    const hasWon = (await this.decide(own)) === own;
-    if (hasWon && (await this.#read('overridden')) === null) return '';
-    const marker = hasWon ? 'split' : 'overridden';
-    if ((await this.#read(marker)) === null) await this.#create(marker, own);
-    if ((await this.#read('split')) === null) return '';
-    const cause = `${hasWon ? 'the other' : 'this'} cluster was promoted against the decision`;
-    return `both clusters of a switchover accept writes, because ${cause}: keep one, delete the other, and then delete ${this.#store.location}/${this.#prefix}*`;
+    const other = own === 'promoted' ? 'canceled' : 'promoted';
+    const isUncontested = await this.#record(own);
+    const isOtherWritable = (await this.#read(this.#peer, `${other}.writable`)) !== null;
+    if (isUncontested && !isOtherWritable) return '';
+    const marker = `${own}.writable`;
+    if ((await this.#read(this.#own, marker)) === null) await this.#create(marker, own);
+    if (!isOtherWritable) return '';
+    const locations = new Set([this.#peer.location, this.#own.location]);
+    const objects = [...locations].map((location) => `${location}/${this.#prefix}*`).join(' and ');
+    return `both clusters of a switchover accept writes: keep one, delete the other, and then delete ${objects}`;
   }
 
-  #read(suffix: string): Promise<string | null> {
+  /** Creates this cluster's record unless one exists. Returns true if neither location has the opposite outcome. */
+  async #record(wanted: Outcome): Promise<boolean> {
+    let recorded = await this.#readDecision(this.#own);
+    while (recorded === null)
+      recorded = (await this.#create('decision', wanted))
+        ? wanted
+        : await this.#readDecision(this.#own);
+    return recorded === wanted && ((await this.readPeer()) ?? wanted) === wanted;
+  }
+
+  async #readDecision(store: Store): Promise<Outcome | null> {
+    const text = await this.#read(store, 'decision');
+    if (text === null || text === 'promoted' || text === 'canceled') return text;
+    const path = `${store.location}/${this.#prefix}decision`;
+    throw new StoreError('Damaged', `${path} is not a switchover record`);
+  }
+
+  #read(store: Store, suffix: string): Promise<string | null> {
     const read = async (): Promise<string> => {
       let text = '';
-      for await (const chunk of this.#store.read(this.#prefix + suffix))
+      for await (const chunk of store.read(this.#prefix + suffix))
         text += Buffer.from(chunk).toString();
       return text;
     };
@@ -80,7 +115,7 @@ export class SwitchoverRecord {
   async #create(suffix: string, text: string): Promise<boolean> {
     const content = Buffer.from(text);
     try {
-      await this.#store.create(this.#prefix + suffix, content.length, Readable.from([content]));
+      await this.#own.create(this.#prefix + suffix, content.length, Readable.from([content]));
       return true;
     } catch (error) {
       if (error instanceof StoreError && error.code === 'Exists') return false;

@@ -6,24 +6,30 @@ import { CompanionProcess } from './companion-process.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { ARCHIVER_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
-import { grantAccess, type ResolvedLocation } from './location.ts';
+import { grantAccess, grantRecordAccess, type ResolvedLocation } from './location.ts';
 
 const STATUS_TIMEOUT_MS = 2000;
 
 /** The archiver stores the latest entries before it exits, so stop it before the members. */
 export class ArchiverProcess extends CompanionProcess<ArchiverConfig> {
   readonly location: ResolvedLocation;
-  readonly #access: Access;
+  /** See `peerStore` of the configuration. */
+  readonly peer: ResolvedLocation | null;
+  readonly #access: Access & Pick<ArchiverConfig, 'peerStore'>;
 
   constructor(
     files: ClusterFiles,
     location: ResolvedLocation,
+    peer: ResolvedLocation | null,
     onEvent: (event: ProcessEvent) => void,
   ) {
-    const { access, env } = grantAccess(location, dirname(files.root), files.archiver.home);
+    const own = grantAccess(location, dirname(files.root), files.archiver.home);
+    const other = grantRecordAccess(peer, dirname(files.root), files.archiver.home);
+    const env = { ...own.env, ...other.env };
     super({ name: 'archiver', program: ARCHIVER_MAIN, files: files.archiver, env, onEvent });
     this.location = location;
-    this.#access = access;
+    this.peer = peer;
+    this.#access = { ...own.access, ...(other.store && { peerStore: other.store }) };
   }
 
   override run(wanted: Omit<ArchiverConfig, keyof Access | 'listen'>): void {

@@ -26,6 +26,7 @@ import {
 } from '#operator/topology/archiving.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { ArchiverProcess } from './archiver-process.ts';
+import { recordLocationOf } from './location.ts';
 
 /** The time for which an archiver that is starting or restarting may be silent. */
 const SILENCE_MS = 20_000;
@@ -79,19 +80,20 @@ export class Archiving {
     restoredFrom = '',
   ): Promise<void> {
     const { spec, archiveLocation } = definition;
-    if (!isDeepStrictEqual(this.#process?.location, archiveLocation)) await this.#stopProcess();
+    const settings = archiveSettings(spec);
+    const options = settings && archiverOptions(spec, settings, follow);
+    const followed = definition.source?.kind === 'archive' ? definition.source.location : null;
+    const peer = recordLocationOf(followed, archiveLocation);
+    const running = [this.#process?.location, this.#process?.peer];
+    if (!isDeepStrictEqual(running, [archiveLocation, peer])) await this.#stopProcess();
     if (this.#isStopped) return;
-    this.#settings = archiveSettings(spec);
+    this.#settings = settings;
     const source = archiveLocation && sourceOf(this.#files, definition);
-    if (this.#settings !== null && archiveLocation !== null && source !== null) {
-      this.#process ??= new ArchiverProcess(this.#files, archiveLocation, (event) =>
+    if (options !== null && archiveLocation !== null && source !== null) {
+      this.#process ??= new ArchiverProcess(this.#files, archiveLocation, peer, (event) =>
         this.#onProcessEvent(event),
       );
-      this.#process.run({
-        ...archiverOptions(spec, this.#settings, follow),
-        cluster: source.cluster,
-        restoredFrom,
-      });
+      this.#process.run({ ...options, cluster: source.cluster, restoredFrom });
       this.#status = await this.#process.status();
       if (this.#status !== null) this.#lastSeen = { status: this.#status, atMs: performance.now() };
     }

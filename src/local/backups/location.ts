@@ -6,10 +6,10 @@ import { resolve } from 'node:path';
 import { type BackupLocation, bucketOf, hasLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import type { Access } from '#backup/catalog/task.ts';
+import type { Access, StoreLocation } from '#backup/catalog/task.ts';
 import { writeFile } from '#local/files.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
-import { accessTo, credentialKeys } from '#operator/resources/backup-location.ts';
+import { accessTo, credentialKeys, isSameAccess } from '#operator/resources/backup-location.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 
 /** A backup location with the content of its Secrets. */
@@ -105,4 +105,27 @@ export function grantAccess(
     access: { store: { ...store, ...ca, ...variables }, encryptionKeyFile },
     env: Object.fromEntries(Object.entries(keys).map(([key, value]) => [prefix + key, value])),
   };
+}
+
+/** The prefix of the files and variables of a location that a process needs only for switchover records. */
+export const RECORD_PREFIX = 'RECORD_';
+
+/** Returns the location that a process needs for switchover records beside `main`; null if `main` is enough. */
+export function recordLocationOf(
+  other: ResolvedLocation | null,
+  main: ResolvedLocation | null,
+): ResolvedLocation | null {
+  if (other === null || main === null || isSameAccess(other.backups, main.backups)) return null;
+  return { ...other, encryptionKey: '' };
+}
+
+/** Like {@link grantAccess}, for a result of {@link recordLocationOf}. */
+export function grantRecordAccess(
+  location: ResolvedLocation | null,
+  directory: string,
+  folder: string,
+): { readonly store?: StoreLocation; readonly env: Readonly<Record<string, string>> } {
+  if (location === null) return { env: {} };
+  const { access, env } = grantAccess(location, directory, folder, RECORD_PREFIX);
+  return { store: access.store, env };
 }

@@ -217,7 +217,7 @@ export class Following {
       observed: { ...this.#observed, problem },
       commands: request === null ? [] : [request],
       isResharding,
-      split: this.#options.archiving.status?.split ?? '',
+      splitCheck: this.#options.archiving.status?.splitCheck ?? null,
       now,
     });
   }
@@ -253,7 +253,7 @@ export class Following {
         plan.replicator.stage === 'check'
           ? known.map((shard) => ({ ...shard, members: [] }))
           : known;
-      await this.#replicator.run(source, {
+      await this.#replicator.run(source, definition.archiveLocation, {
         ...plan.replicator,
         cluster: {
           name,

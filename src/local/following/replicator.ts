@@ -1,6 +1,7 @@
 /** Runs the replicator of a local cluster, and restarts it when its source or its epoch changes. */
 import { isDeepStrictEqual } from 'node:util';
 import { CompanionProcess } from '#local/backups/companion-process.ts';
+import { recordLocationOf, type ResolvedLocation } from '#local/backups/location.ts';
 import { type ClusterFiles, readText } from '#local/files.ts';
 import { REPLICATOR_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
@@ -17,7 +18,7 @@ import { grantSource, type ResolvedSource } from './source.ts';
 const SILENCE_MS = 20_000;
 
 interface Running extends Pick<ReplicatorConfig, 'source' | 'epoch'> {
-  readonly resolved: ResolvedSource;
+  readonly resolved: readonly [ResolvedSource, own: ResolvedLocation | null];
   readonly process: CompanionProcess<ReplicatorConfig>;
 }
 
@@ -38,10 +39,13 @@ export class Replicator {
   }
 
   async run(
-    resolved: ResolvedSource,
+    source: ResolvedSource,
+    archiveLocation: ResolvedLocation | null,
     config: Omit<ReplicatorConfig, 'source' | 'listen'>,
   ): Promise<void> {
     const { epoch } = config;
+    const followed = source.kind === 'archive' ? source.location : null;
+    const resolved = [source, recordLocationOf(archiveLocation, followed)] as const;
     if (this.#running?.epoch !== epoch || !isDeepStrictEqual(this.#running.resolved, resolved))
       await this.stop();
     if (this.#isClosed) return;
@@ -76,8 +80,8 @@ export class Replicator {
     await this.stop();
   }
 
-  #prepare(resolved: ResolvedSource, epoch: number): Running {
-    const { source, env } = grantSource(resolved, this.#files);
+  #prepare(resolved: Running['resolved'], epoch: number): Running {
+    const { source, env } = grantSource(...resolved, this.#files);
     const process = new CompanionProcess<ReplicatorConfig>({
       name: 'replicator',
       program: REPLICATOR_MAIN,

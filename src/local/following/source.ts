@@ -7,6 +7,8 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {
   archiveLocationOf,
   grantAccess,
+  grantRecordAccess,
+  RECORD_PREFIX,
   type ResolvedLocation,
   resolveLocation,
 } from '#local/backups/location.ts';
@@ -84,14 +86,25 @@ function readSecret(
   return Object.fromEntries(entries.map(([key, bytes]) => [key, new TextDecoder().decode(bytes)]));
 }
 
-/** Replaces the stored credentials. The spool keeps its key. */
-export function grantSource(source: ResolvedSource, files: ClusterFiles): SourceAccess {
+/**
+ * Replaces the stored credentials. The spool keeps its key.
+ * @param own see `ownStore` of the configuration.
+ */
+export function grantSource(
+  source: ResolvedSource,
+  own: ResolvedLocation | null,
+  files: ClusterFiles,
+): SourceAccess {
   const { secret, spool, spoolKey } = files.replicator;
   removeCredentials(files);
   if (source.kind === 'archive') {
     const { location, ...cluster } = source;
     const { access, env } = grantAccess(location, dirname(files.root), secret);
-    return { source: { ...cluster, ...access }, env };
+    const record = grantRecordAccess(own, dirname(files.root), secret);
+    return {
+      source: { ...cluster, ...access, ...(record.store && { ownStore: record.store }) },
+      env: { ...env, ...record.env },
+    };
   }
   for (const [key, value] of Object.entries(source.secret))
     writeFile(join(secret, key), value, 0o600);
@@ -108,7 +121,7 @@ export function removeSource(files: ClusterFiles): void {
 }
 
 function removeCredentials(files: ClusterFiles): void {
-  removeNamed(files.replicator.secret, [...SECRET_KEYS, 'key']);
+  removeNamed(files.replicator.secret, [...SECRET_KEYS, 'key', `${RECORD_PREFIX}ca.crt`]);
 }
 
 function removeSpool(folder: string): void {

@@ -1,7 +1,8 @@
 /** Specifies the pod of a cluster's archiver. */
 import type { BackupLocation } from '#api/backups.ts';
 import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
-import { backupEgress } from './backup-pod.ts';
+import { accessTo, recordLocation } from './backup-location.ts';
+import { backupEgress, type Locations } from './backup-pod.ts';
 import type { CompanionSpec } from './companion.ts';
 
 /** Covers a base backup and the open ranges of {@link SHARDS_PER_STEP} shards. */
@@ -13,15 +14,30 @@ const STEP_MIB = 128;
 export interface ArchiverRequest {
   readonly config: ArchiverConfig;
   readonly backups: BackupLocation;
+  /** The location of the cluster in `spec.follow.archive`. */
+  readonly peer?: BackupLocation;
   readonly image: string;
 }
 
 export function archiverSpec(
-  { config, backups, image }: ArchiverRequest,
+  { config, backups, peer, image }: ArchiverRequest,
   storeEgress: readonly object[] | undefined,
 ): CompanionSpec {
   const steps = Math.floor(config.cluster.shards.length / SHARDS_PER_STEP);
-  const egress = backupEgress({ backups }, config.cluster.name, storeEgress);
   const limitMib = BASE_MIB + steps * STEP_MIB;
-  return { companion: 'archiver', config, backups, image, limitMib, egress };
+  const source = peer === undefined ? null : recordLocation(peer, backups);
+  const locations: Locations =
+    source === null ? { backups } : { backups, source, optional: 'source' };
+  const access = source && {
+    ...accessTo(backups, 'target'),
+    peerStore: accessTo(source, 'source').store,
+  };
+  return {
+    ...locations,
+    companion: 'archiver',
+    config: { ...config, ...access },
+    image,
+    limitMib,
+    egress: backupEgress(locations, config.cluster.name, storeEgress),
+  };
 }

@@ -1,9 +1,16 @@
-/** Tests how the locations in Google Cloud Storage and Azure Blob Storage reach a backup job. */
+/** Tests how backup locations reach a backup job or a companion. */
 import { expect, test } from 'vitest';
 import { type BackupLocation, bucketOf, describeLocation } from '#api/backups.ts';
 import { parseDefaultLocation } from '#api/default-location.ts';
 import { bucketUrl, parseLocation } from '#backup/catalog/location.ts';
-import { accessTo, locationLabels, locationParts, withIdentity } from './backup-location.ts';
+import {
+  accessTo,
+  locationLabels,
+  locationParts,
+  recordLocation,
+  withIdentity,
+} from './backup-location.ts';
+import { identitiesOf } from './backup-pod.ts';
 
 const GCS = { bucket: 'backups', prefix: 'a/b' };
 const AZURE = { account: 'shop', container: 'backups', prefix: 'a/b' };
@@ -75,4 +82,26 @@ test("without a Secret, a location uses the cluster's ServiceAccount, and Azure 
   }
   expect(locationLabels(gcs, undefined)).toEqual({});
   expect(locationLabels(gcs, azure)).toEqual({ 'azure.workload.identity/use': 'true' });
+});
+
+function bucket(s3: object, more: object = {}): BackupLocation {
+  return location({ s3: { bucket: 'east', ...s3 }, ...more });
+}
+
+test('a second location is needed for another place or other credentials, but not for another key', () => {
+  const main = bucket({ secretName: 'keys' });
+  const encryption = { secretName: 'other-key' };
+  expect(recordLocation(bucket({ secretName: 'keys' }, { encryption }), main)).toBeNull();
+  for (const s3 of [{ secretName: 'read-only' }, { secretName: 'keys', prefix: 'west' }])
+    expect(recordLocation(bucket(s3, { encryption }), main)).toEqual(bucket(s3));
+});
+
+test.each([
+  [{ serviceAccountName: 'main' }, ['main']],
+  [{}, []],
+  [{ secretName: 'keys' }, ['other']],
+])('a second location does not change the identity that %j uses', (s3, identities) => {
+  const backups = bucket(s3);
+  const source = recordLocation(bucket({ bucket: 'west', serviceAccountName: 'other' }), backups);
+  expect(source && identitiesOf({ backups, source })).toEqual(identities);
 });

@@ -2,10 +2,11 @@
  * Translates a backup location into what a backup job needs to reach it: the description in its task, and its pod's
  * mounts and environment. A copy job has two locations.
  */
-import { BUCKET_KINDS, bucketOf, isEncrypted } from '#api/backups.ts';
+import { BUCKET_KINDS, bucketOf, hasLocation, isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { PATHS } from '#api/names.ts';
 import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import { contentHash } from './content-hash.ts';
 import { ENCRYPTION_KEY } from './encryption-key.ts';
 import { mount, secretVolume } from './pod-parts.ts';
 
@@ -75,6 +76,26 @@ export function withIdentity(backups: BackupLocation, serviceAccountName: string
   return { ...backups, [kind]: { ...backups[kind], serviceAccountName } };
 }
 
+/** True if both name the same place with the same credentials. */
+export function isSameAccess(one: BackupLocation, other: BackupLocation): boolean {
+  return contentHash(withoutEncryption(one)) === contentHash(withoutEncryption(other));
+}
+
+function withoutEncryption(backups: BackupLocation): BackupLocation {
+  return { ...backups, encryption: { secretName: '' } };
+}
+
+/**
+ * Returns a location that a pod needs only for switchover records, beside `main`; null if `main` is enough. A pod has
+ * one ServiceAccount, and `main` has the first claim to it.
+ */
+export function recordLocation(other: BackupLocation, main: BackupLocation): BackupLocation | null {
+  if (!hasLocation(other) || isSameAccess(other, main)) return null;
+  const kind = BUCKET_KINDS.find((one) => other[one] !== undefined);
+  if (kind === undefined || bucketOf(main)?.secretName !== '') return withoutEncryption(other);
+  return withoutEncryption({ ...other, [kind]: { ...other[kind], serviceAccountName: '' } });
+}
+
 /** Returns the pod labels that the locations need. Azure's webhook gives a token only to pods with its label. */
 export function locationLabels(
   ...locations: readonly (BackupLocation | undefined)[]
@@ -89,11 +110,15 @@ export interface LocationParts {
   readonly environment: readonly object[];
 }
 
-/** Returns the pod's volumes, mounts and environment for a location. The source of a copy also needs its `target`. */
+/**
+ * Returns the pod's volumes, mounts and environment for a location. The source of a copy also needs its `target`.
+ * @param isOptional true if the pod must start even without the location's Secrets
+ */
 export function locationParts(
   backups: BackupLocation,
   role: LocationRole,
   target?: BackupLocation,
+  isOptional = false,
 ): LocationParts {
   const { volumeClaim, encryption } = backups;
   const bucket = bucketOf(backups);
@@ -103,7 +128,7 @@ export function locationParts(
   const addSecret = (part: string, secretName: string, path: string): void => {
     if (secretName === '') return;
     const name = `${before.name}${part}`;
-    volumes.push(secretVolume(name, secretName));
+    volumes.push(secretVolume(name, secretName, isOptional));
     mounts.push(mount(name, `${before.path}${path}`, true));
   };
   addSecret('encryption', encryption.secretName, PATHS.encryption);
@@ -115,7 +140,7 @@ export function locationParts(
     if (!isShared) volumes.push({ name, persistentVolumeClaim: { claimName: volumeClaim.name } });
     mounts.push(mount(name, `${before.path}${PATHS.backups}`, role === 'source'));
   }
-  return { volumes, mounts, environment: environmentOf(backups, role) };
+  return { volumes, mounts, environment: environmentOf(backups, role, isOptional) };
 }
 
 export interface CredentialKey {
@@ -142,10 +167,18 @@ export function credentialKeys(backups: BackupLocation): readonly CredentialKey[
 }
 
 /** Passes credentials from the user's Secret directly to the variables that the backup job reads. */
-function environmentOf(backups: BackupLocation, role: LocationRole): readonly object[] {
+function environmentOf(
+  backups: BackupLocation,
+  role: LocationRole,
+  isOptional: boolean,
+): readonly object[] {
   const { secretName = '', caSecretName = '' } = bucketOf(backups) ?? {};
   const environment: object[] = credentialKeys(backups).map(({ key, optional }) => {
-    const secretKeyRef = { name: secretName, key, ...(optional ? { optional } : {}) };
+    const secretKeyRef = {
+      name: secretName,
+      key,
+      ...((optional || isOptional) && { optional: true }),
+    };
     return { name: `${PREFIXES[role].variable}${key}`, valueFrom: { secretKeyRef } };
   });
   if (caSecretName !== '' && role !== 'source') {

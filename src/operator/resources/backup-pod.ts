@@ -17,6 +17,8 @@ export interface Locations {
   readonly backups: BackupLocation;
   /** A second location that is only read. */
   readonly source?: BackupLocation;
+  /** With `source`: the location whose missing Secrets must not keep the pod from starting. */
+  readonly optional?: 'backups' | 'source';
 }
 
 interface BackupPod extends Locations {
@@ -31,11 +33,14 @@ interface BackupPod extends Locations {
 
 /** @param container the container's name, arguments, resources and other fields that depend on its program */
 export function backupPodSpec(request: BackupPod, container: object): object {
-  const { name, backups, source, image, settings, userId } = request;
+  const { name, backups, source, optional, image, settings, userId } = request;
   const locations =
     source === undefined
       ? [locationParts(backups, 'only')]
-      : [locationParts(backups, 'target'), locationParts(source, 'source', backups)];
+      : [
+          locationParts(backups, 'target', undefined, optional === 'backups'),
+          locationParts(source, 'source', backups, optional === 'source'),
+        ];
   if (request.storage !== undefined) locations.push(request.storage);
   return {
     ...withoutEmpty({ serviceAccountName: identitiesOf(request)[0] }),

@@ -3,7 +3,6 @@
  * configuration and certificate. The pod has the settings of a backup job. It lacks the label `holdfast.dev/cluster`,
  * because Services, policies and watches select members by that label.
  */
-import type { BackupLocation } from '#api/backups.ts';
 import {
   ANNOTATIONS,
   COMPANION_CONFIG_FILE,
@@ -19,7 +18,7 @@ import {
 } from '#api/names.ts';
 import { podSettings } from './backup-job.ts';
 import { locationLabels, type LocationParts } from './backup-location.ts';
-import { backupPodSpec, backupResources } from './backup-pod.ts';
+import { backupPodSpec, backupResources, type Locations } from './backup-pod.ts';
 import { contentHash } from './content-hash.ts';
 import { ownedMetadata, withoutEmpty } from './manifest.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
@@ -35,14 +34,13 @@ const LOST_NODE_TOLERATIONS = ['not-ready', 'unreachable'].map((taint) => ({
   tolerationSeconds: 30,
 }));
 
-export interface CompanionSpec {
+export interface CompanionSpec extends Locations {
   readonly companion: Companion;
   readonly config: object;
-  readonly backups: BackupLocation;
   readonly image: string;
   readonly limitMib: number;
   readonly egress: readonly object[];
-  /** Settings other than `backups` whose change replaces the pod. */
+  /** Settings other than the locations whose change replaces the pod. */
   readonly startupSettings?: object;
   /** The Secret with the credentials if `backups` is no bucket. Its change replaces the pod. */
   readonly secretName?: string;
@@ -100,7 +98,7 @@ export function companionDeployment(
   secretsHash: string,
 ): Manifest {
   const { name, spec } = context;
-  const { companion, backups, startupSettings } = request;
+  const { companion, backups, source, startupSettings } = request;
   return {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
@@ -115,7 +113,7 @@ export function companionDeployment(
         metadata: {
           labels: {
             ...spec.backupPods?.podMetadata.labels,
-            ...locationLabels(backups),
+            ...locationLabels(backups, source),
             [LABELS.name]: `holdfast-${companion}`,
             [LABELS.managedBy]: OPERATOR_NAME,
             [LABELS[companion]]: name,
@@ -125,7 +123,12 @@ export function companionDeployment(
             [ANNOTATIONS.defaultContainer]: CONTAINERS[companion],
             ...spec.backupPods?.podMetadata.annotations,
             [ANNOTATIONS.sentBy]: `MemoryCluster/${name}`,
-            [ANNOTATIONS.specHash]: contentHash({ backups, secretsHash, ...startupSettings }),
+            [ANNOTATIONS.specHash]: contentHash({
+              backups,
+              ...(source && { secondLocation: source }),
+              secretsHash,
+              ...startupSettings,
+            }),
           },
         },
         spec: podSpec(context, request),

@@ -20,8 +20,8 @@ export const CONTAINER_SECURITY = {
   capabilities: { drop: ['ALL'] },
 } as const;
 
-export function secretVolume(name: string, secretName: string): object {
-  return { name, secret: { secretName, defaultMode: 0o440 } };
+export function secretVolume(name: string, secretName: string, optional = false): object {
+  return { name, secret: { secretName, defaultMode: 0o440, ...(optional && { optional }) } };
 }
 
 export function mount(name: string, mountPath: string, readOnly: boolean): object {

@@ -3,6 +3,7 @@ import type { BackupLocation } from '#api/backups.ts';
 import { archiveLocation, type RedisSource } from '#api/follow/spec.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { companionName, LABELS, OPERATOR_NAME, PATHS } from '#api/names.ts';
+import { archiveSettings } from '#api/point-in-time.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
 import type {
@@ -11,8 +12,8 @@ import type {
   ReplicatorConfig,
 } from '#replicator/protocol/config.ts';
 import { mibToHold } from './backup-job.ts';
-import { accessTo, type LocationParts, withIdentity } from './backup-location.ts';
-import { backupEgress, egressRules } from './backup-pod.ts';
+import { accessTo, type LocationParts, recordLocation, withIdentity } from './backup-location.ts';
+import { backupEgress, egressRules, type Locations } from './backup-pod.ts';
 import { type CompanionSpec, SPOOL_KEY_FILE } from './companion.ts';
 import { type ClusterContext, type Manifest, ownedMetadata, withoutEmpty } from './manifest.ts';
 import { mount, secretVolume } from './pod-parts.ts';
@@ -28,8 +29,9 @@ export interface ReplicatorRequest {
   readonly image: string;
 }
 
-type SourceParts = Omit<CompanionSpec, 'companion' | 'config' | 'image' | 'limitMib'> &
-  Pick<ReplicatorConfig, 'source'>;
+type SourceParts = Omit<CompanionSpec, 'companion' | 'config' | 'image' | 'limitMib'> & {
+  readonly sourceConfig: ReplicatorConfig['source'];
+};
 
 /** @param storeEgress the destinations that backup pods may reach; undefined for all */
 export function replicatorSpec(
@@ -38,7 +40,7 @@ export function replicatorSpec(
   storeEgress: readonly object[] | undefined,
 ): CompanionSpec {
   const { redis } = context.spec.follow ?? {};
-  const { source, ...parts } =
+  const { sourceConfig: source, ...parts } =
     redis === undefined
       ? archiveParts(context, storeEgress)
       : redisParts(context, redis, storeEgress);
@@ -60,11 +62,20 @@ function archiveParts(
   const { archive } = spec.follow ?? {};
   invariant(archive !== undefined, 'a replicator has a source');
   const { clusterName, clusterId } = archive;
-  const backups = withIdentity(archiveLocation(archive, spec.backups), spec.serviceAccountName);
+  const [followed, archived] = [archiveLocation(archive, spec.backups), spec.backups].map((one) =>
+    withIdentity(one, spec.serviceAccountName),
+  );
+  const own = archiveSettings(spec) && recordLocation(archived, followed);
+  const locations: Locations =
+    own === null ? { backups: followed } : { backups: own, source: followed, optional: 'backups' };
+  const access =
+    own === null
+      ? accessTo(followed)
+      : { ...accessTo(followed, 'source'), ownStore: accessTo(own, 'target').store };
   return {
-    source: { kind: 'archive', clusterName, clusterId, ...accessTo(backups) },
-    backups,
-    egress: backupEgress({ backups }, name, storeEgress),
+    ...locations,
+    sourceConfig: { kind: 'archive', clusterName, clusterId, ...access },
+    egress: backupEgress(locations, name, storeEgress),
   };
 }
 
@@ -76,7 +87,7 @@ function redisParts(
   const bytes = spoolBytes(context.spec, redis);
   const claim = spoolClaim(context, bytes);
   return {
-    source: redisConfig(redis, PATHS.redisSecret, {
+    sourceConfig: redisConfig(redis, PATHS.redisSecret, {
       // The root of a volume may contain `lost+found`.
       dir: `${PATHS.spool}/data`,
       maxBytes: Math.floor(bytes * USABLE_SPOOL_SHARE),

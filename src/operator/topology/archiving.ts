@@ -44,12 +44,11 @@ export function archiverOptions(
 }
 
 function promotionOf({ epoch, promotion }: FollowStatus): Pick<ArchiverConfig, 'promotion'> {
-  const sourceToken = promotion?.switchoverToken ?? promotion?.offeredToken ?? '';
-  const known = {
-    ...(sourceToken !== '' && { sourceToken }),
-    ...(promotion?.forced === true && { forcedEpoch: epoch }),
-  };
-  return Object.keys(known).length === 0 ? {} : { promotion: known };
+  const peerToken = promotion?.switchoverToken ?? promotion?.peerToken ?? '';
+  // A demotion that has timed out, or whose status was lost, also ends without the switchover record.
+  const isForced = promotion?.forced ?? true;
+  if (peerToken === '' && !isForced) return {};
+  return { promotion: { epoch, isForced, ...(peerToken !== '' && { peerToken }) } };
 }
 
 /** Returns null if the fields select no past state. */

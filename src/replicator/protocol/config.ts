@@ -2,7 +2,7 @@
  * Defines the configuration that the operator or local mode gives the replicator. The replicator reads it from a JSON
  * file, and reads it again when it changes.
  */
-import type { Access, ClusterAccess } from '#backup/catalog/task.ts';
+import type { Access, ClusterAccess, StoreLocation } from '#backup/catalog/task.ts';
 
 /**
  * Requests that change the source carry a bearer token: the SHA-256 digest, in hexadecimal, of this prefix followed by
@@ -40,6 +40,8 @@ export interface ArchiveSourceConfig extends Access {
   readonly clusterName: string;
   /** '' if the location has only one other cluster with that name. */
   readonly clusterId: string;
+  /** The location of the following cluster's own archive, for its switchover record. Absent if it is `store`. */
+  readonly ownStore?: StoreLocation;
 }
 
 /**

@@ -77,7 +77,7 @@ export type CutoverResult =
       readonly result: 'ready';
       /** The ID of the switchover token, which the promotion entries record; '' for a Redis source. */
       readonly token: string;
-      /** The latest time at which the archive shows the source as demoted. Absent if a record has decided. */
-      readonly demotedUntilMs?: number;
+      /** True if a forced promotion proceeds although the switchover record could not be checked. */
+      readonly isUnverified?: boolean;
     }
   | ({ readonly result: 'waiting' | 'refused' } & Problem);

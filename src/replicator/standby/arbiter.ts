@@ -1,17 +1,26 @@
 /** Consults the switchover record before a promotion, so that a source and its standby never both become writable. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Store, StoreError } from '#backup/store/store.ts';
-import { SwitchoverRecord, tokenOf } from '#backup/switchover/record.ts';
+import { switchoverToken } from '#backup/catalog/names.ts';
+import { type RecordStores, SwitchoverRecord } from '#backup/switchover/record.ts';
 import { type ArchiveId, chainsFolder } from '#backup/timeline/names.ts';
 import type { CutoverResult } from '#replicator/protocol/status.ts';
-import type { Follower } from './follower.ts';
 import type { ArchivePosition } from './position.ts';
 
-type Progress = Pick<Follower, 'positions' | 'isAtTail'>;
+interface Progress {
+  readonly positions: readonly ArchivePosition[];
+  readonly isAtTail: boolean;
+}
+
+/** The state of a cluster whose promotion is forced. */
+export interface ForcedCluster {
+  readonly positions: readonly ArchivePosition[];
+  /** The demotion may have published its token, although the controller has not seen that. */
+  readonly isDemoting: boolean;
+}
 
 export interface ArbiterOptions {
-  /** Opens the source's backup location. The caller closes it. */
-  readonly openStore: () => Promise<Store>;
+  /** Opens the backup locations of both clusters for the duration of `use`. */
+  readonly withStores: <T>(use: (stores: RecordStores) => Promise<T>) => Promise<T>;
   /** The following cluster. */
   readonly own: ArchiveId & { readonly epoch: number };
   /** Null while the archive is not being read. */
@@ -27,6 +36,7 @@ const STORE_TIMEOUT_MS = 10_000;
 const SILENCE_MS = 12_000;
 const POLL_MS = 50;
 const FORCED: CutoverResult = { result: 'ready', token: '' };
+const UNVERIFIED: CutoverResult = { ...FORCED, isUnverified: true };
 
 export class Arbiter {
   readonly #options: ArbiterOptions;
@@ -35,24 +45,30 @@ export class Arbiter {
     this.#options = options;
   }
 
-  /** Claims a switchover whose cutover check has passed. Without a record, the result keeps its time for the caller. */
-  async claim(ready: Extract<CutoverResult, { result: 'ready' }>): Promise<CutoverResult> {
-    const store = await this.#options.openStore();
-    const record = new SwitchoverRecord(store, ready.token);
-    let outcome = await record.read();
-    if (outcome === null && (await this.#isShared(store)))
-      outcome = await record.decide('promoted').catch(ifReadOnly);
-    if (outcome === null) return ready;
-    if (outcome === 'promoted') return { result: 'ready', token: ready.token };
-    return refused('SwitchoverCanceled', 'the source has canceled the switchover: demote it again');
+  /** Claims a switchover whose cutover check has passed. Rejects if a store fails. */
+  claim(token: string): Promise<CutoverResult> {
+    return this.#options.withStores(async (stores) => {
+      if (!(await this.#hasOwnArchive(stores))) {
+        return refused(
+          'NoOwnArchive',
+          `the source would not find the switchover record, because ${stores.own.location} has no archive of this cluster: restore spec.backups and spec.pointInTimeRecovery, or force the promotion`,
+        );
+      }
+      if (await new SwitchoverRecord(stores, token).claim('promoted'))
+        return { result: 'ready', token };
+      return refused(
+        'SwitchoverCanceled',
+        'the source has canceled the switchover: demote it again',
+      );
+    });
   }
 
-  /** Decides a forced promotion. It is permitted if the store fails. */
-  async force(positions: readonly ArchivePosition[]): Promise<CutoverResult> {
-    const { storeTimeoutMs = STORE_TIMEOUT_MS } = this.#options;
+  /** Decides a forced promotion. It is permitted if a store fails. */
+  async force(cluster: ForcedCluster): Promise<CutoverResult> {
+    const { withStores, storeTimeoutMs = STORE_TIMEOUT_MS } = this.#options;
     const decision = await Promise.race([
-      this.#consult(positions).catch(() => FORCED),
-      sleep(storeTimeoutMs, FORCED, { ref: false }),
+      withStores((stores) => this.#consult(stores, cluster)).catch(() => UNVERIFIED),
+      sleep(storeTimeoutMs, UNVERIFIED, { ref: false }),
     ]);
     if (decision !== 'if-lost') return decision;
     if (!(await this.#isSourceArchiving())) return FORCED;
@@ -63,27 +79,32 @@ export class Arbiter {
   }
 
   /** Returns `if-lost` if the other cluster became writable, and a disaster may have ended it since. */
-  async #consult(positions: readonly ArchivePosition[]): Promise<CutoverResult | 'if-lost'> {
-    const { openStore, own } = this.#options;
-    const store = await openStore();
-    const ownRecord = new SwitchoverRecord(store, tokenOf(own.clusterId, own.epoch));
-    if (positions.some(({ awaited }) => awaited !== null)) {
-      if ((await ownRecord.decide('canceled')) === 'canceled') return FORCED;
-      return refused(
-        'StandbyPromoted',
-        `the standby has been promoted, or its promotion has begun: use that cluster; only if it is lost, delete ${ownRecord.path} and force again`,
-      );
+  async #consult(
+    stores: RecordStores,
+    { positions, isDemoting }: ForcedCluster,
+  ): Promise<CutoverResult | 'if-lost'> {
+    const { own } = this.#options;
+    const ownRecord = new SwitchoverRecord(stores, switchoverToken(own.clusterId, own.epoch));
+    const awaited = positions.flatMap((position) => position.awaited ?? []).at(0);
+    if (awaited !== undefined) {
+      // A standby that was forced before it saw the token has recorded that under its own epoch.
+      const token = switchoverToken(awaited.successorId, awaited.successorEpoch);
+      const standbyRecord = new SwitchoverRecord(stores, token);
+      const outcome = await standbyRecord.readPeer().catch(() => null);
+      if (outcome === 'canceled') return standbyPromoted(standbyRecord);
     }
+    if (isDemoting || awaited !== undefined)
+      return (await ownRecord.claim('canceled')) ? FORCED : standbyPromoted(ownRecord);
     const offer = positions.find(({ offered }) => offered?.successorId === own.clusterId)?.offered;
-    if (offer) {
-      const outcome = await new SwitchoverRecord(store, offer.token).decide('promoted');
-      return outcome === 'promoted' ? FORCED : 'if-lost';
-    }
-    return (await ownRecord.read()) === 'promoted' ? 'if-lost' : FORCED;
+    if (offer)
+      return (await new SwitchoverRecord(stores, offer.token).claim('promoted'))
+        ? FORCED
+        : 'if-lost';
+    return (await ownRecord.readPeer()) === 'promoted' ? 'if-lost' : FORCED;
   }
 
   /** The source looks for the record in the location of this cluster's archive. */
-  async #isShared(store: Store): Promise<boolean> {
+  async #hasOwnArchive({ own: store }: RecordStores): Promise<boolean> {
     const { cluster, clusterId } = this.#options.own;
     return (await Array.fromAsync(store.list(`${chainsFolder(cluster)}${clusterId}/`))).length > 0;
   }
@@ -103,9 +124,11 @@ export class Arbiter {
   }
 }
 
-function ifReadOnly(error: unknown): null {
-  if (error instanceof StoreError && error.code === 'Denied') return null;
-  throw error;
+function standbyPromoted({ peerPath }: SwitchoverRecord): CutoverResult {
+  return refused(
+    'StandbyPromoted',
+    `the standby has been promoted, or its promotion has begun: use that cluster; only if it is lost or its promotion was refused, delete ${peerPath} and force again`,
+  );
 }
 
 function refused(code: string, message: string): CutoverResult {

@@ -1,11 +1,10 @@
 /** Checks that a standby has reached the token of its demoted source, and has the same keys. */
 import type { CutoverResult } from '#replicator/protocol/status.ts';
+import type { Switchover } from '#replicator/protocol/switchover.ts';
 import type { Follower } from './follower.ts';
 import type { StandbyTarget } from './ports.ts';
-import type { Switchover } from './position.ts';
 
 type Progress = Pick<Follower, 'positions' | 'isAtTail' | 'problem'>;
-type Offer = Switchover & { readonly demotedUntilMs: number };
 type Waiting = Exclude<CutoverResult, { result: 'ready' }>;
 
 export class CutoverChecker {
@@ -27,8 +26,7 @@ export class CutoverChecker {
     // The source may have canceled the switchover meanwhile.
     const current = this.#offered();
     if ('result' in current || current.token !== token) return await this.check();
-    if (digest === offered.digest)
-      return { result: 'ready', token, demotedUntilMs: current.demotedUntilMs };
+    if (digest === offered.digest) return { result: 'ready', token };
     const fix =
       'cancel the switchover with a forced promotion of the source, and replace this standby';
     return {
@@ -48,7 +46,7 @@ export class CutoverChecker {
     }
   }
 
-  #offered(): Offer | Waiting {
+  #offered(): Switchover | Waiting {
     const { positions, isAtTail, problem } = this.#progress;
     if (problem !== null) return { result: 'waiting', ...problem };
     const owners = positions.filter(({ shard }) => shard.slots.length > 0);
@@ -69,8 +67,7 @@ export class CutoverChecker {
     const isReached = offers.every(
       (offer) => offer?.token === first.token && offer.digest !== null,
     );
-    if (isReached && isAtTail)
-      return { ...first, demotedUntilMs: Math.min(...owners.map(({ timeMs }) => timeMs)) };
+    if (isReached && isAtTail) return first;
     return waiting('Behind', 'the standby has not reached the token in all shards of the source');
   }
 }

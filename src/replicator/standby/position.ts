@@ -1,19 +1,10 @@
 /** Defines a position in a chain of the source's archive. It contains everything that a stream needs to resume. */
 import type { ChainId } from '#backup/timeline/chain.ts';
 import type { Positions, StreamPosition } from '#node/following/state.ts';
+import type { SwitchoverState } from '#replicator/protocol/switchover.ts';
 import type { ShardState } from './source-shard.ts';
 
-/** A planned reversal of roles, as the demoted cluster records it. */
-export interface Switchover {
-  /** The ID of the token, which the successor's promotion entries record. */
-  readonly token: string;
-  readonly successorId: string;
-  readonly successorEpoch: number;
-  /** The digest of the demoted cluster's keys; null until all its shards are read-only. */
-  readonly digest: string | null;
-}
-
-export interface ArchivePosition {
+export interface ArchivePosition extends SwitchoverState {
   /** The ID of the source. */
   readonly clusterId: string;
   /** The epoch of the target, for the readers of its log. */
@@ -29,10 +20,6 @@ export interface ArchivePosition {
   readonly shard: ShardState;
   /** The last chain number of each shard that was removed before the first positions. */
   readonly removed: Readonly<Record<string, number>>;
-  /** The target is demoted, and skips this stream up to the promotion entry of this switchover. */
-  readonly awaited: Switchover | null;
-  /** The source shard is demoted, and has logged this switchover. */
-  readonly offered: Switchover | null;
 }
 
 export function streamName({ shard, number }: ChainId): string {

@@ -1,8 +1,8 @@
-/** Follows another cluster through its log archive. It writes only the switchover record to its location. */
+/** Follows another cluster through its log archive. It needs only read access to that location. */
 import { Archive } from '#backup/archive/archive.ts';
 import { openStore } from '#backup/store/open.ts';
 import type { Store } from '#backup/store/store.ts';
-import { openRecordStore } from '#backup/switchover/record.ts';
+import { withRecordStores } from '#backup/switchover/record.ts';
 import type { ArchiveSourceConfig } from '#replicator/protocol/config.ts';
 import type { CutoverResult, Finding, Problem } from '#replicator/protocol/status.ts';
 import type { Source, SourceContext } from '#replicator/target/source.ts';
@@ -27,7 +27,6 @@ export class ArchiveSource implements Source {
   readonly #config: ArchiveSourceConfig;
   readonly #context: SourceContext;
   #store: Store | null = null;
-  #recordStore: Store | null = null;
   /** A decision takes longer than one request of the controller. */
   #forcing: { readonly request: string; readonly decision: Promise<CutoverResult> } | null = null;
   #target: Target | null = null;
@@ -95,27 +94,28 @@ export class ArchiveSource implements Source {
   async cutover(): Promise<CutoverResult> {
     const isRequested = this.#context.config().promotion !== undefined;
     const result = (await this.#running?.cutover.check()) ?? STARTING;
-    return result.result === 'ready' && isRequested ? await this.#arbiter().claim(result) : result;
+    if (result.result !== 'ready' || !isRequested) return result;
+    return await this.#arbiter().claim(result.token);
   }
 
   async force(target: Target | null, request: string): Promise<CutoverResult> {
     const positions = decodePositions(target?.positions() ?? {});
-    if (positions.length === 0) return STARTING;
+    const isDemoting = this.#context.config().stage === 'demote';
+    if (positions.length === 0 && !isDemoting) return STARTING;
     if (this.#forcing?.request !== request)
-      this.#forcing = { request, decision: this.#arbiter().force(positions) };
+      this.#forcing = { request, decision: this.#arbiter().force({ positions, isDemoting }) };
     return await this.#forcing.decision;
   }
 
   close(): void {
     this.#store?.close();
-    this.#recordStore?.close();
-    this.#recordStore = null;
   }
 
   #arbiter(): Arbiter {
     const { cluster, epoch } = this.#context.config();
+    const { store, ownStore = store } = this.#config;
     return new Arbiter({
-      openStore: async () => (this.#recordStore ??= await openRecordStore(this.#config)),
+      withStores: (use) => withRecordStores(ownStore, store, use),
       own: { cluster: cluster.name, clusterId: cluster.clusterId, epoch },
       progress: () => this.#running?.follower ?? null,
     });

@@ -5,9 +5,10 @@ import { effectsFlags, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
 import { isStateOp, readStateChange, type StateChange } from '#node/following/records.ts';
 import { EffectReader } from '#node/keyspace/effects/reader.ts';
 import type { Entry } from '#node/raft/entry.ts';
+import type { Switchover } from '#replicator/protocol/switchover.ts';
 import type { EffectRouter } from './effect-router.ts';
 import { cannotResume } from './errors.ts';
-import { type ArchivePosition, decodePosition, type Switchover } from './position.ts';
+import { type ArchivePosition, decodePosition } from './position.ts';
 import { SourceShard } from './source-shard.ts';
 
 /** False if the entry's execution unit continues in the next entry. */

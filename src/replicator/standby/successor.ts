@@ -1,8 +1,8 @@
 /** Verifies in a standby's archive that it follows this cluster, and finds the positions from which to follow it. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { lastRanges } from '#backup/archive/listing.ts';
+import { switchoverToken } from '#backup/catalog/names.ts';
 import { readHead } from '#backup/job/restore-source.ts';
-import { tokenOf } from '#backup/switchover/record.ts';
 import {
   type Base,
   type Chain,
@@ -52,7 +52,7 @@ export async function successorPositions(
     const last = await findLastChange(archive, chain);
     if (last === null) throw notFollowing(chain, 'has not recently followed any cluster');
     const successorEpoch = verifiedEpoch(chain, last.change, demoted);
-    const token = tokenOf(demoted.clusterId, demoted.epoch);
+    const token = switchoverToken(demoted.clusterId, demoted.epoch);
     const awaited = { token, successorId: archive.clusterId, successorEpoch, digest: null };
     // No slot moves while a cluster follows.
     const isUnchanged = (await epochInBase(archive, base, chain)) === successorEpoch;

@@ -5,13 +5,13 @@ import type { RecordedShard } from '#backup/replay/testing/recorded-shard.ts';
 import { modeRecord, positionRecord } from '#node/following/records.ts';
 import { NEVER_FOLLOWED } from '#node/following/state.ts';
 import type { Library } from '#node/keyspace/libraries.ts';
+import type { Switchover } from '#replicator/protocol/switchover.ts';
 import { CutoverChecker } from './cutover.ts';
 import { originOf } from './locate.ts';
 import {
   type ArchivePosition,
   encodePosition,
   encodePositions,
-  type Switchover,
 } from './position.ts';
 import { successorPositions } from './successor.ts';
 import { contentOf, SimulatedStandby, SOON } from './testing/simulated-standby.ts';
@@ -64,9 +64,7 @@ describe('the standby', () => {
     await log(other, position(other, { awaited: OFFER }), other.shards.slice(0, 1));
     expect(await check()).toMatchObject({ result: 'waiting', code: 'Behind' });
     await log(other, position(other, { awaited: OFFER }));
-    const demotedUntilMs = Date.now() + 1000;
-    await other.store(demotedUntilMs);
-    expect(await check()).toEqual({ result: 'ready', token: 'id/1', demotedUntilMs });
+    expect(await check()).toEqual({ result: 'ready', token: 'id/1' });
     await log(other, promotion(''));
     expect(await check()).toMatchObject({ result: 'waiting', code: 'NotDemoted' });
     expect(standby.drivers[0].keyspace.following.all.size).toBe(0);

@@ -90,7 +90,7 @@ function fenceLine(undo: string): string {
 
 function consequences(name: string, { phase, source }: FollowView, isForced: boolean): string {
   if (isForced && (phase === 'demoting' || phase === 'demoted'))
-    return 'The switchover will be canceled, unless its record shows that the standby is promoted. If the clusters do not share a reachable backup location, make sure of that yourself, or both clusters will accept writes.';
+    return 'The switchover will be canceled, unless its record shows that the standby is promoted. If the backup location of either cluster is unreachable, make sure of that yourself, or both clusters will accept writes.';
   return `${name} will accept writes and permanently stop following ${source}. Make sure that no client writes to the source.`;
 }
 

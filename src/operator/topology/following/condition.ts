@@ -21,6 +21,7 @@ const FAULTS: ReadonlySet<string> = new Set<FollowCondition['reason']>([
   'NoSource',
   'MembersOutdated',
   'SplitBrain',
+  'PromotionUnverified',
 ]);
 
 export function needsIntervention({ reason }: { readonly reason: string }): boolean {
@@ -43,11 +44,17 @@ function evaluate(inputs: FollowInputs, status: FollowStatus | undefined): Evalu
     const hint = inputs.spec.follow?.redis === undefined ? 'a new or demoted' : 'a new';
     return ['NotFollowing', `spec.follow has no effect: only ${hint} cluster follows this source`];
   }
-  if (status.phase === 'promoted' && inputs.split !== '') return ['SplitBrain', inputs.split];
-  if (status.phase === 'promoted') return ['Promoted', 'the cluster accepts writes'];
+  if (status.phase === 'promoted') return evaluatePromoted(status);
   if (status.phase === 'promoting')
     return ['Promoting', 'the primary of each shard is being made writable'];
   return faultOf(inputs, status) ?? progressOf(status);
+}
+
+function evaluatePromoted({ split, unverified, source = 'the source' }: FollowStatus): Evaluation {
+  if (split !== undefined) return ['SplitBrain', split];
+  if (unverified !== true) return ['Promoted', 'the cluster accepts writes'];
+  const cause = 'the archiver has not checked the switchover record since the forced promotion';
+  return ['PromotionUnverified', `the cluster accepts writes, and ${source} may too: ${cause}`];
 }
 
 function faultOf(inputs: FollowInputs, status: FollowStatus): Evaluation | null {

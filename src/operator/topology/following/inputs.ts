@@ -3,6 +3,7 @@ import type { FollowingState } from '#admin-client/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { SplitCheck } from '#backup/catalog/archiver.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
 
@@ -41,8 +42,8 @@ export interface FollowInputs {
   /** The commands that have not ended. */
   readonly commands: readonly FollowCommand[];
   readonly isResharding: boolean;
-  /** The archiver's report that the other cluster of a switchover is writable too; '' for none. */
-  readonly split: string;
+  /** null if the archiver reports none, or does not respond. */
+  readonly splitCheck: SplitCheck | null;
   /** RFC 3339. */
   readonly now: string;
 }

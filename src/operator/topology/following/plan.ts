@@ -3,7 +3,7 @@
  * operator and local mode use them. The caller stores the status and passes it back. A promotion or demotion begins
  * only after it was read back, so the caller may crash at any time.
  */
-import { type FollowStatus, FORCE } from '#api/follow/status.ts';
+import type { FollowStatus } from '#api/follow/status.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { ReplicatorConfig, Stage } from '#replicator/protocol/config.ts';
 import { blockerOf } from './blockers.ts';
@@ -12,7 +12,8 @@ import { formedShards, hasAllStates, isUnpromoted, replicatorOf, statesOf } from
 import type { FollowInputs } from './inputs.ts';
 import { advance } from './phases.ts';
 import { withReport } from './report.ts';
-import { demote, isAbandoned, promote } from './requests.ts';
+import { demote, isAbandoned, isForcePending, promote } from './requests.ts';
+import { withSplitCheck } from './split.ts';
 
 /** A request to the primary `member`. */
 export interface Promotion {
@@ -41,7 +42,8 @@ export interface FollowPlan {
 
 export function planFollowing(inputs: FollowInputs): FollowPlan {
   const { status: decided, ended } = runCommands(inputs);
-  const status = decided && withReport(inputs, withoutEndedRequest(inputs, decided, ended));
+  const reported = decided && withReport(inputs, withoutEndedRequest(inputs, decided, ended));
+  const status = reported && withSplitCheck(inputs, reported);
   const stage = status === undefined ? null : stageOf(inputs, status);
   return {
     status,
@@ -62,8 +64,7 @@ function pendingPromotion(
   { request }: FollowStatus,
 ): Pick<ReplicatorConfig, 'promotion'> {
   if (spec.follow?.archive === undefined || request?.name !== 'promote') return {};
-  const isForced = commands.some(({ name, argument }) => name === 'promote' && argument === FORCE);
-  return { promotion: { request: request.token, isForced } };
+  return { promotion: { request: request.token, isForced: isForcePending(commands) } };
 }
 
 function runCommands(inputs: FollowInputs): Pick<FollowPlan, 'status' | 'ended'> {

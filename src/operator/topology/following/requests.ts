@@ -4,22 +4,22 @@
  */
 import { FENCE, FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
+import { archiveSettings } from '#api/point-in-time.ts';
+import type { CutoverCheck } from '#replicator/protocol/status.ts';
 import { blockerOf, whyNotDemotable } from './blockers.ts';
 import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowCommand, FollowInputs } from './inputs.ts';
 import { clipped } from './report.ts';
 import { isSeeding } from './seeding.ts';
+import { peerTokenOf } from './split.ts';
 
 type Request = NonNullable<FollowStatus['request']>;
 
-const UNCONFIRMED =
-  "the archive has not confirmed that the source is still read-only; if this lasts, check the source's archiver and the clocks of both sites";
-
+const OUTDATED_REPLICATOR =
+  'the image of the replicator is too old to record a switchover: upgrade this cluster, or force the promotion';
 const CONSULTING = 'checking that the other cluster of a switchover is not writable';
 /** Longer than the replicator needs to give up on the store and on the source. */
 const FORCE_WAIT_MS = 40_000;
-/** Matches the JSON of an `ArchivePosition`. */
-const OFFERED_TOKEN = /"offered":\{"token":"([^"]+)"/;
 
 export interface RequestStep {
   readonly status: FollowStatus | undefined;
@@ -35,12 +35,16 @@ export function cutoverStep(
   status: FollowStatus | undefined,
   commands: readonly FollowCommand[],
 ): CutoverStep | null {
-  if (!['following', 'stopped', 'demoted'].includes(status?.phase ?? '')) return null;
+  if (!['following', 'stopped', 'demoting', 'demoted'].includes(status?.phase ?? '')) return null;
   const argument = commands.find(({ name }) => name === 'promote')?.argument;
   if (argument === undefined) return status?.fence === undefined ? null : 'unfence';
   if (argument === FENCE) return 'fence';
-  if (argument === FORCE) return status?.request?.waitingFor === CONSULTING ? 'check' : null;
+  if (argument === FORCE) return status?.request?.name === 'promote' ? 'check' : null;
   return argument === '' ? 'check' : null;
+}
+
+export function isForcePending(commands: readonly FollowCommand[]): boolean {
+  return commands.some(({ name, argument }) => name === 'promote' && argument === FORCE);
 }
 
 export function promote(
@@ -72,59 +76,61 @@ export function promote(
 
 /**
  * A standby's replicator first consults the switchover record. The promotion proceeds without it if the replicator
- * cannot, because a disaster may be the cause.
+ * cannot, because a disaster may be the cause. It is then unverified until the archiver has checked the record.
  */
 function force(inputs: FollowInputs, status: FollowStatus, token: string): RequestStep {
   const { spec, observed, now } = inputs;
-  const request = requestOf(status, 'promote', token) ?? { name: 'promote', token, time: now };
-  const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
+  const request = promotionRequest(inputs, status, token);
+  const check = cutoverOf(inputs, status);
   const decision = check?.request === token ? check : null;
   if (decision?.result === 'refused') return { status, refusal: decision.message };
+  // A demotion that waits for a resharding has no replicator, and has published no token.
+  const mayHaveRecord =
+    spec.follow?.redis === undefined && !(status.phase === 'demoting' && inputs.isResharding);
   const canConsult =
-    spec.follow?.archive !== undefined &&
-    // No token is published yet.
-    status.phase !== 'demoting' &&
+    mayHaveRecord &&
     blockerOf(inputs) === null &&
     observed.problem === '' &&
     (check === null || check.request !== undefined) &&
     Date.parse(now) - Date.parse(request.time) < FORCE_WAIT_MS;
   if (canConsult && decision?.result !== 'ready')
     return { status: { ...status, request: { ...request, waitingFor: CONSULTING } } };
-  const offeredToken = offeredTokenOf(inputs, status);
-  const promotion = { time: now, forced: true, ...(offeredToken !== '' && { offeredToken }) };
-  return { status: { ...status, phase: 'promoting', promotion } };
+  const peerToken = peerTokenOf(statesOf(observed, status));
+  const promotion = { time: now, forced: true, ...(peerToken !== '' && { peerToken }) };
+  const isVerified = decision?.result === 'ready' && decision.isUnverified !== true;
+  // A cluster without an archive takes part in no switchover.
+  const unverified = mayHaveRecord && !isVerified && archiveSettings(spec) !== null;
+  return {
+    status: { ...status, phase: 'promoting', promotion, ...(unverified && { unverified }) },
+  };
 }
 
-/** Returns '' unless the shards' positions in an archive show the source as demoted. */
-function offeredTokenOf({ observed }: FollowInputs, status: FollowStatus): string {
-  const tokens = statesOf(observed, status)
-    .flatMap(({ positions }) => Object.values(positions))
-    .flatMap(({ detail }) => OFFERED_TOKEN.exec(detail)?.[1] ?? []);
-  return tokens.at(0) ?? '';
+function promotionRequest({ now }: FollowInputs, status: FollowStatus, token: string): Request {
+  return requestOf(status, 'promote', token) ?? { name: 'promote', token, time: now };
+}
+
+function cutoverOf({ observed }: FollowInputs, { epoch }: FollowStatus): CutoverCheck | null {
+  return observed.cutover?.epoch === epoch ? observed.cutover : null;
 }
 
 function awaitCutover(
-  { observed, now }: FollowInputs,
+  inputs: FollowInputs,
   status: FollowStatus,
   token: string,
   isFenced: boolean,
 ): RequestStep {
-  const request: Request = requestOf(status, 'promote', token) ?? {
-    name: 'promote',
-    token,
-    time: now,
-  };
+  const { spec, observed, now } = inputs;
+  const request = promotionRequest(inputs, status, token);
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
-  const check = observed.cutover?.epoch === status.epoch ? observed.cutover : null;
+  const check = cutoverOf(inputs, status);
   // The replicator's configuration does not have this request yet.
   if ((check?.request ?? token) !== token) return { status: { ...status, request } };
   if (check?.result === 'ready') {
     // The status must keep the commands that undo the fence, because the replicator is deleted.
     if (isFenced && replicatorOf(observed, status)?.fence === undefined)
       return { status: { ...status, request } };
-    // Without a record, the source may have canceled the switchover in an entry that is not archived yet.
-    if ((check.demotedUntilMs ?? Infinity) <= Date.parse(request.time))
-      return { status: { ...status, request: { ...request, waitingFor: UNCONFIRMED } } };
+    if (spec.follow?.redis === undefined && check.request === undefined)
+      return { status, refusal: OUTDATED_REPLICATOR };
     const promotion = { time: now, forced: false, switchoverToken: check.token };
     return { status: { ...status, phase: 'promoting', promotion } };
   }
@@ -142,6 +148,9 @@ export function demote(
   const running = requestOf(status, 'demote', token);
   if (status !== undefined && running !== undefined) return awaitDemotion(inputs, status, running);
   if (status?.phase === 'demoted') return { status, refusal: '' };
+  // The status holds one request, and the promotion needs it.
+  if (status?.phase === 'demoting' && isForcePending(inputs.commands))
+    return { status, refusal: 'a forced promotion was requested' };
   const request: Request = { name: 'demote', token, time: inputs.now };
   if (status?.phase === 'demoting') return { status: { ...status, request } };
   if (isUnpromoted(status)) return { status, refusal: 'the cluster is already read-only' };

@@ -1,4 +1,5 @@
 /** Plans a cluster's archiver, and reports the state of its archive. Pure. */
+import { archiveLocation } from '#api/follow/spec.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
@@ -60,11 +61,16 @@ export function archiverActions(
     cluster: clusterAccess({ ...context, clusterId }, shards),
     listen: { host: '::', port: METRICS_PORT },
   };
+  // The pod gets this location before a promotion needs it, so that no switchover waits for a new pod.
+  const followed = spec.follow?.archive;
+  const peer =
+    followed && withIdentity(archiveLocation(followed, spec.backups), spec.serviceAccountName);
   return [
     {
       type: 'apply-archiver',
       config,
       backups: withIdentity(spec.backups, spec.serviceAccountName),
+      ...(peer && { peer }),
       ...companionSettings(view),
     },
   ];

@@ -11,6 +11,7 @@ import {
   text,
 } from '#operator/controllers/memorycluster/companions/request.ts';
 
+const isSplitCheck = record({ epoch: Number.isSafeInteger, split: text() });
 const isStatus = record({
   clusterId: text(),
   windows: records({ fromMs: isTime, toMs: isTime }),
@@ -23,7 +24,7 @@ const isStatus = record({
   lagMs: isTime,
   shards: records({ name: text(), state: text(), timeMs: isTime }),
   base: text(1024),
-  split: (value) => value === undefined || text()(value),
+  splitCheck: (value) => value === undefined || isSplitCheck(value),
   error: orNull(record({ message: text() })),
 });
 

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { ANNOTATIONS, COMPANION_CONFIG_FILE, LABELS } from '#api/names.ts';
 import { KubeClient } from '#kube/client.ts';
 import { type KindName, pathOf } from '#kube/kinds.ts';
-import { fieldAt, type KubeObject } from '#kube/object.ts';
+import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
@@ -262,4 +262,33 @@ test('a bound spool claim keeps its StorageClass if the spec names another', asy
   expect(at('PersistentVolumeClaim', 'shop-replicator')).toMatchObject({
     spec: { storageClassName: 'old' },
   });
+});
+
+test("a standby's companions get both locations, and start without the Secret of the second", async () => {
+  const cluster = new FollowingCluster(1);
+  cluster.spec = {
+    backups: { s3: { bucket: 'west', secretName: 'west' } },
+    follow: {
+      archive: { clusterName: 'b', backups: { s3: { bucket: 'east', secretName: 'east' } } },
+    },
+  };
+  const { context, actions } = cluster.settle();
+  for (const action of actions) {
+    if (action.type === 'apply-archiver' || action.type === 'apply-replicator')
+      await objects.apply(context ?? CONTEXT, action);
+  }
+  const own = { bucket: 'west', variablePrefix: 'TARGET_' };
+  const other = { bucket: 'east', variablePrefix: 'SOURCE_' };
+  for (const [name, config, required] of [
+    ['shop-archiver', { store: own, peerStore: other }, 'west'],
+    ['shop-replicator', { source: { store: other, ownStore: own } }, 'east'],
+  ] as const) {
+    expect(JSON.parse(secretText(at('Secret', name), COMPANION_CONFIG_FILE))).toMatchObject(config);
+    const [container] = listAt(at('Deployment', name), 'spec', 'template', 'spec', 'containers');
+    const secrets = listAt(container, 'env')
+      .map((variable) => fieldAt(variable, 'valueFrom', 'secretKeyRef'))
+      .filter((reference) => fieldAt(reference, 'optional') !== true)
+      .map((reference) => fieldAt(reference, 'name'));
+    expect(secrets).toEqual([required, required]);
+  }
 });

@@ -165,9 +165,12 @@ export class CompanionObjects {
 
   /** The UID of each Secret salts the hash, because users who cannot read Secrets can see it. */
   async #hashSecrets(namespace: string, spec: CompanionSpec): Promise<string> {
-    const { secretName = spec.secretName ?? '', caSecretName = '' } = bucketOf(spec.backups) ?? {};
+    const names = [spec.backups, ...(spec.source ? [spec.source] : [])].flatMap((location) => {
+      const { secretName = spec.secretName ?? '', caSecretName = '' } = bucketOf(location) ?? {};
+      return [secretName, caSecretName];
+    });
     const hash = createHash('sha256');
-    for (const name of [secretName, caSecretName]) {
+    for (const name of names) {
       const secret = name === '' ? null : await this.#env.secrets.read(namespace, name, 0);
       hash.update(JSON.stringify([secret?.metadata.uid, secret?.['data']]));
     }

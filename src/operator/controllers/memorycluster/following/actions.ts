@@ -32,7 +32,7 @@ export function planFollow(view: ClusterView, now: string): FollowPlan {
     observed: { ...view.observed.following, problem: problemOf(view) },
     commands: newCommands(view),
     isResharding: isResharding(view),
-    split: view.observed.archiver?.status?.split ?? '',
+    splitCheck: view.observed.archiver?.status?.splitCheck ?? null,
     now,
   });
   return isUndecided ? { ...plan, condition: null } : plan;

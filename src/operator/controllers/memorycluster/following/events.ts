@@ -3,7 +3,7 @@ import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import { needsIntervention } from '#operator/topology/following/condition.ts';
 
-/** Returns an Event if the reason of the condition `Following` has changed. */
+/** Returns an Event for a forced promotion, and for a new reason of the condition `Following`. */
 export function followEvents(
   previous: MemoryClusterStatus | undefined,
   status: MemoryClusterStatus,
@@ -13,13 +13,15 @@ export function followEvents(
   );
   if (after === undefined || after.reason === before?.reason) return [];
   const { reason, message } = after;
-  const { promotion, streams = [] } = status.follow ?? {};
-  if (reason === 'Promoted' && promotion?.forced === true) {
-    const [oldest = 'an unknown time'] = streams.map(({ time }) => time).toSorted();
-    const note = `the promotion was forced: writes that the source made after ${oldest} may be missing`;
-    return [{ type: 'Warning', reason: 'PromotionForced', action: 'Follow', note }];
-  }
   const isFault =
     needsIntervention(after) || reason === 'ReplicationFailing' || reason === 'ReplicationLagging';
-  return [{ type: isFault ? 'Warning' : 'Normal', reason, action: 'Follow', note: message }];
+  const type = isFault ? 'Warning' : 'Normal';
+  const event: EventInput = { type, reason, action: 'Follow', note: message };
+  const { phase, promotion, streams = [] } = status.follow ?? {};
+  const isNew = phase === 'promoted' && previous?.follow?.phase !== 'promoted';
+  if (!isNew || promotion?.forced !== true) return [event];
+  const [oldest = 'an unknown time'] = streams.map(({ time }) => time).toSorted();
+  const note = `the promotion was forced: writes that the source made after ${oldest} may be missing`;
+  const forced: EventInput = { type: 'Warning', reason: 'PromotionForced', action: 'Follow', note };
+  return isFault ? [forced, event] : [forced];
 }

@@ -20,7 +20,7 @@ import {
 import { cutoverStep } from '#operator/topology/following/requests.ts';
 import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
 
-const READY = { result: 'ready', token: 'switchover' } as const;
+const READY = { result: 'ready', token: 'switchover', request: '1' } as const;
 const PROBLEM = { code: 'Code', message: 'the cause' };
 
 function stageOf({ actions }: Plan): string | undefined {
@@ -154,14 +154,12 @@ describe('a promotion', () => {
     expect(cluster.readOnlyShards()).toBe(2);
   });
 
-  test('waits until the archive shows the source as demoted after the request', () => {
+  test('is refused if the replicator is too old to record the switchover', () => {
     const cluster = new FollowingCluster(1).request('promote', '@1');
-    cluster.cutover = { ...READY, demotedUntilMs: NOW_MS };
-    expect(cluster.settle().status.follow?.request?.waitingFor).toContain('still read-only');
+    cluster.cutover = { result: 'ready', token: READY.token };
+    cluster.settle();
+    expect(cluster.result('promote')).toContain('too old to record a switchover');
     expect(cluster.readOnlyShards()).toBe(2);
-    cluster.seconds = 5;
-    cluster.cutover = { ...READY, demotedUntilMs: NOW_MS + 1 };
-    expect(cluster.settle().status.follow?.phase).toBe('promoted');
   });
 
   test.each(['', 'force'])('with "%s" waits for the decision on its own request', (argument) => {
@@ -181,9 +179,12 @@ describe('a promotion', () => {
     expect(cluster.settle().status.follow?.phase).toBe('promoted');
   });
 
-  test('by force proceeds without a decision, and the archiver then watches for a split', () => {
+  test.each([
+    { awaited: null, offered: { token: 'east/3' } },
+    { awaited: { token: 'own/1', successorId: 'east', successorEpoch: 3 }, offered: null },
+  ])('by force at %j proceeds without a decision, and is then checked for a split', (position) => {
     const cluster = new FollowingCluster(1).request('promote', 'force@1');
-    const detail = JSON.stringify({ awaited: null, offered: { token: 'east/3' } });
+    const detail = JSON.stringify(position);
     cluster.states.set('0001', {
       ...shardState(1),
       positions: { a: { offset: 0, timeMs: NOW_MS, detail } },
@@ -192,11 +193,44 @@ describe('a promotion', () => {
     expect(cluster.readOnlyShards()).toBe(2);
     cluster.seconds = 40;
     expect(cluster.settle().actions.find(({ type }) => type === 'apply-archiver')).toMatchObject({
-      config: { promotion: { sourceToken: 'east/3', forcedEpoch: 1 } },
+      config: { promotion: { peerToken: 'east/3', epoch: 1, isForced: true } },
     });
     expect(cluster.states.get('0001')).toMatchObject({ isFollowing: false, token: '' });
-    cluster.split = 'both accept writes';
-    expect(reasonOf(cluster.settle().status, 'Following')).toBe('SplitBrain');
+    const reasons = [
+      { epoch: 0, split: '' },
+      { epoch: 1, split: '' },
+      null,
+      { epoch: 1, split: 'both accept writes' },
+      null,
+      { epoch: 1, split: '' },
+    ].map((check) => {
+      cluster.splitCheck = check;
+      return reasonOf(cluster.settle().status, 'Following');
+    });
+    expect(reasons.join(' ')).toBe(
+      'PromotionUnverified Promoted Promoted SplitBrain SplitBrain Promoted',
+    );
+  });
+
+  test.each([
+    [false, 'Promoted'],
+    [true, 'PromotionUnverified'],
+  ])('by force with isUnverified %s has the reason %s', (isUnverified, reason) => {
+    const cluster = new FollowingCluster(1).request('promote', 'force@1');
+    cluster.cutover = { ...READY, isUnverified };
+    expect(reasonOf(cluster.settle().status, 'Following')).toBe(reason);
+    cluster.spec = { follow: undefined, pointInTimeRecovery: undefined };
+    expect(reasonOf(cluster.settle().status, 'Following')).toBe('Promoted');
+  });
+
+  test("gives the archiver the source's location", () => {
+    const cluster = new FollowingCluster(1);
+    cluster.spec = {
+      follow: { archive: { clusterName: 'b', backups: { s3: { bucket: 'east' } } } },
+    };
+    expect(cluster.settle().actions.find(({ type }) => type === 'apply-archiver')).toMatchObject({
+      peer: { s3: { bucket: 'east' } },
+    });
   });
 
   test('by force needs no replicator, and reports the lowest positions and the stop reason', () => {
@@ -211,6 +245,7 @@ describe('a promotion', () => {
     expect(cluster.result('promote')).toBe('Refused: the cause');
     expect(cluster.request('promote', 'force@2').settle().status.follow).toMatchObject({
       phase: 'promoted',
+      unverified: true,
       promotion: { forced: true },
       streams: [{ name: 'a', offset: 7, time: after(7) }],
       stopReason: { inconsistent: true },
@@ -270,12 +305,25 @@ describe('a demotion', () => {
     expect(intervalMs()).toBe(5000);
   });
 
-  test('is canceled by a forced promotion', () => {
+  test('is canceled by a forced promotion only after the switchover record was consulted', () => {
     const cluster = new FollowingCluster(0).request('demote', '@1');
     cluster.settle();
     cluster.states.set('0001', shardState(1));
-    expect(cluster.request('promote', 'force@2').settle().status.follow?.phase).toBe('promoted');
-    expect(cluster.result('demote')).toBe('Refused: the cluster was promoted');
+    const { status, actions } = cluster.request('promote', 'force@2').settle();
+    expect(actions.find(({ type }) => type === 'apply-replicator')).toMatchObject({
+      config: { stage: 'demote', promotion: { request: '2', isForced: true } },
+    });
+    const pending = [{ name: 'promote', argument: 'force', token: '2' }];
+    expect(cutoverStep(status.follow, pending)).toBe('check');
+    expect(cluster.result('demote')).toBe('Refused: a forced promotion was requested');
+    cluster.cutover = { result: 'refused', ...PROBLEM, request: '2' };
+    expect(cluster.settle().status.follow?.phase).toBe('demoting');
+    expect([cluster.result('promote'), cluster.readOnlyShards()]).toEqual([
+      'Refused: the cause',
+      1,
+    ]);
+    cluster.cutover = { ...READY, request: '3' };
+    expect(cluster.request('promote', 'force@3').settle().status.follow?.phase).toBe('promoted');
   });
 
   test.each([

@@ -33,7 +33,7 @@ const isReady = record({
   ...ORIGIN,
   result: oneOf(['ready']),
   token: text(1024),
-  demotedUntilMs: (value) => value === undefined || isCount(value),
+  isUnverified: oneOf([undefined, true, false]),
 });
 const isNotReady = record({ ...ORIGIN, ...PROBLEM, result: oneOf(['waiting', 'refused']) });
 const isCutover: Check = (value) => isReady(value) || isNotReady(value);

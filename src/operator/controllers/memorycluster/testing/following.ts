@@ -1,5 +1,6 @@
 /** Simulates a following cluster of two shards across reconciles, for tests. */
 import type { FollowingState } from '#admin-client/wire.ts';
+import type { SplitCheck } from '#backup/catalog/archiver.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { CutoverResult, ReplicatorStatus } from '#replicator/protocol/status.ts';
@@ -40,7 +41,7 @@ export class FollowingCluster {
   previous: Observed['previous'];
   replicator: ReplicatorStatus | null = null;
   cutover: (CutoverResult & { readonly request?: string }) | null = null;
-  split = '';
+  splitCheck: SplitCheck | null = null;
   seconds = 0;
   hasOldMembers = false;
   readonly #base = archived(STANDBY_SPEC, serving({ spec: { numShards: 2 } }));
@@ -101,7 +102,10 @@ export class FollowingCluster {
       members: new Map(members),
       archiver: base.archiver && {
         ...base.archiver,
-        status: base.archiver.status && { ...base.archiver.status, split: this.split },
+        status: base.archiver.status && {
+          ...base.archiver.status,
+          ...(this.splitCheck && { splitCheck: this.splitCheck }),
+        },
       },
       following: { replicator, problem: '', cutover, states: new Map(states) },
     };
