@@ -60,6 +60,8 @@ export interface MemberStatus {
   readonly hasTokenTrust?: boolean;
   /** The member serves the change feed. Earlier versions omit this field. */
   readonly hasFeed?: boolean;
+  /** Present once the member has received a signal to stop. */
+  readonly isStopping?: boolean;
   /** Epoch 0 on a log member. Versions that cannot follow another database omit this field. */
   readonly following?: { readonly epoch: number; readonly isFollowing: boolean };
   /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */

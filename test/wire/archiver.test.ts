@@ -171,13 +171,14 @@ test('a new key is used without a restart, and SIGTERM makes the last write rest
     return readFileSync(join(location, rangeName(archive, chain, first)), 'latin1');
   };
   await expect.poll(lastRange, { timeout: 30_000 }).toContain('new-key');
-  configure({ intervalMs: DAY_MS });
+  configure({ intervalMs: DAY_MS, memberStopWaitMs: 100 });
   await write('the last write');
   const nowMs = Date.now();
   await stop(archiver.child, 'SIGTERM');
   expect(archiver.child.exitCode).toBe(0);
   expect(historiesAt(await loadTimeline(archive), nowMs)).toHaveLength(1);
   expect(await occurrencesOf('the last write')).toBe(1);
+  expect((await loadTimeline(archive)).isOutlived).toBe(true);
 });
 
 test('a diverged log and a deleted range each begin a new chain with a new base', async () => {
@@ -196,7 +197,8 @@ test('a diverged log and a deleted range each begin a new chain with a new base'
   archiver = await start();
   const { windows, gaps } = await caughtUp();
   expect(gaps).toMatchObject([{ fromMs: windows[0].toMs + 1, toMs: windows[1].fromMs - 1 }]);
-  const { chains, bases } = await loadTimeline(archive);
+  const { chains, bases, isOutlived } = await loadTimeline(archive);
+  expect(isOutlived).toBe(false);
   expect(chains.map(({ reason }) => reason)).toEqual(['New', 'New', 'Diverged', 'Damaged']);
   expect(bases.at(-1)?.binding.chains).toEqual({ '0001': 2, '0002': 2 });
 });

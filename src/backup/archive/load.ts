@@ -20,6 +20,7 @@ import {
 } from '#backup/timeline/names.ts';
 import type { Archive } from './archive.ts';
 import { BATCH_RANGES, lastRanges } from './listing.ts';
+import { isOutlived } from './outlived.ts';
 import { prefetched } from './prefetch.ts';
 
 const CONCURRENT_CHAINS = 4;
@@ -55,7 +56,8 @@ export async function loadTimeline(archive: Archive): Promise<LoadedTimeline> {
     const added = (await listChains(archive)).filter(
       (id) => !chainIds.some((one) => isSameChain(one, id)),
     );
-    if (added.length === 0) return { bases, chains, chainIds, unreadable };
+    if (added.length === 0)
+      return { bases, chains, chainIds, unreadable, isOutlived: await isOutlived(archive, chains) };
     chainIds.push(...added);
     for await (const chain of prefetched(added, CONCURRENT_CHAINS, load)) {
       if (chain !== null) chains.push(chain);

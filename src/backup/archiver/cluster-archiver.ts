@@ -1,7 +1,9 @@
 /** Archives all shards of a cluster into one store with one set of keys. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { Archive } from '#backup/archive/archive.ts';
 import { loadTimeline } from '#backup/archive/load.ts';
+import { markOutlived } from '#backup/archive/outlived.ts';
 import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
 import type { ShardAccess } from '#backup/catalog/task.ts';
 import { openStore } from '#backup/store/open.ts';
@@ -19,6 +21,9 @@ import { waitFor } from '#backup/companion/wait.ts';
 const OPEN_RANGES_BYTES = 16 << 20;
 const MIN_RANGE_BYTES = 256 << 10;
 const MAX_RANGE_BYTES = 2 << 20;
+/** A cluster counts as stopped after this many polls in a row without a running member. */
+const STOPPED_POLLS = 3;
+const MEMBER_POLL_MS = 500;
 
 export interface Observers {
   readonly log: Logger;
@@ -122,12 +127,33 @@ export class ClusterArchiver implements SchedulerHost {
     return isRestorable();
   }
 
-  /** Resolves when the requests in flight have ended. */
-  async stop(): Promise<void> {
+  /**
+   * Resolves when the requests in flight have ended.
+   * @param memberStopWaitMs see `ArchiverConfig`.
+   */
+  async stop(memberStopWaitMs?: number): Promise<void> {
     this.#scheduler.stop();
     for (const shard of this.shards) shard.stop();
-    await Promise.all([this.#scheduling, ...this.#runs.values()]);
+    // A base backup can take long to end, and does not change the chains.
+    await Promise.all(this.#runs.values());
+    if (memberStopWaitMs !== undefined && (await this.#keepsRunning(memberStopWaitMs))) {
+      await markOutlived(this.archive, this.timeline.chains).catch((error: unknown) =>
+        this.#observers.log.warn({ error: String(error) }, 'cannot mark the archive as outlived'),
+      );
+    }
+    await this.#scheduling;
+    for (const { members } of this.shards) members.close();
     this.archive.store.close();
+  }
+
+  async #keepsRunning(waitMs: number): Promise<boolean> {
+    const untilMs = performance.now() + waitMs;
+    for (let misses = 0; misses < STOPPED_POLLS; await sleep(MEMBER_POLL_MS)) {
+      const running = await Promise.all(this.shards.map(({ members }) => members.isRunning()));
+      misses = running.includes(true) ? 0 : misses + 1;
+      if (misses === 0 && performance.now() >= untilMs) return true;
+    }
+    return false;
   }
 
   #startShard(access: ShardAccess): ShardArchiver {

@@ -11,10 +11,11 @@ import { ArchiverService, DRAIN_MS } from './service.ts';
 
 /** A request to an unreachable store can take minutes. Abandoning it is safe, because objects appear atomically. */
 const EXIT_MS = DRAIN_MS + 2000;
+/** The time to ask the members once more, and to mark the archive as outlived. */
+const MARK_MS = 5000;
 
 const log = pino({ base: null });
 const stopping = new AbortController();
-const deadline = once(stopping.signal, 'abort').then(() => sleep(EXIT_MS));
 
 function stop(signal: NodeJS.Signals): void {
   log.info({ signal }, 'storing the remaining entries before exiting');
@@ -29,6 +30,15 @@ async function main(path: string | undefined): Promise<number> {
     log,
     onStored: (sizeBytes) => metrics.countRange(sizeBytes),
   });
+  const deadline = once(stopping.signal, 'abort')
+    .then(() => sleep(EXIT_MS))
+    .then(() =>
+      sleep(
+        service.config.memberStopWaitMs === undefined
+          ? 0
+          : service.config.memberStopWaitMs + MARK_MS,
+      ),
+    );
   process.on('SIGTERM', stop).on('SIGINT', stop);
   log.info({ port: await serve(service, metrics) }, 'listening');
   await Promise.race([service.run(stopping.signal), deadline]);

@@ -43,7 +43,7 @@ export class ArchiverService {
       this.#reload();
     }
     this.isDrained = (await this.#archiver?.drain(AbortSignal.timeout(DRAIN_MS))) ?? false;
-    await this.#archiver?.stop();
+    await this.#archiver?.stop(this.config.memberStopWaitMs);
   }
 
   /** Returns null while the archive is being loaded. */
@@ -92,7 +92,8 @@ export class ArchiverService {
       this.#archiver?.configure(config);
     } else {
       // The old store may be unreachable, and overlapping archivers are harmless, so the next one does not wait.
-      void this.#archiver?.stop();
+      const isMoved = !isDeepStrictEqual(config.store, this.config.store);
+      void this.#archiver?.stop(isMoved ? 0 : undefined);
       this.#archiver = null;
       this.#stoppedMs = Date.now();
     }

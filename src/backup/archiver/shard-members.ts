@@ -59,6 +59,12 @@ export class ShardMembers {
     return Math.max(...(await this.#statuses()).map(({ commitIndex }) => commitIndex));
   }
 
+  /** True if a member responds and has not been asked to stop. */
+  async isRunning(): Promise<boolean> {
+    const statuses = await this.#statuses().catch(() => []);
+    return statuses.some(({ isStopping }) => isStopping !== true);
+  }
+
   close(): void {
     for (const client of this.#clients) client.close();
   }

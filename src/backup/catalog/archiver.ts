@@ -21,6 +21,11 @@ export interface ArchiverConfig
   readonly peerStore?: StoreLocation;
   /** The ID of the cluster whose backup or archive this cluster was restored from. */
   readonly restoredFrom?: string;
+  /**
+   * A stopping archiver waits this long for the members to stop too, and otherwise marks the archive as outlived.
+   * Absent if the cluster is known to stop with the archiver.
+   */
+  readonly memberStopWaitMs?: number;
   readonly retentionMs: number;
   /** The longest time for which a range stays open. */
   readonly intervalMs: number;

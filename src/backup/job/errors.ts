@@ -17,10 +17,12 @@ export type BackupJobErrorCode =
   | 'NoArchive'
   /** The log archive does not cover the requested time or index. */
   | 'NotRestorable'
-  /** The name or the time may mean several clusters or histories, or the archive may lack the last flush. */
+  /** The name or the time may mean several clusters or histories, or the archive may lack the last writes. */
   | 'Ambiguous'
   /** The log archive contains no FLUSHALL or FLUSHDB. */
   | 'NoFlush'
+  /** A replay cannot write to the location of its result. */
+  | 'NotWritable'
   /** A member is not the one that the task describes, so the task is obsolete. */
   | 'WrongMember';
 

@@ -1,6 +1,9 @@
 import { globSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { lastReport } from '#backup/job/testing/made-backup.ts';
+import { FolderStore } from '#backup/store/folder.ts';
+import { StoreError } from '#backup/store/store.ts';
+import { replay } from './replay.ts';
 import {
   ALL,
   expectReport,
@@ -127,6 +130,51 @@ test('beforeFlush is refused if the archiver was killed, or is behind a cluster 
   cluster.nextRangeMs = 5000;
   await cluster.store(4000);
   expect(await failureOf(cluster.plan('beforeFlush'))).toMatch(refusal);
+});
+
+test('latest and beforeFlush need a time while the cluster has outlived its archive', async () => {
+  const cluster = await RecordedCluster.create();
+  const shard = await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  shard.write(1500, ({ keyspace }) => keyspace.flushAll());
+  for (const endMs of [3000, 4000]) {
+    await cluster.store(endMs);
+    expect(await cluster.plan('latest')).toMatchObject({ timeMs: endMs - 1 });
+    await cluster.outliveArchive();
+  }
+  await cluster.outliveArchive();
+  expect(globSync(`${cluster.folder}/**/*.outlived`)).toHaveLength(1);
+  for (const time of ['latest', 'beforeFlush'] as const)
+    expect(await failureOf(cluster.plan(time))).toMatch(/^Ambiguous: .*kept running.*:03.999Z/);
+  expect(await cluster.plan(3999)).toMatchObject({ timeMs: 3999 });
+});
+
+test('latest works after a disaster, but not behind a cluster that serves', async () => {
+  const cluster = await RecordedCluster.create();
+  await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  cluster.nextRangeMs = 5000;
+  await cluster.store(3000);
+  expect(await cluster.plan('latest')).toMatchObject({ timeMs: 2999 });
+  const task = { ...cluster.replayTask('latest'), task: 'plan', existedAtMs: 3001 } as const;
+  expect(await failureOf(lastReport(task))).toMatch(/^Ambiguous: .*the present.*:02.999Z/);
+});
+
+test('a replay to a read-only location fails before it reads any data', async () => {
+  const cluster = await RecordedCluster.create();
+  await cluster.addShard('0001', ALL);
+  await cluster.takeBase(1000);
+  await cluster.store(3000);
+  const readOnly = new (class extends FolderStore {
+    override create(): Promise<void> {
+      return Promise.reject(new StoreError('Denied', 'access denied'));
+    }
+  })(cluster.folder);
+  const reports: string[] = [];
+  await expect(
+    replay(cluster.replayTask('latest'), readOnly, readOnly, ({ type }) => reports.push(type)),
+  ).rejects.toMatchObject({ code: 'NotWritable' });
+  expect(reports).toEqual(['plan']);
 });
 
 test('unreadable objects prevent latest only if they can hold a later time', async () => {

@@ -5,7 +5,8 @@ import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Base } from '#backup/timeline/chain.ts';
 import { windowsOf } from '#backup/timeline/windows.ts';
-import { awaitLastEntries, type CurrentArchive, findFlush } from './before-flush.ts';
+import { awaitLastEntries, awaitTime, type CurrentArchive, whyIncomplete } from './archive-end.ts';
+import { findFlush } from './before-flush.ts';
 import {
   coveragesAt,
   formatTime,
@@ -38,10 +39,7 @@ export async function planReplay(
   const { time, base } = target;
   const archives = withBase(await openArchives(store, source), base);
   const chosen = chooseArchive(archives, source, typeof time === 'number' ? time : Infinity);
-  const current =
-    time === 'beforeFlush' && base === ''
-      ? await awaitLastEntries(chosen, source.existedAtMs)
-      : { opened: chosen, neededMs: 0 };
+  const current = await awaitEnd(chosen, source, target);
   const { opened } = current;
   const unreadable = firstUnreadable([opened]);
   let request = await resolveTarget(current, target);
@@ -56,7 +54,12 @@ export async function planReplay(
   }
   for (;;) {
     const result = await planAt(opened, request);
-    if (!('reason' in result)) return result;
+    if (!('reason' in result)) {
+      const fault = time === 'latest' && base === '' ? whyIncomplete(current) : '';
+      if (fault === '') return result;
+      const fix = `to restore without them, name the time ${formatTime(result.timeMs)} (the end of the archive)`;
+      throw new BackupJobError('Ambiguous', `${fault}, so it may lack later writes: ${fix}`);
+    }
     const hasEarlierTime = Number.isFinite(result.beforeMs) && result.beforeMs < request.timeMs;
     if (target.time !== 'latest' || !hasEarlierTime) {
       const refusal = notRestorable(request.timeMs, result);
@@ -70,6 +73,16 @@ export function planReport({ archive, timeMs, base, cuts }: Plan): PlanReport {
   const { backup, cluster } = base.manifest;
   const { namespace } = cluster;
   return { type: 'plan', clusterId: archive.clusterId, namespace, timeMs, base: backup, cuts };
+}
+
+async function awaitEnd(
+  opened: OpenArchive,
+  { existedAtMs }: ArchiveSource,
+  { time, base }: RecoveryTarget,
+): Promise<CurrentArchive> {
+  if (base === '' && existedAtMs !== undefined) return await awaitTime(opened, existedAtMs);
+  if (base === '' && time === 'beforeFlush') return await awaitLastEntries(opened);
+  return { opened, neededMs: 0 };
 }
 
 async function resolveTarget(

@@ -3,10 +3,12 @@
  * fails leaves no backup. See docs/internals/replay.md.
  */
 import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { PlanReport, ReplayTask } from '#backup/catalog/archive-tasks.ts';
 import { type Manifest, slotCoverageError } from '#backup/catalog/manifest.ts';
 import { manifestName, partName } from '#backup/catalog/names.ts';
+import { BackupJobError } from '#backup/job/errors.ts';
 import { sumStatistics } from '#backup/job/manifest-statistics.ts';
 import { Progress, type Reporter } from '#backup/job/progress.ts';
 import { completeBackup, findManifest, sweep } from '#backup/job/stored-backups.ts';
@@ -34,6 +36,7 @@ export async function replay(
   const plan = await planReplay(source, task, task.target);
   emit(planReport(plan));
   const object = manifestName(task.cluster, plan.archive.clusterId, task.backup);
+  await checkWritable(store, object);
   const built = await buildParts(task, plan, store, object, emit);
   const manifest = await completeBackup(store, object, manifestOf(task, plan, built, store.keyId));
   // An overlapping run may have finished first, with another meaning of `latest`.
@@ -42,6 +45,20 @@ export async function replay(
   emit({ type: 'backup', object, manifest });
   // A failed cleanup of other runs' leftovers must not fail this backup.
   await sweep(store, object, Date.now()).catch(() => undefined);
+}
+
+/** Fails before the first shard is replayed, which can take hours. */
+async function checkWritable(store: Store, object: string): Promise<void> {
+  const probe = partName(object, randomBytes(6).toString('hex'), '0000');
+  try {
+    await store.create(probe, 0, Readable.from([]));
+  } catch (error) {
+    if (!(error instanceof StoreError && error.code === 'Denied')) throw error;
+    const fault = `a replay stores its result as a backup, but ${store.location} is not writable`;
+    throw new BackupJobError('NotWritable', `${fault} (${error.message})`);
+  }
+  // The name is that of a part, so the sweep deletes an object that remains.
+  await store.remove([probe]).catch(() => undefined);
 }
 
 async function buildParts(

@@ -9,6 +9,7 @@ const SCRIPTS = [
   'create write flush delete restore write delete restore create create',
   'create delete create delete create write flush delete restore write',
   'create follow write sync switch write switch delete promote write',
+  'create write restart flush write unarchive restore',
 ].map((script) => script.split(' '));
 const STEPS = 14;
 
@@ -22,6 +23,6 @@ test(`a restore by name gives the intended data or a refusal (${SEEDS} seeds fro
     for (const outcome of world.outcomes) outcomes.add(outcome);
   }
   const expected =
-    'Ambiguous NoFlush NotRestorable beforeFlush latest promoted restored standby time';
+    'Ambiguous NoFlush NotRestorable beforeFlush latest outlived promoted restored standby time';
   expect([...outcomes].sort().join(' ')).toBe(expected);
 }, 1_800_000);

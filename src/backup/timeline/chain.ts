@@ -113,6 +113,8 @@ export interface Damage {
 export interface Timeline {
   /** Only the archiver searches for damage. A replay finds it when it reads the range. */
   readonly damage?: readonly Damage[];
+  /** The cluster kept running after the end of the archive, so it may have accepted writes that the archive lacks. */
+  readonly isOutlived?: boolean;
   readonly bases: readonly Base[];
   readonly chains: readonly Chain[];
 }
@@ -131,6 +133,11 @@ export function lastPositionOf({ tail, after }: Chain): Position {
 
 export function lastTimeOf({ tail }: Chain): number {
   return tail?.timeMs ?? 0;
+}
+
+/** Returns the time of the newest archived entry; 0 if there is none. */
+export function endTimeOf(chains: readonly Chain[]): number {
+  return Math.max(0, ...chains.map(lastTimeOf));
 }
 
 /** Returns the chain that ends with this range. */

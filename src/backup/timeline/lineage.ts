@@ -1,10 +1,10 @@
 /** Summarizes an archive for the choice among clusters with one name: when it accepted writes, and on whose data. */
 import type { Period } from '#backup/catalog/archiver.ts';
 import { type Totals, totalsOf } from '#backup/catalog/manifest.ts';
-import { lastTimeOf, type RoleChange, type Timeline } from './chain.ts';
+import { endTimeOf, type RoleChange, type Timeline } from './chain.ts';
 import { startTimeOf, windowsOf } from './windows.ts';
 
-/** A period in which a cluster accepted writes, as far as its archive retains it. */
+/** A period in which a cluster accepted writes, as far as its archive retains it. An unknown end is Infinity. */
 export interface WritePeriod extends Period {
   /** The ID of the cluster whose data it began with; '' for none, or if the archive does not record it. */
   readonly parentId: string;
@@ -30,7 +30,7 @@ interface Role extends RoleChange {
 }
 
 export function summaryOf(clusterId: string, timeline: Timeline): ArchiveSummary {
-  const { bases, chains } = timeline;
+  const { bases, chains, isOutlived = false } = timeline;
   const newest = bases.at(-1);
   const restoredFrom = bases.map(({ binding }) => binding.lineage?.restoredFrom).findLast(Boolean);
   const shards = [...new Set(chains.map(({ shard }) => shard))].map((shard) => {
@@ -38,7 +38,7 @@ export function summaryOf(clusterId: string, timeline: Timeline): ArchiveSummary
     return { own, roles: rolesOf(timeline, shard) };
   });
   const periods = shards.flatMap(({ own, roles }) =>
-    writePeriodsOf(roles, Math.max(...own.map(lastTimeOf)), restoredFrom ?? ''),
+    writePeriodsOf(roles, isOutlived ? Infinity : endTimeOf(own), restoredFrom ?? ''),
   );
   const follower = shards.find(({ roles }) => roles.at(-1)?.isFollowing === true);
   const windows = windowsOf(timeline);

@@ -13,6 +13,7 @@ export interface ArchiveId {
 const INDEX_DIGITS = 16;
 const CHAIN_NAME = /^[^/]+\/log-chains\/([^/]+)\/(\d{4,})-([1-9]\d{0,8})\.chain$/;
 const RANGE_NAME = /^[^/]+\/log-ranges\/[^/]+\/[^/]+\/(\d{16})\.range$/;
+const OUTLIVED_NAME = /^[^/]+\/log-chains\/[^/]+\/(\d{1,16})\.outlived$/;
 const BASE_NAME = /^[^/]+\/[^/]+\/base-\d{8}-\d{6}-\d{3}\.json$/;
 
 /** Returns the folder with the chains of all clusters that had this name. */
@@ -27,6 +28,17 @@ export function chainName({ cluster, clusterId }: ArchiveId, { shard, number }: 
 export function parseChainName(name: string): (ChainId & { readonly clusterId: string }) | null {
   const match = CHAIN_NAME.exec(name);
   return match === null ? null : { clusterId: match[1], shard: match[2], number: Number(match[3]) };
+}
+
+/** Names the empty object that records that the cluster kept running when its archive ended at `endMs`. */
+export function outlivedName({ cluster, clusterId }: ArchiveId, endMs: number): string {
+  return `${chainsFolder(cluster)}${clusterId}/${endMs}.outlived`;
+}
+
+/** Returns the time in such a name, or null for any other name. */
+export function parseOutlivedName(name: string): number | null {
+  const match = OUTLIVED_NAME.exec(name);
+  return match === null ? null : Number(match[1]);
 }
 
 export function rangesFolder(

@@ -10,12 +10,15 @@ import { grantAccess, grantRecordAccess, type ResolvedLocation } from './locatio
 
 const STATUS_TIMEOUT_MS = 2000;
 
+type Wanted = Omit<ArchiverConfig, keyof Access | 'listen'>;
+
 /** The archiver stores the latest entries before it exits, so stop it before the members. */
 export class ArchiverProcess extends CompanionProcess<ArchiverConfig> {
   readonly location: ResolvedLocation;
   /** See `peerStore` of the configuration. */
   readonly peer: ResolvedLocation | null;
   readonly #access: Access & Pick<ArchiverConfig, 'peerStore'>;
+  #wanted: Wanted | null = null;
 
   constructor(
     files: ClusterFiles,
@@ -32,8 +35,15 @@ export class ArchiverProcess extends CompanionProcess<ArchiverConfig> {
     this.#access = { ...own.access, ...(other.store && { peerStore: other.store }) };
   }
 
-  override run(wanted: Omit<ArchiverConfig, keyof Access | 'listen'>): void {
+  override run(wanted: Wanted): void {
+    this.#wanted = wanted;
     super.run({ ...wanted, ...this.#access });
+  }
+
+  /** Stops the archiver of a cluster that keeps running, which the archiver records in the archive. */
+  async stopAlone(): Promise<void> {
+    if (this.#wanted !== null) this.run({ ...this.#wanted, memberStopWaitMs: 0 });
+    await this.stop();
   }
 
   /** Resolves to null if the archiver does not respond, or is still loading the archive. */

@@ -164,7 +164,7 @@ export class Archiving {
   }
 
   async #stopProcess(): Promise<void> {
-    await this.#process?.stop();
+    await (this.#isStopped ? this.#process?.stop() : this.#process?.stopAlone());
     this.#process = null;
     this.#status = null;
     this.#lastSeen = { status: null, atMs: performance.now() };

@@ -260,6 +260,7 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
     .poll(() => JSON.stringify(plane.store.find('Snapshot', 'stale')?.status), PATIENTLY)
     .toContain('does not reach the present');
   await remove('Snapshot', 'stale');
+  expect(globSync(join(directory, '**', '*.outlived'))).toHaveLength(1);
   await change('MemoryCluster', 'shop', { pointInTimeRecovery });
   await expect.poll(health, PATIENTLY).toBe('Archiving');
   await call('shop', {}, 'SET', KEY, 'last');

@@ -11,7 +11,7 @@ import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
-import { existenceOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
+import { requiredEndOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
 import { recoveryPointOf } from '#operator/topology/archive-status.ts';
 import { recoveryTarget } from '#operator/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
@@ -115,7 +115,7 @@ async function replayArchive(
     cluster,
     clusterId,
     namespace,
-    ...existenceOf(target, clusterId === currentId ? (original ?? null) : null, requestedAt),
+    ...requiredEndOf(target, clusterId === currentId ? (original ?? null) : null, requestedAt),
     target,
     backup: name,
     memoryBytes: 0,

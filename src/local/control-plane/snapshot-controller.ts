@@ -12,7 +12,7 @@ import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
 import type { JobOptions, JobResult, OpenLocation } from '#local/backups/backup-job.ts';
 import { archiveLocationOf, DEFAULT_BACKUPS } from '#local/backups/location.ts';
-import { existenceOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
+import { requiredEndOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
 import {
   exportedCondition,
   verifiedCondition,
@@ -125,7 +125,7 @@ export class SnapshotController {
     return await this.#write(snapshot, backups, metadata.name, (open) => ({
       ...open(backups),
       ...source,
-      ...existenceOf(target, cluster, snapshot.metadata.creationTimestamp),
+      ...requiredEndOf(target, cluster, snapshot.metadata.creationTimestamp),
       task: 'replay',
       from: open(archive, 'SOURCE_'),
       target,

@@ -61,6 +61,8 @@ export interface MemberStatus {
   readonly hasTokenTrust?: boolean;
   /** The member serves the change feed. Earlier versions omit this field. */
   readonly hasFeed?: boolean;
+  /** Present once the member has received a signal to stop. */
+  readonly isStopping?: boolean;
   /** Epoch 0 on a log member. Earlier versions omit this field. */
   readonly following?: { readonly epoch: number; readonly isFollowing: boolean };
   /** The users in the applied settings that the member ignores, with the reason for each. */

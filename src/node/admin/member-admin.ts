@@ -80,6 +80,7 @@ export interface AdminNode {
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
   /** A majority of the voters was reachable within the last election timeout. */
   readonly quorum: boolean;
+  readonly isStopping?: boolean;
   monotonicMs(): number;
   /** Stores `record` permanently, syncs it and starts the member. */
   form(record: BootstrapRecord): Promise<void>;
@@ -146,6 +147,7 @@ export class MemberAdmin implements AdminHandler {
       following: { epoch, isFollowing },
       refusedUsers: member?.refusedUsers ?? [],
       quorum: node.quorum,
+      ...(node.isStopping === true && { isStopping: true }),
       keys: member?.keyspace.size ?? 0,
       furtherKeys: member === null ? 0 : member.keyspace.size - member.keyspace.sizeOf(0),
       memoryBytes: member?.keyspace.memoryBytes ?? 0,

@@ -95,7 +95,7 @@ export class Node implements AdminNode {
   #initialSnapshots: InitialSnapshotFiles | null;
   #sentinel: SentinelPort | null = null;
   readonly #loop: Loop;
-  #stopping = false;
+  isStopping = false;
 
   constructor(options: Options, log: Logger, version: string, fatal: Fatal) {
     this.#fatal = fatal;
@@ -308,8 +308,8 @@ export class Node implements AdminNode {
    * log.
    */
   async stop(signal: string): Promise<void> {
-    if (this.#stopping) return;
-    this.#stopping = true;
+    if (this.isStopping) return;
+    this.isStopping = true;
     this.#logger.info({ signal }, 'stopping');
     const { member } = this;
     if (member?.state === 'primary' && member.raft.membership.voters.length > 1) {
@@ -437,7 +437,7 @@ export class Node implements AdminNode {
    */
   #readiness(): { ready: boolean; reason: string } {
     const { member } = this;
-    if (this.#stopping) return { ready: false, reason: 'stopping' };
+    if (this.isStopping) return { ready: false, reason: 'stopping' };
     if (this.damage !== null) return { ready: false, reason: `damaged data: ${this.damage.code}` };
     if (member === null) return { ready: false, reason: 'belongs to no shard yet' };
     if (!member.raft.membership.voters.includes(this.memberId)) {

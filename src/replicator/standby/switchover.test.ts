@@ -8,11 +8,7 @@ import type { Library } from '#node/keyspace/libraries.ts';
 import type { Switchover } from '#replicator/protocol/switchover.ts';
 import { CutoverChecker } from './cutover.ts';
 import { originOf } from './locate.ts';
-import {
-  type ArchivePosition,
-  encodePosition,
-  encodePositions,
-} from './position.ts';
+import { type ArchivePosition, encodePosition, encodePositions } from './position.ts';
 import { successorPositions } from './successor.ts';
 import { contentOf, SimulatedStandby, SOON } from './testing/simulated-standby.ts';
 import { withTokenDigest } from './token.ts';

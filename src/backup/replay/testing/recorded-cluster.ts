@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { Archive } from '#backup/archive/archive.ts';
 import { lineageOf } from '#backup/archive/binding.ts';
+import { markOutlived } from '#backup/archive/outlived.ts';
 import { RangeBuilder } from '#backup/archive/range-builder.ts';
 import type { RecoveryTarget, ReplayTask } from '#backup/catalog/archive-tasks.ts';
 import type { Manifest, Part, SlotRange } from '#backup/catalog/manifest.ts';
@@ -168,6 +169,14 @@ export class RecordedCluster {
       }
     }
     await Promise.all(writes);
+  }
+
+  /** Records that the archiver has stopped while the cluster keeps running. */
+  async outliveArchive(): Promise<void> {
+    await markOutlived(
+      this.archive,
+      this.shards.map(({ chain }) => chain),
+    );
   }
 
   replayTask(time: Time, choices: Choices = {}): ReplayTask {

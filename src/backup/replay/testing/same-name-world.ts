@@ -12,7 +12,7 @@ import type { RecordedShard } from './recorded-shard.ts';
 const STEP_MS = 1000;
 const NAMESPACES = ['prod', 'staging'];
 const OPERATIONS =
-  'create write write flush delete delete restore restore follow sync promote switch base'.split(
+  'create write write flush delete delete restore restore follow sync promote switch base unarchive restart'.split(
     ' ',
   );
 
@@ -40,6 +40,8 @@ interface Cluster {
   readonly states: { readonly timeMs: number; readonly data: Data }[];
   flushMs: number;
   isDeleted: boolean;
+  /** It accepted writes after its archiving was switched off. */
+  hasUnarchivedWrites: boolean;
   source: Cluster | null;
   era: Era | null;
   /** The eras that its data descends from. */
@@ -130,10 +132,21 @@ export class World {
       writer.flushMs = nowMs;
     }
     if (operation === 'delete' && any) any.isDeleted = true;
+    if (operation === 'unarchive' && writer) await this.#endWithoutArchive(writer);
+    // The next archiver stores a range at the end of this step.
+    if (operation === 'restart') await any?.recorder.outliveArchive();
     if (operation === 'base') await any?.recorder.takeBase(nowMs);
     if (operation === 'sync' && standby) this.#sync(standby);
     if (['promote', 'switch'].includes(operation) && standby)
       this.#promote(standby, operation === 'switch');
+  }
+
+  /** Switches archiving off, flushes and writes, and deletes the cluster. */
+  async #endWithoutArchive(cluster: Cluster): Promise<void> {
+    const timeMs = this.#nowMs;
+    await cluster.recorder.outliveArchive();
+    cluster.states.push({ timeMs: timeMs + 1, data: { a: 'not archived' } });
+    Object.assign(cluster, { flushMs: timeMs + 1, isDeleted: true, hasUnarchivedWrites: true });
   }
 
   async #add(
@@ -156,6 +169,7 @@ export class World {
       states,
       flushMs: 0,
       isDeleted: false,
+      hasUnarchivedWrites: false,
       era: null,
       source: follows ? parent : null,
       heritage: parent?.heritage ?? new Set(),
@@ -211,8 +225,7 @@ export class World {
 
   /** Returns the cluster that the user means; null if only the user can know. */
   #intended(namespace: string, timeMs: number): { cluster: Cluster; isPlain: boolean } | null {
-    const own = this.#clusters.filter((one) => one.namespace === namespace);
-    const pool = own.length > 0 ? own : this.#clusters;
+    const pool = this.#poolOf(namespace);
     const eras = this.#eras.filter(({ cluster }) => pool.includes(cluster));
     const era = eras.findLast(({ fromMs }) => fromMs <= timeMs) ?? eras.at(0);
     const hasMoved = this.#eras.some((one) => one.isPromotion && !pool.includes(one.cluster));
@@ -231,6 +244,18 @@ export class World {
     return { cluster: era.cluster, isPlain: isDirect && isWriting && !hasMoved && !hasStray };
   }
 
+  /** True if the choice of the cluster or of the time depends on the unknown end of a cluster's writes. */
+  #needsUnarchived(namespace: string, time: Time): boolean {
+    const pool = this.#poolOf(namespace);
+    const isNamedTime = pool.length === 1 && typeof time === 'number';
+    return !isNamedTime && pool.some(({ hasUnarchivedWrites }) => hasUnarchivedWrites);
+  }
+
+  #poolOf(namespace: string): Cluster[] {
+    const own = this.#clusters.filter((one) => one.namespace === namespace);
+    return own.length > 0 ? own : this.#clusters;
+  }
+
   /** Restores by name and checks the result. Returns null for a refusal. */
   async #restore(namespace: string, time: Time): Promise<{ cluster: Cluster; data: Data } | null> {
     const report = await lastReport({ ...this.#location.replayTask(time), namespace });
@@ -240,7 +265,10 @@ export class World {
       const code = report?.type === 'failed' ? report.code : '';
       assert.ok(['Ambiguous', 'NotRestorable', 'NoFlush'].includes(code), context);
       const { flushMs = 0, era = null } = intended?.cluster ?? {};
-      const isPossible = time !== 'beforeFlush' || (era !== null && flushMs > era.fromMs);
+      const isPossible =
+        (time !== 'beforeFlush' || (era !== null && flushMs > era.fromMs)) &&
+        !this.#needsUnarchived(namespace, time);
+      if (JSON.stringify(report).includes('kept running')) this.outcomes.add('outlived');
       assert.ok(intended?.isPlain !== true || !isPossible, `needless refusal: ${context}`);
       this.outcomes.add(code);
       return null;

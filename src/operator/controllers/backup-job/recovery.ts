@@ -40,17 +40,20 @@ export function planStartMs(
 }
 
 /**
- * Returns the part of a task that requires the archive of an existing cluster to reach the request. Otherwise
- * `beforeFlush` would select an older flush if the archiver has stopped.
+ * Returns the part of a task that requires the archive of an existing cluster to reach the request. Otherwise a stopped
+ * archiver would make `latest` and `beforeFlush` select older data. `latest` must still rescue a cluster that is down.
  */
-export function existenceOf(
+export function requiredEndOf(
   { time }: RecoveryTarget,
   archived: MemoryCluster | null,
   requestedAt: string | undefined,
 ): Pick<ArchiveSource, 'existedAtMs'> {
-  const isRunning = archived !== null && !archived.spec.suspend;
-  if (time !== 'beforeFlush' || !isRunning || requestedAt === undefined) return {};
-  return { existedAtMs: Date.parse(requestedAt) };
+  if (archived === null || requestedAt === undefined || typeof time === 'number') return {};
+  const { spec, status } = archived;
+  const isServing = ['available', 'updating'].includes(status?.phase ?? '');
+  const mayHaveWrites =
+    archiveSettings(spec) === null || (!spec.suspend && (time === 'beforeFlush' || isServing));
+  return mayHaveWrites ? { existedAtMs: Date.parse(requestedAt) } : {};
 }
 
 /** Treats the refusal of a very recent time as a running job, because the Job's next attempt may succeed. */

@@ -4,7 +4,7 @@ import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
 import {
-  existenceOf,
+  requiredEndOf,
   planJob,
   planStartMs,
   replayJob,
@@ -53,7 +53,7 @@ export function pastTimeJobInput(
           {
             cluster: clusterName,
             clusterId,
-            ...existenceOf(target, cluster.value, metadata.creationTimestamp),
+            ...requiredEndOf(target, cluster.value, metadata.creationTimestamp),
           },
           target,
         );

@@ -67,6 +67,7 @@ test('switching archiving on starts an archiver and sets the log retention, and 
     store: { bucket: 'backups' },
     retentionMs: 7 * 86_400_000,
     intervalMs: 5000,
+    memberStopWaitMs: 10_000,
   });
   expect(planned.finalizers).toEqual([FINALIZERS.archive]);
 });

@@ -28,6 +28,9 @@ const LASTING_REASONS = [
   'ArchiverUnavailable',
 ] as const;
 
+/** Kubernetes stops the pods of a deleted cluster or namespace within a few seconds of each other. */
+const MEMBER_STOP_WAIT_MS = 10_000;
+
 /** @param status the new status, which also has the IDs of unreachable members */
 export function archiverActions(
   view: ClusterView,
@@ -52,7 +55,10 @@ export function archiverActions(
   const { engineVersion = spec.engineVersion, durability = spec.durability } =
     status.effective ?? {};
   const restoredFrom = clusterIdIn(status.restore?.manifest ?? '');
+  const isEnding =
+    observed.object.metadata.deletionTimestamp !== undefined && !spec.deletionProtection;
   const config = {
+    ...(isEnding ? {} : { memberStopWaitMs: MEMBER_STOP_WAIT_MS }),
     ...(restoredFrom === '' ? {} : { restoredFrom }),
     ...accessTo(spec.backups),
     ...archiverOptions(spec, settings, status.follow),

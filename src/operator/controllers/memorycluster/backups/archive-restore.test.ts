@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { Manifest } from '#backup/catalog/manifest.ts';
 import type { Task } from '#backup/catalog/task.ts';
+import { fieldAt } from '#kube/object.ts';
 import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { BackupJobState, Result } from '#operator/controllers/backup-job/job-state.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -166,6 +167,32 @@ test('an existing source supplies its location and ID, gets one interval to arch
   expect(restore.tasks).toMatchObject(
     Array.from({ length: 4 }, () => ({ store: { bucket: 'backups' } })),
   );
+});
+
+test.each([
+  ['available', ARCHIVED_SPEC, NOW_MS],
+  ['unavailable', ARCHIVED_SPEC, undefined],
+  ['unavailable', { ...ARCHIVED_SPEC, pointInTimeRecovery: undefined }, NOW_MS],
+] as const)(
+  'latest needs a current archive unless an archived source is down (%#)',
+  (phase, spec, endMs) => {
+    const restore = new Restore({ clusterName: 'old', time: 'latest' });
+    restore.source = clusterOf(
+      created({ spec }),
+      SERVING.previous && { ...SERVING.previous, phase },
+    );
+    restore.settle(after(8));
+    expect(fieldAt(restore.tasks[0], 'task')).toBe('plan');
+    expect(fieldAt(restore.tasks[0], 'existedAtMs')).toBe(endMs);
+  },
+);
+
+test('a read-only archive fails the restore with the fix', () => {
+  const restore = new Restore();
+  restore.failures = { replay: failure('NotWritable') };
+  const { status } = restore.settle();
+  expect(status.phase).toBe('restore-failed');
+  expect(JSON.stringify(status.conditions)).toContain('set spec.backups to a writable location');
 });
 
 test('a restore without any location is not accepted', () => {

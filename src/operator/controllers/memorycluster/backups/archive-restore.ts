@@ -11,7 +11,7 @@ import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import {
-  existenceOf,
+  requiredEndOf,
   planJob,
   planStartMs,
   replayJob,
@@ -28,6 +28,13 @@ import { recoveryTarget } from '#operator/topology/archiving.ts';
 import type { RestoreRequest, Restoration } from './restoration.ts';
 
 type RestoreStatus = NonNullable<MemoryClusterStatus['restore']>;
+
+/** Completes the message of a failed job, by its error code. */
+const REMEDIES: Readonly<Partial<Record<string, string>>> = {
+  DoesNotFit: ', or raise spec.backupPods.resources.limits.memory',
+  NotWritable:
+    ": set spec.backups to a writable location. It must be encrypted if the archive is, and must not need another ServiceAccount than the archive's",
+};
 
 /**
  * Finds the archive that `restoreFrom` names. Returns null if it names none.
@@ -48,17 +55,20 @@ export function archiveOrigin(
   const status = cluster.status?.restore;
   // A refused request may have been corrected. Release a8f46a7 recorded none.
   const recorded = (status?.request ?? request) === request ? status : undefined;
-  const its = archived && withIdentity(archived.spec.backups, archived.spec.serviceAccountName);
+  const archivedBackups =
+    archived && withIdentity(archived.spec.backups, archived.spec.serviceAccountName);
   // The recorded location keeps the restore going if the archived cluster is deleted meanwhile.
   const backups =
-    [from.backups, recorded?.archive, recorded?.backups, its].find(
+    [from.backups, recorded?.archive, recorded?.backups, archivedBackups].find(
       (location): location is BackupLocation => !!location && hasLocation(location),
     ) ?? cluster.spec.backups;
   const place = describeLocation(backups);
-  const source = its !== null && describeLocation(its) === place ? archived : null;
+  const owner =
+    archivedBackups !== null && describeLocation(archivedBackups) === place ? archived : null;
   const progress = recorded?.place === place ? recorded : undefined;
-  const clusterId = from.clusterId || (source?.status?.clusterId ?? '');
-  const running = source?.status?.clusterId === clusterId ? source : null;
+  const clusterId = from.clusterId || (owner?.status?.clusterId ?? '');
+  // `clusterId` may name an earlier cluster, about which the existing one implies nothing.
+  const running = owner?.status?.clusterId === clusterId ? owner : null;
   const archive = {
     backups,
     request,
@@ -66,11 +76,11 @@ export function archiveOrigin(
       cluster: from.clusterName,
       clusterId,
       namespace,
-      ...existenceOf(target, running, creationTimestamp),
+      ...requiredEndOf(target, running, creationTimestamp),
     },
     target,
-    startMs: planStartMs(target, source, creationTimestamp),
-    maxmemoryBytes: source?.status?.effective?.maxmemoryBytes ?? 0,
+    startMs: planStartMs(target, running, creationTimestamp),
+    maxmemoryBytes: owner?.status?.effective?.maxmemoryBytes ?? 0,
     point: progress?.recoveryPoint,
   };
   if (!hasLocation(backups)) {
@@ -152,9 +162,7 @@ function stateOf({ backupJob }: RestoreState, request: RestoreRequest | null): B
 
 function problemOf(job: BackupJobState): string {
   if (job.state !== 'failed') return job.state === 'busy' ? job.problem : '';
-  const remedy =
-    job.code === 'DoesNotFit' ? ', or raise spec.backupPods.resources.limits.memory' : '';
-  return `${job.message}${remedy}`;
+  return `${job.message}${REMEDIES[job.code ?? ''] ?? ''}`;
 }
 
 /** Returns the fields of `status.restore` that record the results of the plan job and the replay job. */
