@@ -1129,7 +1129,7 @@ spec:
                         - shift
                       default: keep
                 follow:
-                  description: The database that a new cluster replicates. Set redis or archive. The cluster is read-only until it is promoted; removing this field does not promote it. On a writable cluster, the field has no effect until the cluster is demoted.
+                  description: The database that a new cluster replicates. Set redis or archive. The cluster is read-only until it is promoted; removing this field does not promote it. A writable cluster follows nothing until it is demoted.
                   type: object
                   properties:
                     redis:
@@ -2639,10 +2639,17 @@ spec:
                           description: The token that the demoted source published.
                           type: string
                           maxLength: 1024
-                        offeredToken:
-                          description: The token of a switchover that a forced promotion did not wait for.
+                        peerToken:
+                          description: "After a forced promotion during a switchover: the ID and epoch of the other cluster."
                           type: string
                           maxLength: 1024
+                    unverified:
+                      description: True after a forced promotion until the switchover record has been checked.
+                      type: boolean
+                    split:
+                      description: "Present while the other cluster of a switchover is writable too: the fix."
+                      type: string
+                      maxLength: 1024
                 suspendRequestedAt:
                   description: The time since which a suspension waits for the log to be archived.
                   type: string

@@ -73,8 +73,8 @@ test("a cluster that cannot read the other's location still blocks the other clu
   const [east, west] = [createStore(), createStore()];
   const unreachable = new FolderStore('/dev/null/unreachable');
   const blind = new SwitchoverRecord({ own: east, peer: unreachable }, 'east/1');
-  await expect(blind.claim('canceled')).rejects.toThrow();
-  await expect(blind.findSplit('canceled')).rejects.toThrow();
+  await expect(blind.claim('canceled')).rejects.toThrow('unreachable');
+  await expect(blind.findSplit('canceled')).rejects.toThrow('unreachable');
   const standby = new SwitchoverRecord({ own: west, peer: east }, 'east/1');
   expect(await standby.claim('promoted')).toBe(false);
   expect(await namesIn(west)).toEqual([]);
