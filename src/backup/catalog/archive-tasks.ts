@@ -12,7 +12,7 @@ export interface ArchiveSource {
   readonly clusterId: string;
   /** The namespace of the requester. Its clusters come first in that choice. */
   readonly namespace?: string;
-  /** A time at which the cluster is known to have run. `latest` and `beforeFlush` require an archive that reaches it. */
+  /** A time at which the cluster is known to have run. `latest` and `beforeFlush` need an archive that reaches it. */
   readonly existedAtMs?: number;
 }
 
