@@ -70,7 +70,8 @@ async function runPhase(client: RawClient, load: ShiftingLoad): Promise<[number,
     const requests = Buffer.concat(pipeline);
     const { head, tail, closed } = await client.exchange([requests]);
     expect(closed).toBe(false);
-    expect(head).not.toMatch(/^-(?!OOM)/m);
+    // The head can end in the middle of a reply.
+    expect(head.match(/^-(?!OOM).*\r\n/gm)).toBeNull();
     sentBytes += requests.length;
     if (tail.includes('-OOM')) return [sentBytes, true];
   }

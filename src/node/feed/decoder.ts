@@ -63,8 +63,9 @@ export class EntryDecoder {
   /** The highest time that an entry carried, in milliseconds since the Unix epoch. */
   shardTimeMs = 0;
   readonly #events: DecoderEvents;
-  /** The effects of the unit whose last part has not been decoded yet. */
-  #parts: ByteWriter | null = null;
+  /** The effects of the unit whose last part has not been decoded yet. A buffer for each unit would be garbage. */
+  readonly #parts = new ByteWriter();
+  #isJoining = false;
 
   constructor(events: DecoderEvents) {
     this.#events = events;
@@ -72,7 +73,7 @@ export class EntryDecoder {
 
   /** Returns to the state before the first entry, except for the shard time. */
   reset(): void {
-    this.#parts = null;
+    this.#dropParts();
     this.#events.ownership(null);
     this.#events.migrationState(null);
     this.#events.formatLevel(0);
@@ -106,7 +107,7 @@ export class EntryDecoder {
     if (sink === null) return;
     const flags = effectsFlags(payload);
     if (flags === (FIRST_PART | LAST_PART)) {
-      this.#parts = null;
+      this.#dropParts();
       sink.effects(payload, EFFECTS_HEADER_BYTES, payload.length);
     } else {
       this.#joinPart(payload, flags, sink);
@@ -114,22 +115,30 @@ export class EntryDecoder {
   }
 
   #joinPart(payload: Uint8Array, flags: number, sink: EffectsSink): void {
-    if ((flags & FIRST_PART) !== 0) this.#parts = new ByteWriter(payload.length * 2);
     const parts = this.#parts;
-    if (parts === null) {
+    if ((flags & FIRST_PART) !== 0) {
+      parts.clear();
+      this.#isJoining = true;
+    }
+    if (!this.#isJoining) {
       sink.skipped('entry skipped: the first part of its execution unit is missing');
       return;
     }
     parts.raw(payload, EFFECTS_HEADER_BYTES, payload.length);
     if ((flags & LAST_PART) === 0) return;
-    this.#parts = null;
+    this.#isJoining = false;
     sink.effects(parts.bytes, 0, parts.length);
     parts.clear();
   }
 
+  #dropParts(): void {
+    if (this.#isJoining) this.#parts.clear();
+    this.#isJoining = false;
+  }
+
   #decodeOther({ index, kind, payload }: Entry): void {
     checkLevel(levelOf(kind), index);
-    this.#parts = null; // Discard a unit whose leader failed before its last part.
+    this.#dropParts(); // Discard a unit whose leader failed before its last part.
     if (kind === KIND_OWNERSHIP) {
       this.#events.ownership(decodeOwnership(payload));
     } else if (LEVEL_KINDS.includes(kind)) {

@@ -27,6 +27,8 @@ const MARGIN_BYTES = 128 * MIB;
 /** The growth that justifies another collection. It is less if the free memory would not last for it. */
 const GROWTH_BYTES = 24 * MIB;
 const MIN_GROWTH_BYTES = 8 * MIB;
+/** Garbage must leave this much free, for a large command or a step of compaction. */
+const RESERVE_BYTES = 64 * MIB;
 /** With less than this part of the cgroup's limit free, collections are repeated without growth. */
 const SCARCE_FRACTION = 0.2;
 /** The fixed costs of closed connections that justify a collection: once a second, unless memory is scarce. */
@@ -97,7 +99,8 @@ export class GcMonitor {
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
     this.#maxConnectionBytes = Math.max(this.#maxConnectionBytes, connectionBytes);
     if (residentBytes < this.#thresholdBytes) return;
-    const growthBytes = Math.max(MIN_GROWTH_BYTES, Math.min(GROWTH_BYTES, this.freeBytes / 2));
+    const spareBytes = (this.freeBytes - RESERVE_BYTES) / 2;
+    const growthBytes = Math.max(MIN_GROWTH_BYTES, Math.min(GROWTH_BYTES, spareBytes));
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
     const isScarce = this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
     const elapsedMs = nowMs - this.#collectedAtMs;

@@ -110,9 +110,10 @@ export function raftOptionsOf(
     leaseFraction: options.leasePercent / 100,
     standDelayMs: options.standDelayMs,
     maxAppendBytes: options.maxAppendBytes,
+    // The link to each follower keeps two send buffers of about this size.
     maxInFlightBytes: Math.min(
       MAX_SENT_AHEAD_BYTES,
-      Math.max(options.maxBatchBytes, options.maxInFlightBytes / 4),
+      Math.max(options.maxBatchBytes, options.maxInFlightBytes / 8),
     ),
     maxCachedBytes: options.maxLogCacheBytes,
   };

@@ -39,7 +39,7 @@ export function maxHeldBytes(limitBytes: number): number {
 }
 
 /** Data and the unused memory between its blocks may reach this multiple of `maxmemory`, as the budget assumes. */
-export const MAX_RESIDENT_RATIO = 1.3;
+export const MAX_RESIDENT_RATIO = 1.25;
 
 /** The parts of the store that hold memory. */
 interface MemoryStore {
