@@ -1,7 +1,6 @@
 /** Makes text from clients and scripts safe to show in a terminal or to write to a log. */
-import { latin1 } from './bytes.ts';
 
-const SHOWN_KEY_BYTES = 100;
+const SHOWN_BYTES = 200;
 /** Control characters, Unicode line separators, and the marks that change the direction of text. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
@@ -18,11 +17,13 @@ export function printableLines(text: string): string {
   return text.split('\n').map(printable).join('\n');
 }
 
-/** Quotes the start of a key for a message, with escapes that redis-cli accepts. */
-export function quoteKey(bytes: Uint8Array, start: number, end: number): string {
-  const shown = latin1(bytes, start, Math.min(end, start + SHOWN_KEY_BYTES)).replaceAll(
-    /[^ -~]|["\\]/g,
-    (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  );
-  return `"${shown}"${end - start > SHOWN_KEY_BYTES ? '…' : ''}`;
+/** Quotes the start of a key or another Latin-1 name for a message, with escapes that redis-cli accepts. */
+export function quote(name: string): string {
+  const shown = name
+    .slice(0, SHOWN_BYTES)
+    .replaceAll(
+      /[^ -~]|["\\]/g,
+      (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`,
+    );
+  return `"${shown}"${name.length > SHOWN_BYTES ? '…' : ''}`;
 }

@@ -2,6 +2,7 @@
  * Compares all keys, function libraries and indexes of two sides by their logical value. It sends only reads. A scan is
  * not a snapshot, so the result counts only if the counters of both sides show that nothing changed meanwhile.
  */
+import { quote } from '#base/printable.ts';
 import { type Activity, activityOf, type Calls, callsBeyond, disturbancesOf } from './activity.ts';
 import {
   type Client,
@@ -12,7 +13,7 @@ import {
   withSides,
 } from './client/client.ts';
 import type { Endpoint } from './client/endpoint.ts';
-import { describeKey, type Difference, quote } from './difference.ts';
+import { describeKey, type Difference } from './difference.ts';
 import { CopyError, orNull } from './errors.ts';
 import { compareLibraries } from './functions.ts';
 import { compareIndexes } from './indexes/indexes.ts';

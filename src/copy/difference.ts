@@ -1,18 +1,11 @@
 /** Describes how a key, a function library or an index differs. Descriptions contain names, but no values. */
-import { escapeBytes } from '#management/model/data/escapes.ts';
+import { quote } from '#base/printable.ts';
 import type { Key } from './client/client.ts';
 
 export interface Difference {
   readonly kind: 'missing' | 'extra' | 'type' | 'value' | 'expiry';
   /** The first part that differs. Absent for a missing or extra object. */
   readonly detail?: string;
-}
-
-const MAX_NAME_BYTES = 200;
-
-export function quote(name: string): string {
-  const start = escapeBytes(Buffer.from(name.slice(0, MAX_NAME_BYTES), 'latin1'));
-  return `"${start}"${name.length > MAX_NAME_BYTES ? '…' : ''}`;
 }
 
 export function describeKey({ database, name }: Key): string {

@@ -21,6 +21,33 @@ test.each<[string, Value, string]>([
     'ON JSON FILTER @n>1 STOPWORDS 0 SCHEMA $.m AS m TEXT WEIGHT 2 NOSTEM SORTABLE',
   ],
   [
+    'RediSearch 2.10',
+    [
+      ...HASHES,
+      [
+        words('identifier g attribute h type TAG SEPARATOR | CASESENSITIVE SORTABLE UNF'),
+        words('identifier j attribute j type TAG SEPARATOR '),
+        words(
+          `${VECTOR} algorithm HNSW data_type FLOAT32 dim 2 distance_metric L2 M 8 ef_construction 50`,
+        ),
+      ],
+      'stopwords_list',
+      ['foo', 'bar'],
+    ],
+    'ON HASH PREFIX 1 doc: STOPWORDS 2 bar foo SCHEMA g AS h TAG SEPARATOR | CASESENSITIVE SORTABLE UNF j AS j TAG ' +
+      'v AS v VECTOR HNSW 10 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 50',
+  ],
+  [
+    'Valkey with text',
+    [
+      ...HASHES,
+      [words('identifier t attribute t type TEXT WITH_SUFFIX_TRIE 0 NO_STEM 1')],
+      'stop_words',
+      ['a'],
+    ],
+    'ON HASH PREFIX 1 doc: STOPWORDS 1 a SCHEMA t AS t TEXT NOSTEM',
+  ],
+  [
     'Valkey',
     [
       ...HASHES,

@@ -1,6 +1,7 @@
 /** Derives FT.CREATE from the FT.INFO reply of RediSearch, Holdfast, Valkey or MemoryDB, and compares indexes. Pure. */
+import { quote } from '#base/printable.ts';
 import type { Value } from '#copy/client/connection.ts';
-import { contrast, quote } from '#copy/difference.ts';
+import { contrast } from '#copy/difference.ts';
 
 interface Field {
   readonly identifier: string;
@@ -51,11 +52,17 @@ function sectionOf(value: Value | undefined): Map<string, Value> {
   return new Map(items.flatMap((item, i) => (i % 2 === 0 ? [[textOf(item), items[i + 1]]] : [])));
 }
 
+/** The reply for an alias has the name of its index. */
+export function indexNameOf(reply: Value): string {
+  return textOf(sectionOf(reply).get('index_name'));
+}
+
 export function definitionOf(reply: Value): Definition {
   const info = sectionOf(reply);
   const index = new Map([...info, ...sectionOf(info.get('index_definition'))]);
   const given = listOf(index.get('prefixes') ?? index.get('key_prefixes')).map(textOf);
   const prefixes = given.includes('') ? [] : given;
+  const stopWords = info.get('stopwords_list') ?? info.get('stop_words');
   const counted = (name: string, words: string[]): string[] => [
     name,
     String(words.length),
@@ -69,9 +76,7 @@ export function definitionOf(reply: Value): Definition {
       const value = textOf(index.get(reported));
       return value === '' || value === fallback ? [] : [name, value];
     }),
-    ...(info.has('stopwords_list')
-      ? counted('STOPWORDS', listOf(info.get('stopwords_list')).map(textOf))
-      : []),
+    ...(Array.isArray(stopWords) ? counted('STOPWORDS', stopWords.map(textOf)) : []),
   ];
   return { options, fields: listOf(info.get('attributes') ?? info.get('fields')).map(fieldOf) };
 }
@@ -89,8 +94,9 @@ function fieldOf(reply: Value): Field {
       if (Array.isArray(item)) read(item);
       else if (option !== undefined && typeof next === 'string')
         options.set(option, textOf(items[++i]));
-      // Valkey reports a flag with the value 0 or 1, and MemoryDB reports all flags in one string.
-      else if (next !== '0') for (const flag of word.split(' ')) flags.add(flag);
+      // Valkey reports a flag with underscores and the value 0 or 1. MemoryDB reports all flags in one string.
+      else if (next !== '0')
+        for (const flag of word.replaceAll('_', '').split(' ')) flags.add(flag);
     }
   };
   read(rest);

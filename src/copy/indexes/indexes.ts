@@ -1,13 +1,15 @@
 /** Compares and re-creates search indexes and their aliases. Indexes that only the target has are ignored. */
+import { quote } from '#base/printable.ts';
 import type { Client, Sides } from '#copy/client/client.ts';
 import { type Command, pairsOf, type Value } from '#copy/client/connection.ts';
-import { type Difference, quote } from '#copy/difference.ts';
+import { type Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#copy/errors.ts';
 import {
   createArguments,
   type Definition,
   definitionDifference,
   definitionOf,
+  indexNameOf,
 } from './definition.ts';
 
 interface Index {
@@ -33,29 +35,47 @@ async function indexesOf(client: Client): Promise<Map<string, Index>> {
   return indexes;
 }
 
-/** Returns true if the alias selects the index in the target. */
-async function hasAlias(target: Client, name: string, alias: string): Promise<boolean> {
-  const [{ address }] = target.topology.primaries;
-  return (await orNull(target.call<Value[]>(address, 0, ['FT.INFO', alias])))?.[1] === name;
+/** An index of the source, and what the target has under its name. */
+interface IndexPair {
+  readonly name: string;
+  readonly definition: Definition;
+  /** Null if the target has the same definition. */
+  readonly difference: Difference | null;
+  readonly missingAliases: readonly string[];
 }
 
-export async function compareIndexes({ source, target }: Sides): Promise<Map<string, Difference>> {
-  const differences = new Map<string, Difference>();
+async function pairIndexes({ source, target }: Sides): Promise<IndexPair[]> {
   const expected = await indexesOf(source);
-  if (expected.size === 0) return differences;
+  if (expected.size === 0) return [];
   const actual = await indexesOf(target);
+  const [{ address }] = target.topology.primaries;
+  const pairs: IndexPair[] = [];
   for (const [name, { definition, aliases }] of expected) {
-    const other = actual.get(name);
-    if (other === undefined) {
-      differences.set(name, { kind: 'missing' });
+    const other = actual.get(name)?.definition;
+    const detail = other === undefined ? null : definitionDifference(definition, other);
+    if (other === undefined || detail !== null) {
+      const difference: Difference =
+        detail === null ? { kind: 'missing' } : { kind: 'value', detail };
+      pairs.push({ name, definition, difference, missingAliases: aliases });
       continue;
     }
-    let detail = definitionDifference(definition, other.definition);
-    for (const alias of aliases) {
-      if (!(await hasAlias(target, name, alias)))
-        detail ??= `alias ${quote(alias)} exists only in the source`;
+    const infos = await Promise.all(
+      aliases.map((alias) => orNull(target.call<Value>(address, 0, ['FT.INFO', alias]))),
+    );
+    const missingAliases = aliases.filter((_, at) => indexNameOf(infos[at]) !== name);
+    pairs.push({ name, definition, difference: null, missingAliases });
+  }
+  return pairs;
+}
+
+export async function compareIndexes(sides: Sides): Promise<Map<string, Difference>> {
+  const differences = new Map<string, Difference>();
+  for (const { name, difference, missingAliases } of await pairIndexes(sides)) {
+    if (difference !== null) differences.set(name, difference);
+    else if (missingAliases.length > 0) {
+      const detail = `alias ${quote(missingAliases[0])} exists only in the source`;
+      differences.set(name, { kind: 'value', detail });
     }
-    if (detail !== null) differences.set(name, { kind: 'value', detail });
   }
   return differences;
 }
@@ -66,22 +86,16 @@ export async function copyIndexes(
   replaces: boolean,
   warn: (message: string) => void,
 ): Promise<void> {
-  const { source, target } = sides;
-  const differences = await compareIndexes(sides);
-  if (differences.size === 0) return;
+  const { target } = sides;
   const [{ address }] = target.topology.primaries;
   const call = (...command: Command): Promise<string> => target.call(address, 0, command);
-  const actual = await indexesOf(target);
-  for (const [name, { definition, aliases }] of await indexesOf(source)) {
-    if (!differences.has(name)) continue;
-    const other = actual.get(name)?.definition;
-    const differs = other !== undefined && definitionDifference(definition, other) !== null;
+  for (const { name, definition, difference, missingAliases } of await pairIndexes(sides)) {
+    const differs = difference?.kind === 'value';
     if (differs && !replaces) continue;
     try {
       if (differs) await call('FT.DROPINDEX', name);
-      if (differs || other === undefined)
-        await call('FT.CREATE', name, ...createArguments(definition));
-      for (const alias of aliases)
+      if (difference !== null) await call('FT.CREATE', name, ...createArguments(definition));
+      for (const alias of missingAliases)
         await call(replaces ? 'FT.ALIASUPDATE' : 'FT.ALIASADD', alias, name);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;

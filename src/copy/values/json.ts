@@ -1,6 +1,6 @@
 /** JSON documents. The order of members and the notation of numbers and escapes do not count as differences. */
+import { quote } from '#base/printable.ts';
 import { isDeepStrictEqual } from 'node:util';
-import { quote } from '#copy/difference.ts';
 import { readBoth, type ValueType } from './value-type.ts';
 
 /** Keeps all digits of a 64-bit integer. */

@@ -1,7 +1,8 @@
 /** Strings, lists and sorted sets, which every server returns in the same order. */
+import { quote } from '#base/printable.ts';
 import type { KeyAccess } from '#copy/client/client.ts';
 import { pairsOf } from '#copy/client/connection.ts';
-import { contrast, quote } from '#copy/difference.ts';
+import { contrast } from '#copy/difference.ts';
 import {
   addElements,
   describeMismatch,

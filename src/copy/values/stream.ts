@@ -1,7 +1,8 @@
 /** Streams, with their groups, consumers and pending entries. */
+import { quote } from '#base/printable.ts';
 import type { KeyAccess } from '#copy/client/client.ts';
 import { recordOf, type Value } from '#copy/client/connection.ts';
-import { contrast, quote } from '#copy/difference.ts';
+import { contrast } from '#copy/difference.ts';
 import {
   describeMismatch,
   firstMismatch,

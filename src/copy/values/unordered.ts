@@ -1,7 +1,7 @@
 /** Sets and hashes. Their order differs between servers, so each scanned element is looked up on the other side. */
+import { quote } from '#base/printable.ts';
 import type { KeyAccess } from '#copy/client/client.ts';
 import { pairsOf, type Value } from '#copy/client/connection.ts';
-import { quote } from '#copy/difference.ts';
 import { ifSupported } from '#copy/errors.ts';
 import {
   addElements,

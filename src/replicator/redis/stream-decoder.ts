@@ -2,7 +2,7 @@
  * Splits a replication stream into steps, each a single command or a whole transaction, and finds the slot of each
  * command. A step is validated completely before any part of it is passed on, so no position lies inside MULTI.
  */
-import { quoteKey } from '#base/printable.ts';
+import { quote } from '#base/printable.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
@@ -158,7 +158,7 @@ export class StreamDecoder {
           ? sourceResharded(`it sent ${name}`)
           : unsupportedCommand(
               name,
-              args.count > 1 && !name.startsWith('EVAL') ? quoteArgument(args, 1) : '',
+              args.count > 1 && !name.startsWith('EVAL') ? quote(args.latin1(1)) : '',
             );
     }
   }
@@ -179,10 +179,6 @@ function changesOnlyIndexes(name: string, args: Arguments): boolean {
   return option.endsWith('KEEPDOCS') || (drop.at(1) !== undefined && option !== 'DD');
 }
 
-function quoteArgument(args: Arguments, at: number): string {
-  return quoteKey(args.bytes, args.start(at), args.end(at));
-}
-
 function parse(bytes: Uint8Array, start: number, end: number): Arguments {
   const parser = new CommandParser();
   parser.parse(bytes, start, end);
@@ -201,5 +197,5 @@ export function describeCommand(bytes: Uint8Array): string {
   const command = COMMANDS.find(args);
   const entry = command?.subcommand(args) ?? command;
   const at = entry === undefined ? -1 : firstKeyAt(entry, args);
-  return `${args.text(0).toUpperCase()}${at > 0 ? ` ${quoteArgument(args, at)}` : ''}`;
+  return `${args.text(0).toUpperCase()}${at > 0 ? ` ${quote(args.latin1(at))}` : ''}`;
 }

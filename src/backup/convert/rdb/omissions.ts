@@ -1,6 +1,7 @@
 /** Counts the keys of an RDB file that are imported without some of their state, for the restore's report. */
 import type { ByteRange } from '#base/byte-range.ts';
-import { quoteKey } from '#base/printable.ts';
+import { latin1 } from '#base/bytes.ts';
+import { quote } from '#base/printable.ts';
 import { clientNameStart } from '#node/keyspace/databases.ts';
 
 const DESCRIPTIONS = {
@@ -29,5 +30,5 @@ export class Omissions {
 }
 
 export function quoteStoredKey({ bytes, start, end }: ByteRange): string {
-  return quoteKey(bytes, clientNameStart(bytes, start, end), end);
+  return quote(latin1(bytes, clientNameStart(bytes, start, end), end));
 }

@@ -1,6 +1,6 @@
 /** Runs the commands of a Redis replication stream, with the newest command table whatever the engine version. */
 import { latin1 } from '#base/bytes.ts';
-import { quoteKey } from '#base/printable.ts';
+import { quote } from '#base/printable.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { admittedCommands } from '#node/commands/table.ts';
@@ -133,7 +133,7 @@ function refusal(
   reason: string,
   keysAt: readonly number[] = [],
 ): FollowingRefusal {
-  const keys = keysAt.map((at) => ` ${quoteKey(args.bytes, args.start(at), args.end(at))}`);
+  const keys = keysAt.map((at) => ` ${quote(args.latin1(at))}`);
   const name = args.text(0).slice(0, MAX_NAME_LENGTH).toUpperCase();
   return new FollowingRefusal('UnitRefused', `cannot apply ${name}${keys.join('')}: ${reason}`);
 }
