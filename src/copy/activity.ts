@@ -4,7 +4,7 @@
  */
 import type { Client } from './client/client.ts';
 import { historyOf, infoField } from './client/history.ts';
-import { CopyError, orNull } from './errors.ts';
+import { CopyError, orNull, RefusedError } from './errors.ts';
 
 /** Numbers of calls by command name, in lower case and without a subcommand. */
 export type Calls = Readonly<Record<string, number>>;
@@ -15,20 +15,33 @@ export interface Activity {
   readonly evictedKeys: number;
   /** Null if a primary has no command statistics. */
   readonly writes: Calls | null;
+  /** Differs after every write, and also after a save. It replaces the command statistics. '' if it is unknown. */
+  readonly changeMark: string;
 }
 
 const COMMAND_STATISTICS = /^cmdstat_([^:]+):calls=(\d+)(?:.*failed_calls=(\d+))?/gm;
+/** A save resets the first counter, so the others must show that there was none. */
+const CHANGE_FIELDS = ['rdb_changes_since_last_save', 'rdb_last_save_time', 'rdb_saves'];
 
+/** Throws if the counters could not reveal a write. */
 export async function activityOf(client: Client): Promise<Activity> {
   const primaries = await Promise.all(
     client.topology.primaries.map(({ address }) => inspect(client, address)),
   );
+  const hasStatistics = primaries.every(({ writes }) => writes !== null);
+  const hasMark = primaries.every(({ changeMark }) => changeMark !== '');
+  if (!hasStatistics && !hasMark) {
+    throw new RefusedError(
+      `${client.endpoint.label} reports neither commandstats nor rdb_changes_since_last_save and evicted_keys in INFO, so a write during the comparison could go unnoticed: connect to the server itself instead of a proxy, or use an RDB file`,
+    );
+  }
   return {
+    changeMark: hasMark ? primaries.map(({ changeMark }) => changeMark).join(' ') : '',
     processes: primaries.map(({ processes }) => processes).join(),
     evictedKeys: primaries.reduce((sum, { evictedKeys }) => sum + evictedKeys, 0),
-    writes: primaries.some(({ writes }) => writes === null)
-      ? null
-      : sumOf(primaries.flatMap(({ writes }) => Object.entries(writes ?? {}))),
+    writes: hasStatistics
+      ? sumOf(primaries.flatMap(({ writes }) => Object.entries(writes ?? {})))
+      : null,
   };
 }
 
@@ -43,9 +56,14 @@ async function inspect(client: Client, address: string): Promise<Activity> {
       name.split('|')[0].toLowerCase(),
       Number(calls) - Number(failed),
     ]);
+  const evictedKeys = infoField(info, 'evicted_keys');
+  const marks = CHANGE_FIELDS.map((name) => infoField(info, name));
+  // The change counter ignores evictions. Redis 6.2 has no `rdb_saves`.
+  const hasMark = ![evictedKeys, marks[0], marks[1]].includes(undefined);
   return {
+    changeMark: hasMark ? marks.join() : '',
     processes: historyOf(address, info).runId,
-    evictedKeys: Number(infoField(info, 'evicted_keys') ?? 0),
+    evictedKeys: Number(evictedKeys ?? 0),
     writes: isWrite === null ? null : sumOf(writes),
   };
 }
@@ -119,14 +137,20 @@ export function disturbancesOf(
     );
   }
   const evicted = after.evictedKeys - before.evictedKeys;
-  const writes = describeCalls(unexpected(callsBeyond(after.writes ?? {}, before.writes ?? {})));
   const messages: string[] = [];
   if (evicted > 0) {
     messages.push(
       `the ${side} evicted ${evicted} keys during the comparison: raise its memory limit`,
     );
   }
-  if (writes !== '')
-    messages.push(`the ${side} received writes during the comparison (${writes}): stop them`);
+  if (before.writes !== null && after.writes !== null) {
+    const writes = describeCalls(unexpected(callsBeyond(after.writes, before.writes)));
+    if (writes !== '')
+      messages.push(`the ${side} received writes during the comparison (${writes}): stop them`);
+  } else if (before.changeMark !== after.changeMark || after.changeMark === '') {
+    messages.push(
+      `the ${side} received writes or saved an RDB file during the comparison, and has no INFO commandstats to distinguish the two: stop both`,
+    );
+  }
   return messages;
 }

@@ -43,7 +43,6 @@ export interface CompareOptions {
   readonly parallel?: number;
   readonly skipsIndexes?: boolean;
   readonly onProgress?: (line: string) => void;
-  readonly onWarning?: (message: string) => void;
   /** Receives the source's keys that differ, before they are compared a second time. */
   readonly repair?: (keys: readonly Key[]) => Promise<void>;
   /** The same for the keys that only the target has. */
@@ -77,17 +76,18 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
     disturbances: [],
   };
   const before = await observe(sides);
-  for (const side of ['source', 'target'] as const) {
-    if (before[side].writes === null)
-      options.onWarning?.(`the ${side} has no INFO commandstats, so a write may go unnoticed`);
-  }
   for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
     record(result, difference, `function library ${quote(name)}`);
   if (options.skipsIndexes !== true) {
     for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
       record(result, difference, `index ${quote(name)}`);
   }
-  await compareKeys(sides, options, result);
+  const hasRepaired = await compareKeys(sides, options, result);
+  // Without command statistics, repairs are indistinguishable from the writes of other clients.
+  if (hasRepaired && before.target.writes === null) {
+    const { repair: _repair, repairExtra: _repairExtra, ...readOnly } = options;
+    return await compareSides(sides, readOnly);
+  }
   const after = await observe(sides);
   if (before.layout !== after.layout) {
     throw new CopyError(
@@ -105,12 +105,14 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
   return result;
 }
 
+/** Returns true if it passed keys to a repair. */
 async function compareKeys(
   sides: Sides,
   options: CompareOptions,
   result: Comparison,
-): Promise<void> {
+): Promise<boolean> {
   const { source, target } = sides;
+  let hasRepaired = false;
   const workers = new Workers(sides, options.parallel ?? DEFAULT_PARALLEL);
   // A key that changes or expires between two reads differs only the first time.
   const confirmed = async (
@@ -119,7 +121,10 @@ async function compareKeys(
     repair: CompareOptions['repair'],
   ): Promise<void> => {
     const suspects = (await differences(workers, keys, isExtra, 0)).map(([key]) => key);
-    if (suspects.length > 0) await repair?.(suspects);
+    if (suspects.length > 0 && repair !== undefined) {
+      hasRepaired = true;
+      await repair(suspects);
+    }
     for (const [key, difference] of await differences(
       workers,
       suspects,
@@ -139,6 +144,7 @@ async function compareKeys(
     await confirmed(unknown, true, options.repairExtra);
     options.onProgress?.(`scanning the target: ${result.extra} extra keys`);
   }
+  return hasRepaired;
 }
 
 function observe(sides: Sides): Promise<Observation> {

@@ -431,7 +431,9 @@ test('a value beyond the argument limit keeps the pending IDs of trimmed and del
     different: 0,
   });
   expect(warnings).toContainEqual(expect.stringMatching(/key "list".*proto-max-bulk-len is/));
-  expect(warnings).toContainEqual(expect.stringMatching(/key "huge".*exceeds maximum/));
+  expect(warnings).toContainEqual(
+    expect.stringMatching(/key "huge".*34000001 bytes.*len is 33554432/),
+  );
   await run(source, 'DEL huge list');
   expect(await copy({}, source.readOnly, holdfast)).toMatchObject(COMPLETE);
   expect(await client.xpending('stream', 'g')).toEqual([36, '1-0', '36-0', [['c', '36']]]);

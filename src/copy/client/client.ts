@@ -21,6 +21,8 @@ import { discover, type Topology } from './topology.ts';
 
 const RETRY_PERIOD_MS = 60_000;
 const RETRY_DELAY_MS = 250;
+/** The lowest `proto-max-bulk-len` that a server accepts. */
+const MIN_LIMIT_BYTES = 1024 * 1024;
 
 export interface Key {
   readonly database: number;
@@ -117,7 +119,10 @@ export class Client {
     return async <T extends Value>(command: string, ...args: Command): Promise<T> => {
       const address = this.#addressOf(name);
       const words = [...command.split(' '), name, ...args];
-      this.#checkLengths(words);
+      for (const word of words) {
+        if (typeof word === 'string' && word.length > MIN_LIMIT_BYTES)
+          await this.checkLength({ database, name }, word.length);
+      }
       try {
         return await this.call<T>(address, database, words);
       } catch (error) {
@@ -126,6 +131,23 @@ export class Client {
         return (await Promise.all([importer.call(['ASKING']), importer.call<T>(words)]))[1];
       }
     };
+  }
+
+  /**
+   * Throws if a string or an argument of this size exceeds `proto-max-bulk-len`. The server would close the connection
+   * after such an argument, and the caller would retry in vain.
+   */
+  async checkLength(key: Key, bytes: number): Promise<void> {
+    if (bytes <= MIN_LIMIT_BYTES) return;
+    const address = this.#addressOf(key.name);
+    const reported = this.topology.primaries.find(
+      (one) => one.address === address,
+    )?.maxArgumentBytes;
+    const limit = reported ?? (await this.#probeLimit(address, key, bytes));
+    if (bytes <= limit) return;
+    const remedy = reported === null ? 'that setting' : 'the memory limit or that parameter';
+    const reply = `ERR a string or element has ${bytes} bytes, and proto-max-bulk-len is ${limit}; raise ${remedy}, and run the command again to resume`;
+    throw new ReplyError(`${this.endpoint.label}: ${reply}`, '', reply);
   }
 
   /** Reads the topology again. It rejects if the source may have lost data, which a copy would then delete. */
@@ -163,13 +185,20 @@ export class Client {
     return ranges[ranges.findIndex(({ last }) => slot <= last)].address;
   }
 
-  /** The server would close the connection, and the caller would retry in vain. */
-  #checkLengths(command: Command): void {
-    const [{ maxArgumentBytes }] = this.topology.primaries;
-    const long = command.find((word) => typeof word === 'string' && word.length > maxArgumentBytes);
-    if (long === undefined) return;
-    const reply = `ERR an element has ${String(long).length} bytes, and proto-max-bulk-len is ${maxArgumentBytes}; raise the memory limit`;
-    throw new ReplyError(`${this.endpoint.label}: ${reply}`, String(command[0]), reply);
+  /** Returns the limit, or `bytes` if that is lower. CONFIG may be forbidden, but GETBIT refuses larger offsets. */
+  async #probeLimit(address: string, { database, name }: Key, bytes: number): Promise<number> {
+    const fits = async (length: number): Promise<boolean> => {
+      const [reply] = await this.#callAll(address, database, [['GETBIT', name, 8 * length - 1]]);
+      return !(reply instanceof Refusal && reply.text.startsWith('ERR bit offset'));
+    };
+    if (await fits(bytes)) return bytes;
+    let [low, high] = [0, bytes];
+    while (high - low > 1) {
+      const middle = Math.floor((low + high) / 2);
+      if (await fits(middle)) low = middle;
+      else high = middle;
+    }
+    return low;
   }
 
   async #callAll(

@@ -9,8 +9,8 @@ export interface Primary extends History {
   /** The indexes of the databases that have keys. */
   readonly databases: readonly number[];
   readonly keyCount: number;
-  /** Holdfast closes the connection of a client that sends a longer argument. */
-  readonly maxArgumentBytes: number;
+  /** The value of `proto-max-bulk-len`. Only Holdfast reports it in INFO. */
+  readonly maxArgumentBytes: number | null;
 }
 
 export interface SlotRange {
@@ -100,7 +100,7 @@ async function inspect(endpoint: Endpoint, address: string): Promise<Primary> {
   const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
   return {
     ...historyOf(address, info),
-    maxArgumentBytes: Number(infoField(info, 'max_value_bytes') ?? Infinity),
+    maxArgumentBytes: Number(infoField(info, 'max_value_bytes')) || null,
     databases: databases.map(([, index]) => Number(index)),
     keyCount: databases.reduce((sum, match) => sum + Number(match[2]), 0),
   };

@@ -31,7 +31,8 @@ export function transferOf(
   sizeBytes: number,
   graceMs = 0,
 ): Transfer {
-  return { source: source.key(key), target: target.key(key), sizeBytes, graceMs };
+  const checkLength = (bytes: number): Promise<void> => target.checkLength(key, bytes);
+  return { source: source.key(key), target: target.key(key), sizeBytes, graceMs, checkLength };
 }
 
 async function typeOf(key: KeyAccess): Promise<string> {

@@ -38,7 +38,9 @@ export const STRING: ValueType = {
     const mismatch = await firstMismatch<string>(transfer, substrings);
     return mismatch && describeMismatch(`byte ${mismatch.index}`, mismatch);
   },
-  async rebuild({ source, target }) {
+  async rebuild({ source, target, checkLength }) {
+    // The limit of an argument also applies to the result of APPEND.
+    await checkLength(Number(await source('STRLEN')));
     for await (const piece of substrings(source)) await target('APPEND', piece);
   },
 };

@@ -9,6 +9,8 @@ export interface Transfer {
   readonly sizeBytes: number;
   /** A key or field that expires within this time may be absent from the other side. */
   readonly graceMs: number;
+  /** Throws if the target cannot store a string of this size. */
+  readonly checkLength: (bytes: number) => Promise<void>;
 }
 
 export interface ValueType {
