@@ -117,6 +117,24 @@ test.skipIf(!hasServer('redis-8.8'))(
   },
 );
 
+test.skipIf(!hasServer('redis-8.8'))(
+  'a stream with the state of idempotent producers is copied, and gets no duplicate',
+  async () => {
+    const source = await startTestSource({ server: 'redis-8.8' });
+    const [primary] = source.primaries;
+    await run(primary, 'XADD once IDMP p 1 * f v', 'XADD once IDMPAUTO q * f w');
+    const target = await follow(source);
+    await run(
+      primary,
+      'XADD once IDMP p 1 * f v',
+      'XADD once IDMPAUTO q * f w',
+      'XADD once IDMP p 2 * f x',
+    );
+    await target.expectEqual(primary);
+    expect(await target.call('XLEN', 'once')).toEqual([':3\r\n']);
+  },
+);
+
 test('a Sentinel failover discards the spooled writes that the new primary lacks', async () => {
   const source = await startTestSource({
     mode: 'sentinel',

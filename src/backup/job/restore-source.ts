@@ -118,13 +118,13 @@ export async function readHead(store: Store, part: Part): Promise<SnapshotHead> 
 /**
  * Reads the named RDB files several times. `manifest` describes them in messages.
  *
- * @param copiesIndexes true if the caller creates the search indexes, so that they are not left out
+ * @param isFollowed true for a live migration. It creates the search indexes, and ignores state that no command returns.
  */
 export async function openRdb(
   store: RdbFolder,
   names: readonly string[],
   { manifest, expiry, nowMs }: SourceOptions,
-  copiesIndexes = false,
+  isFollowed = false,
 ): Promise<Content & Pick<RdbContent, 'searchNames'>> {
   const shifts = expiry === 'shift';
   // The file being read. Parser errors contain only an offset.
@@ -178,7 +178,7 @@ export async function openRdb(
     engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
     leftOut: plan.files.flatMap((file, at) =>
-      describeLeftOut(file, copiesIndexes).map((what) =>
+      describeLeftOut(file, isFollowed).map((what) =>
         names.length > 1 ? `${names[at]}: ${what}` : what,
       ),
     ),
@@ -198,16 +198,19 @@ export async function openRdb(
   };
 }
 
-function describeLeftOut({ modules, omissions }: RdbContent, copiesIndexes: boolean): string[] {
+function describeLeftOut(
+  { modules, omissions, visibleOmissions }: RdbContent,
+  isFollowed: boolean,
+): string[] {
   const lost = modules.filter(
-    ({ type, keys }) => !(copiesIndexes && keys === 0 && SEARCH_MODULE_TYPES.includes(type)),
+    ({ type, keys }) => !(isFollowed && keys === 0 && SEARCH_MODULE_TYPES.includes(type)),
   );
   const ofModules = lost.map(({ type, keys }) =>
     keys === 0
       ? `the auxiliary data of the module type ${type}`
       : `${keys} keys of the module type ${type}`,
   );
-  return [...ofModules, ...omissions];
+  return [...ofModules, ...(isFollowed ? visibleOmissions : omissions)];
 }
 
 /** A server can be configured with more databases than Holdfast has. */

@@ -29,7 +29,7 @@ export async function uploadCopy(
   if (content.leftOut.length > 0) {
     throw new StopFollowing(
       'UnsupportedSource',
-      `Holdfast cannot store ${content.leftOut.join('; ')}: remove this data from the source, then create the cluster again`,
+      `change the source and create the cluster again, because Holdfast cannot store ${content.leftOut.join('; ')}`,
     );
   }
   if (config.engineVersion !== '7.3') refuseLaterLibraries(content);

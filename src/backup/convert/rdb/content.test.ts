@@ -205,6 +205,10 @@ test('the recent encodings load from chunks of any size, and the skipped state i
     'the XNACK marks of pending entries, which now belong to the consumer "" (key "releasedStream")',
     'the metadata that modules attached (key "tagged")',
   ]);
+  expect(content.visibleOmissions).toEqual([
+    expect.stringMatching(/XNACK.*"releasedStream".*XAUTOCLAIM/),
+    expect.stringContaining('"tagged"'),
+  ]);
   const valkey = loadRdb(new RdbFile(80).value('h', valkeyHash).end(), { pieceBytes: () => 1 });
   expect(valkey.driver.find('h')?.value).toMatchObject({ times: new Map([['a', 4e12]]) });
   for (const key of Object.keys(ofRedis).filter((name) => name.endsWith('Hash'))) {

@@ -40,6 +40,8 @@ export interface RdbContent {
   readonly searchNames: readonly string[];
   /** Descriptions of the other data that is skipped or changed. */
   readonly omissions: readonly string[];
+  /** Those omissions that change the reply to a command of Holdfast, with their remedies. */
+  readonly visibleOmissions: readonly string[];
   /** The number of keys that were skipped because the target does not have their database. */
   readonly keysOfOtherDatabases: number;
 }

@@ -12,6 +12,13 @@ const DESCRIPTIONS = {
 
 type Kind = keyof typeof DESCRIPTIONS;
 
+/** How to remove the state from a server. Null if no command of Holdfast would return that state. */
+const REMEDIES: Readonly<Record<Kind, string | null>> = {
+  producers: null,
+  releasedEntries: 'claim these entries with XAUTOCLAIM, or acknowledge them with XACK',
+  metadata: 'write these keys again without that module',
+};
+
 export class Omissions {
   readonly #found = new Map<Kind, { keys: number; readonly firstKey: string }>();
 
@@ -22,9 +29,20 @@ export class Omissions {
   }
 
   describe(): string[] {
+    return this.#descriptions().map(([, text]) => text);
+  }
+
+  /** Describes only the omissions that a client could notice, each with its remedy. */
+  describeVisible(): string[] {
+    return this.#descriptions().flatMap(([kind, text]) =>
+      REMEDIES[kind] === null ? [] : `${text}: ${REMEDIES[kind]}`,
+    );
+  }
+
+  #descriptions(): [Kind, string][] {
     return Array.from(this.#found, ([kind, { keys, firstKey }]) => {
       const others = keys > 1 ? ` and ${keys - 1} more` : '';
-      return `${DESCRIPTIONS[kind]} (key ${firstKey}${others})`;
+      return [kind, `${DESCRIPTIONS[kind]} (key ${firstKey}${others})`];
     });
   }
 }

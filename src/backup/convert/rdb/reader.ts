@@ -157,6 +157,10 @@ export class RdbReader {
       modules: [...this.#modules.values()],
       searchNames: this.#searchNames.all,
       omissions: [...this.#omissions.describe(), ...(ignored === null ? [] : [ignored])],
+      visibleOmissions: [
+        ...this.#omissions.describeVisible(),
+        ...(ignored === null ? [] : [ignored]),
+      ],
       keysOfOtherDatabases: this.#skippedKeys,
     };
   }
