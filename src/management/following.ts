@@ -3,7 +3,7 @@
  * operator that returns later must not change the cluster's role unexpectedly.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type FENCE, type FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
+import { type FENCE, type FORCE, type NO_FENCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import { errorMessage, isConflict } from '#kube/errors.ts';
 import { type KubeObject, numberAt, stringAt } from '#kube/object.ts';
 import {
@@ -43,7 +43,7 @@ export function checkPromotion(cluster: KubeObject): FollowView {
 export function requestPromotion(
   kube: Clusters,
   cluster: KubeObject,
-  argument: '' | typeof FENCE | typeof FORCE,
+  argument: '' | typeof FENCE | typeof NO_FENCE | typeof FORCE,
 ): Promise<OperationRequest> {
   return annotate(kube, cluster, 'promote', argument);
 }

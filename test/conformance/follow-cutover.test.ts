@@ -42,6 +42,19 @@ test('a client that writes less often than the shortest idle time delays the cut
   expect(Number(/idle for (\d+) s/.exec(JSON.stringify(check))?.[1])).toBeGreaterThanOrEqual(6);
 });
 
+test('by default, a busy source stays writable, and a rare writer fails once the source was idle', async () => {
+  const source = await startTestSource({});
+  const [primary] = source.primaries;
+  const target = await follow(source);
+  await target.untilReady();
+  await run(primary, 'SET report 1', 'INCR n');
+  expect(await target.fenceIfIdle()).toMatchObject({ result: 'waiting', code: 'SourceWriting' });
+  expect(await run(primary, 'INCR n')).toEqual([':2\r\n']);
+  await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
+  expect((await run(primary, 'SET report 2'))[0]).toMatch(/^-NOREPLICAS/);
+  expect([await target.get('report'), await target.get('n')]).toEqual(['1', '2']);
+});
+
 test('the fence covers replicas, needs the token, and is removed by a restarted replicator', async () => {
   const source = await startTestSource({ hasReplicas: true });
   const [[primary], [replica]] = [source.primaries, source.replicas];
@@ -75,6 +88,7 @@ test('if one primary forbids the fence, the others stay writable', async () => {
   await run(source.primaries[2], 'ACL SETUSER default -config|set');
   const target = await follow(source, { shards: 2 });
   await untilMatch(() => target.fence(), { result: 'refused', code: 'FenceForbidden' });
+  await untilMatch(() => target.fenceIfIdle(), { result: 'ready' });
   expect(await run(source.primaries[0], 'INCR b')).toEqual([':1\r\n']);
   expect(target.status()?.fence).toBeUndefined();
 });

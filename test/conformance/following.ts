@@ -98,6 +98,11 @@ export class Follower {
     return await this.#service?.cutover();
   }
 
+  /** Runs the check of a promotion without options. */
+  async fenceIfIdle(): Promise<CutoverResult | undefined> {
+    return await this.#service?.cutover(await this.#token());
+  }
+
   status(): ReplicatorStatus | undefined {
     return this.#service?.status();
   }

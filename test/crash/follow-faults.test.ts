@@ -167,17 +167,22 @@ test(
   },
 );
 
-test('a promotion without a fence has all writes of a source behind Sentinel', LONG, async () => {
-  const migration = await Migration.start('sentinel', SMALL_KEYS, SEED + 1);
-  await migration.failOverSource();
-  await migration.injectFaults(FAULTS);
-  await migration.caughtUp();
-  expect(await migration.stopWriters()).toEqual([null]);
-  await Promise.all([migration.promote(), migration.injectFault()]);
-  const { keys, differing } = await migration.compare();
-  expect(differing).toEqual([]);
-  expect(keys).toBeGreaterThan(SMALL_KEYS);
-});
+test(
+  'a default promotion has all writes of a source behind Sentinel, and fences it',
+  LONG,
+  async () => {
+    const migration = await Migration.start('sentinel', SMALL_KEYS, SEED + 1);
+    await migration.failOverSource();
+    await migration.injectFaults(FAULTS);
+    await migration.caughtUp();
+    expect(await migration.stopWriters()).toEqual([null]);
+    const [output] = await Promise.all([migration.promote(), migration.injectFault()]);
+    expect(output).toContain('CONFIG SET min-replicas-to-write 0');
+    const { keys, differing } = await migration.compare();
+    expect(differing).toEqual([]);
+    expect(keys).toBeGreaterThan(SMALL_KEYS);
+  },
+);
 
 test('no promotion succeeds after the source has restarted empty', LONG, async () => {
   const migration = await Migration.start('standalone', SMALL_KEYS, SEED + 2);
@@ -225,6 +230,44 @@ test(
     expect(await call(port, 'STRLEN', 'large')).toBe(`:${(36 << 20) + 1}\r\n`);
     expect(await call(port, 'INCR', 'n')).toBe(':3\r\n');
     expect(await client.call('INFO', 'stats')).toContain('sync_full:1\r\n');
+  },
+);
+
+test(
+  'a transaction above half the spool delays following until spoolSize is raised',
+  LONG,
+  async () => {
+    const source = await startSource({ password: PASSWORD });
+    onTestFinished(() => source.stop());
+    const { client } = source.primaries[0];
+    const directory = dataFolder();
+    const withSpool = (spoolSize: string): LocalCluster =>
+      localCluster(directory, 'shop', {
+        follow: { redis: { ...specFor(source).follow.redis, spoolSize } },
+        clusterMode: false,
+      });
+    const small = withSpool('4Mi');
+    await small.start();
+    const appends = Array.from({ length: 6 }, () => ['APPEND', 'large', 'x'.repeat(1 << 20)]);
+    await client.pipeline([['INCR', 'n'], ['MULTI'], ...appends, ['EXEC'], ['INCR', 'n']]);
+    await expect
+      .poll(() => small.following.condition?.message, PATIENTLY)
+      .toMatch(/half the spool/);
+    expect(await call(small.endpoints[0].port, 'MGET', 'n', 'large')).toBe(
+      '*2\r\n$1\r\n1\r\n$-1\r\n',
+    );
+    await small.stop();
+
+    const large = withSpool('64Mi');
+    await large.start();
+    expect(await holdfast(directory, 'promote', 'shop', '--no-fence', '--yes')).toContain(
+      'not fenced',
+    );
+    const { port } = large.endpoints[0];
+    expect(await call(port, 'STRLEN', 'large')).toBe(`:${6 << 20}\r\n`);
+    expect(await call(port, 'INCR', 'n')).toBe(':3\r\n');
+    expect(await client.call('INFO', 'stats')).toContain('sync_full:1\r\n');
+    expect(await client.call('INCR', 'n')).toBe(':3\r\n');
   },
 );
 

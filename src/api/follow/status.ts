@@ -7,6 +7,8 @@ import type { ValueOf } from '#api/schema/schema.ts';
 export const FORCE = 'force';
 /** The argument that first makes writes to a Redis source fail. */
 export const FENCE = 'fence';
+/** The argument that leaves a Redis source writable. By default, it is fenced once it is idle, if it permits that. */
+export const NO_FENCE = 'no-fence';
 /** A promotion or demotion that cannot begin within this time is refused. */
 export const REQUEST_TIMEOUT_MS = 60_000;
 

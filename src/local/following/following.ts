@@ -141,7 +141,9 @@ export class Following {
     const mayBeDemoted = given.spec.follow !== undefined || given.archiveLocation !== null;
     if (this.#record === NO_RECORD && !mayFollow && !mayBeDemoted) return;
     const request = this.#pendingRequest();
-    this.#observed = mayFollow ? await this.#observe(shards, request) : NOTHING_OBSERVED;
+    this.#observed = mayFollow
+      ? await this.#observe(shards, request, given.spec)
+      : NOTHING_OBSERVED;
     // The cutover check is not valid for a request that was withdrawn or replaced meanwhile.
     if (this.#isStopped || this.#pendingRequest()?.token !== request?.token) return;
     const standby = namedStandby(given, this.#record, request);
@@ -179,14 +181,16 @@ export class Following {
   async #observe(
     shards: readonly ShardView[],
     request: FollowRequest | null,
+    { follow }: ClusterDefinition['spec'],
   ): Promise<ObservedFollowing> {
+    const commands = request === null ? [] : [request];
     const reads = shards.map(async ({ name, primary }) => {
       const state =
         primary && (await this.#options.client(primary.name).following().catch(retryLater));
       return state ? [[name, state] as const] : [];
     });
     const [reported, states] = await Promise.all([
-      this.#replicator.observe(cutoverStep(this.status, request === null ? [] : [request])),
+      this.#replicator.observe(cutoverStep(this.status, commands, follow?.redis !== undefined)),
       Promise.all(reads),
     ]);
     return { ...reported, states: new Map(states.flat()) };

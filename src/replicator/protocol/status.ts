@@ -63,7 +63,8 @@ export interface ReplicatorStatus {
  * longer check continues in the background, and the caller asks again. The check changes no state, except that it
  * decides the switchover for the promotion in the configuration.
  *
- * `POST /fence` first fences a Redis source, and `POST /unfence` removes that fence.
+ * `POST /fence` first fences a Redis source, and `POST /unfence` removes that fence. With their token,
+ * `/cutover` fences a Redis source that has passed the check and permits the fence, and then repeats the check.
  */
 export type CutoverCheck = CutoverResult & {
   readonly clusterId: string;
@@ -79,5 +80,7 @@ export type CutoverResult =
       readonly token: string;
       /** True if a forced promotion proceeds although the switchover record could not be checked. */
       readonly isUnverified?: boolean;
+      /** Present if the result depends on the fence of a Redis source. */
+      readonly isFenced?: true;
     }
   | ({ readonly result: 'waiting' | 'refused' } & Problem);

@@ -8,11 +8,11 @@ import type { CutoverResult, Finding, Problem } from '#replicator/protocol/statu
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SpoolLog } from '#replicator/spool/spool-log.ts';
 import type { InitialCopy } from '#replicator/target/seeding.ts';
-import type { Source, SourceContext } from '#replicator/target/source.ts';
+import type { FenceMode, Source, SourceContext } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { Target } from '#replicator/target/target.ts';
 import { Applier } from './applier.ts';
-import { checkCutover, NOT_CONNECTED } from './cutover/check.ts';
+import { checkCutover, FENCE_FORBIDDEN, NOT_CONNECTED } from './cutover/check.ts';
 import { AliasNames } from './definitions/aliases.ts';
 import { readDefinitions } from './definitions/read.ts';
 import { DEFINITIONS_STREAM, DefinitionSync } from './definitions/sync.ts';
@@ -24,6 +24,9 @@ import { Receiver } from './receiver.ts';
 import { ReceiverGroup, type SourceStream } from './receiver-group.ts';
 import { runAll } from './tasks.ts';
 
+/** A check that includes a refused fence can exceed its time limit, so the following checks omit the fence. */
+const FENCE_RETRY_MS = 30_000;
+
 export class RedisSource implements Source {
   readonly fence: Fence;
   readonly #config: RedisSourceConfig;
@@ -31,6 +34,7 @@ export class RedisSource implements Source {
   #group: ReceiverGroup | null = null;
   #definitions: DefinitionSync | null = null;
   #appliers: readonly Applier[] = [];
+  #unfencedUntilMs = 0;
 
   constructor(config: RedisSourceConfig, context: SourceContext) {
     this.#config = config;
@@ -110,11 +114,22 @@ export class RedisSource implements Source {
     if (group.failure !== null) throw group.failure;
   }
 
-  async cutover(target: Target, isFenced = false): Promise<CutoverResult> {
+  async cutover(target: Target, fenceMode: FenceMode = 'never'): Promise<CutoverResult> {
     const [group, definitions] = [this.#group, this.#definitions];
     if (group === null || definitions === null) return NOT_CONNECTED;
-    const fence = isFenced ? this.fence : null;
-    return await checkCutover({ config: this.#config, group, target, definitions, fence });
+    const check = (fence: Fence | null): Promise<CutoverResult> =>
+      checkCutover({ config: this.#config, group, target, definitions, fence });
+    if (fenceMode === 'always') return await check(this.fence);
+    if (fenceMode === 'never' || performance.now() < this.#unfencedUntilMs) return await check(null);
+    if (this.fence.undo === '') {
+      const unfenced = await check(null);
+      if (unfenced.result !== 'ready') return unfenced;
+    }
+    // No idle time excludes a client that writes more rarely.
+    const fenced = await check(this.fence);
+    if (fenced.result !== 'refused' || fenced.code !== FENCE_FORBIDDEN) return fenced;
+    this.#unfencedUntilMs = performance.now() + FENCE_RETRY_MS;
+    return await check(null);
   }
 
   async close(): Promise<void> {

@@ -12,7 +12,7 @@ import type {
   StreamStatus,
 } from '#replicator/protocol/status.ts';
 import { inspectCopy, uploadCopy } from '#replicator/target/seeding.ts';
-import type { Source, SourceFactory, SourceFence } from '#replicator/target/source.ts';
+import type { FenceMode, Source, SourceFactory, SourceFence } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { SplitOffsets } from '#replicator/target/stream-writer.ts';
 import { Target } from '#replicator/target/target.ts';
@@ -96,7 +96,7 @@ export class Replication {
     return this.#source.fence;
   }
 
-  async cutover(isFenced: boolean): Promise<CutoverResult> {
+  async cutover(fenceMode: FenceMode): Promise<CutoverResult> {
     const { promotion } = this.config;
     if (promotion?.isForced === true && this.#source.force !== undefined)
       return await this.#source.force(this.#target, promotion.request);
@@ -105,7 +105,7 @@ export class Replication {
       return { result: 'refused', code, message: `following has stopped: ${message}` };
     }
     if (this.#isFollowing && this.#target !== null)
-      return await this.#source.cutover(this.#target, isFenced);
+      return await this.#source.cutover(this.#target, fenceMode);
     const starting = { code: 'NotFollowing', message: 'the replicator is not following yet' };
     return { result: 'waiting', ...(this.status().error ?? starting) };
   }

@@ -5,7 +5,7 @@ import type { Logger } from 'pino';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
 import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#replicator/protocol/status.ts';
-import type { SourceFactory } from '#replicator/target/source.ts';
+import type { FenceMode, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { Replication } from './replication.ts';
@@ -26,7 +26,7 @@ const UNAUTHORIZED: CutoverResult = {
 export class ReplicatorService {
   config: LoadedConfig;
   readonly routes = new Map<string, (token: string) => Promise<object>>([
-    ['/cutover', () => this.cutover()],
+    ['/cutover', (token) => this.cutover(token)],
     ['/fence', (token) => this.fence(token)],
     ['/unfence', (token) => this.unfence(token)],
   ]);
@@ -62,15 +62,15 @@ export class ReplicatorService {
     return { ...status, error: status.error ?? this.#configError.value };
   }
 
-  cutover(): Promise<CutoverCheck> {
-    return this.#answer((replication) => replication.cutover(false));
+  /** With a token, the check fences a source that is idle. */
+  cutover(token = ''): Promise<CutoverCheck> {
+    if (token !== '') return this.#checkWithFence(token, 'if-idle');
+    return this.#answer((replication) => replication.cutover('never'));
   }
 
   /** Fences the source, and then runs the cutover check. */
   fence(token: string): Promise<CutoverCheck> {
-    return this.#answer(async (replication) =>
-      (await replication.fence?.accepts(token)) ? await replication.cutover(true) : UNAUTHORIZED,
-    );
+    return this.#checkWithFence(token, 'always');
   }
 
   /** The status shows whether the fence is gone. */
@@ -79,6 +79,12 @@ export class ReplicatorService {
     if (fence === undefined || !(await fence.accepts(token))) return UNAUTHORIZED;
     await Promise.race([fence.remove(), sleep(CUTOVER_MS, null, { ref: false })]);
     return {};
+  }
+
+  #checkWithFence(token: string, mode: FenceMode): Promise<CutoverCheck> {
+    return this.#answer(async (replication) =>
+      (await replication.fence?.accepts(token)) ? await replication.cutover(mode) : UNAUTHORIZED,
+    );
   }
 
   /** A late result is discarded, because the source may have accepted writes since the check began. */

@@ -13,6 +13,9 @@ export interface SourceContext {
   onProgress(doneBytes: number, totalBytes: number): void;
 }
 
+/** `if-idle`: only after a check without the fence has passed, and only if the source permits the fence. */
+export type FenceMode = 'never' | 'if-idle' | 'always';
+
 /** Makes writes to the source fail during a cutover. */
 export interface SourceFence {
   /** The commands that make the source writable again; '' if it is not fenced. */
@@ -41,7 +44,7 @@ export interface Source {
   /** Writes all streams from `target.positions()` until the signal is aborted. */
   follow(target: Target, signal: AbortSignal): Promise<void>;
   /** Called while `follow` runs. A result that takes more than 1.5 seconds is discarded. */
-  cutover(target: Target, isFenced?: boolean): Promise<CutoverResult>;
+  cutover(target: Target, fenceMode?: FenceMode): Promise<CutoverResult>;
   /** Replaces `cutover` for a forced promotion, even after `close`. The target is null until the first attempt. */
   force?(target: Target | null, request: string): Promise<CutoverResult>;
   close(): Promise<void> | void;

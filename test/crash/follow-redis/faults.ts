@@ -12,7 +12,9 @@ export const TAGS = [
   ['a', 'd'],
 ];
 
-export function specFor({ config: { host, port }, sentinel }: TestSource): object {
+export function specFor({ config: { host, port }, sentinel }: TestSource): {
+  follow: { redis: object };
+} {
   const redis = {
     host,
     port,

@@ -1,5 +1,6 @@
 /** Tests `promote`, `demote` and the following state in `status`, against a fake API server. */
-import { beforeEach, expect, test } from 'vitest';
+import { PassThrough } from 'node:stream';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { CLUSTERS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
 import { KubeClient } from '#kube/client.ts';
@@ -95,6 +96,60 @@ test('a fenced promotion prints how to undo the fence, and the indexes that are 
   expect(annotation('promote')).toMatch(/^fence@\w+$/);
   await expect(kube.runLine('promote shop --fence --force --yes')).rejects.toThrow('combined');
 });
+
+function putRedisFollower(): void {
+  const spec = { follow: { redis: { host: 'redis', port: 6379 } } };
+  kube.server.put(CLUSTERS, { ...putFollower(), spec });
+}
+
+/** Simulates a terminal on which the user types one line after each question. */
+function answer(...lines: string[]): void {
+  const input = Object.assign(new PassThrough(), { isTTY: true });
+  // Each question starts to read the input.
+  const resume = input.resume.bind(input);
+  input.resume = () => {
+    if (input.readableFlowing !== true) setImmediate(() => input.write(`${lines.shift()}\n`));
+    return resume();
+  };
+  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as never);
+  const { isTTY } = process.stderr;
+  process.stderr.isTTY = true;
+  onTestFinished(() => {
+    stdin.mockRestore();
+    process.stderr.isTTY = isTTY;
+  });
+}
+
+test.each([
+  ['', ''],
+  ['n', ''],
+  ['y', 'no-fence'],
+])('the answer "%s" to the question about the fence requests "%s"', async (line, argument) => {
+  putRedisFollower();
+  operatorReports('promote', 'Done', { phase: 'promoted' });
+  answer(line, 'y');
+  const { stderr } = await kube.runLine('promote shop');
+  expect(stderr).toMatch(/redis:6379 will be fenced.*Leave it writable instead\?.*Continue\?/s);
+  expect(annotation('promote').split('@')[0]).toBe(argument);
+});
+
+test('a promotion that is canceled after the question about the fence requests nothing', async () => {
+  putRedisFollower();
+  answer('n', '');
+  await expect(kube.runLine('promote shop')).rejects.toThrow('canceled');
+  expect(annotation('promote')).toBe('');
+});
+
+test.each(['--yes', '--yes --no-fence'])(
+  'promote %s reports a Redis source that stays writable',
+  async (flags) => {
+    putRedisFollower();
+    operatorReports('promote', 'Done', { phase: 'promoted' });
+    const { stdout } = await kube.runLine(`promote shop ${flags}`);
+    expect(stdout).toContain('The source is not fenced');
+    expect(annotation('promote').startsWith('no-fence@')).toBe(flags.includes('no-fence'));
+  },
+);
 
 test('a forced promotion reports the last known positions, and then the final ones', async () => {
   putFollower();

@@ -1,20 +1,27 @@
 /** `holdfast promote`: makes a following cluster writable. */
-import { FENCE, FORCE } from '#api/follow/status.ts';
+import { FENCE, FORCE, NO_FENCE } from '#api/follow/status.ts';
 import { lossLines } from '#cli/format/following.ts';
 import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { ask, confirm, CONFIRM_OPTIONS } from '#cli/operation.ts';
 import { type Flags, type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
-import { fieldAt, type KubeObject } from '#kube/object.ts';
+import { fieldAt } from '#kube/object.ts';
 import { checkPromotion, requestPromotion, waitForUnfence } from '#management/following.ts';
 import { findCluster, type Clusters } from '#management/kube.ts';
 import { type FollowView, mayLackWrites } from '#management/model/following.ts';
 import { localRoleChange } from './local.ts';
 import { requestAndWait } from './wait.ts';
 
+const UNFENCED =
+  'The source is not fenced. A client that writes rarely may still use it, and its later writes would succeed there but never reach this cluster. Shut the source down, or revoke its write access.';
+
 const PROMOTE_OPTIONS = {
   fence: {
     type: 'boolean',
-    help: 'Make all writes to a Redis source fail, so that no late write is lost. A failed promotion removes the fence.',
+    help: 'Fence a Redis source at once, even if clients still write, and fail if the source forbids that.',
+  },
+  'no-fence': {
+    type: 'boolean',
+    help: 'Leave a Redis source writable. A later write to it succeeds, but never reaches the cluster.',
   },
   force: {
     type: 'boolean',
@@ -26,10 +33,10 @@ const PROMOTE_OPTIONS = {
 export const promote: Subcommand = {
   group: 'migrate',
   summary: 'Make a following cluster writable',
-  synopsis: 'promote CLUSTER [--fence | --force] [--yes]',
+  synopsis: 'promote CLUSTER [--fence | --no-fence | --force] [--yes]',
   description: [
     'Make a following cluster writable, as soon as it has all writes of its source. First stop all writes to a Redis source, or `demote` a Holdfast source. If the cluster cannot catch up within a minute, the command fails and changes nothing.',
-    'With `--fence`, the command sets `min-replicas-to-write` on a Redis source, and prints how to undo that. Without it, the source must have been idle for twice the longest gap between its recent writes, and still accepts later writes.',
+    'The command waits until a Redis source has been idle for twice the longest gap between its recent writes. It then fences the source with `min-replicas-to-write`, so that late writes fail, and prints how to undo that. A failed promotion removes the fence. If the source forbids `CONFIG SET`, it stays writable, and the command reports that.',
     'Use `--force` if the source is lost, or to cancel the switchover of a demoted cluster. It is refused if the other cluster of a switchover is known to be writable. The command reports which writes may be missing, before the confirmation and after the promotion.',
     'Ctrl-C withdraws the request, unless the promotion has begun.',
   ],
@@ -44,36 +51,37 @@ export const promote: Subcommand = {
 
 async function runPromote(kube: Clusters, name: string, options: ParsedFlags): Promise<void> {
   const asJson = wantsJson(options);
-  const isForced = options['force'] === true;
-  if (isForced && options['fence'] === true)
-    throw new UsageError(
-      '--force does not contact the source, so it cannot be combined with --fence',
-    );
+  const given = ([FENCE, NO_FENCE, FORCE] as const).filter((flag) => options[flag] === true);
+  if (given.length > 1) throw new UsageError(`--${given[0]} cannot be combined with --${given[1]}`);
+  const isForced = given.includes(FORCE);
   const cluster = await findCluster(kube, name);
+  const isRedis = Boolean(fieldAt(cluster, 'spec', 'follow', 'redis'));
   const before = checkPromotion(cluster);
-  if (before.phase === 'promoted') return report(`${name} is already promoted`, before, asJson);
+  const report = (headline: string, follow: FollowView): void => {
+    if (asJson) writeJson(follow);
+    else process.stdout.write(`${[headline, ...resultLines(follow, isRedis)].join('\n')}\n`);
+  };
+  if (before.phase === 'promoted') return report(`${name} is already promoted`, before);
   if (isForced || mayLackWrites(before))
     process.stderr.write(`Last reported state of ${name}:\n${lossLines(before).join('\n')}\n`);
-  const isFenced = !isForced && (await wantsFence(cluster, before, options));
+  const argument =
+    given.at(0) ?? (isRedis && (await declinesFence(before, options)) ? NO_FENCE : '');
   await confirm(consequences(name, before, isForced), options);
-  const argument = isFenced ? FENCE : isForced ? FORCE : '';
   try {
     const after = await requestAndWait(kube, () => requestPromotion(kube, cluster, argument));
-    report(`${name} is promoted and accepts writes`, after, asJson);
+    report(`${name} is promoted and accepts writes`, after);
   } catch (error) {
-    if (isFenced) process.stderr.write(`${await describeFence(kube, name)}\n`);
+    if (isRedis && (argument === '' || argument === FENCE))
+      process.stderr.write(`${await describeFence(kube, name)}\n`);
     throw error;
   }
 }
 
-async function wantsFence(
-  cluster: KubeObject,
-  { source }: FollowView,
-  options: ParsedFlags,
-): Promise<boolean> {
-  if (options['fence'] === true) return true;
-  if (options['yes'] === true || !fieldAt(cluster, 'spec', 'follow', 'redis')) return false;
-  return await ask(`Fence ${source}, so that late writes fail instead of being lost?`);
+async function declinesFence({ source }: FollowView, options: ParsedFlags): Promise<boolean> {
+  if (options['yes'] === true) return false;
+  return await ask(
+    `${source} will be fenced if it permits that, so that late writes fail instead of being lost. Leave it writable instead?`,
+  );
 }
 
 /** Describes the source after a failed promotion. */
@@ -85,7 +93,7 @@ async function describeFence(kube: Clusters, name: string): Promise<string> {
 }
 
 function fenceLine(undo: string): string {
-  return `The source is fenced: its writes fail with NOREPLICAS. To undo that, ${undo}.`;
+  return `The source was fenced, so that its writes fail with NOREPLICAS. To undo that, ${undo}.`;
 }
 
 function consequences(name: string, { phase, source }: FollowView, isForced: boolean): string {
@@ -94,11 +102,11 @@ function consequences(name: string, { phase, source }: FollowView, isForced: boo
   return `${name} will accept writes and permanently stop following ${source}. Make sure that no client writes to the source.`;
 }
 
-function report(headline: string, follow: FollowView, asJson: boolean): void {
-  const lines = [headline, ...(mayLackWrites(follow) ? lossLines(follow) : [])];
+function resultLines(follow: FollowView, isRedis: boolean): string[] {
+  const lines = mayLackWrites(follow) ? lossLines(follow) : [];
   for (const { code, message } of follow.findings)
     if (code === 'IndexesSkipped') lines.push(`Warning: ${message}`);
   if (follow.fence !== undefined) lines.push(fenceLine(follow.fence));
-  if (asJson) writeJson(follow);
-  else process.stdout.write(`${lines.join('\n')}\n`);
+  else if (isRedis) lines.push(UNFENCED);
+  return lines;
 }

@@ -2,7 +2,7 @@
  * Handles the commands `promote` and `demote`. A request that cannot begin in time is refused, because it would
  * otherwise run unexpectedly once it becomes possible.
  */
-import { FENCE, FORCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
+import { FENCE, FORCE, NO_FENCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { CutoverCheck } from '#replicator/protocol/status.ts';
@@ -27,20 +27,22 @@ export interface RequestStep {
   readonly refusal?: string;
 }
 
-/** A request to the replicator. `fence` also runs the cutover check. */
-export type CutoverStep = 'check' | 'fence' | 'unfence';
+/** A request to the replicator. Both steps that set a fence also run the cutover check. */
+export type CutoverStep = 'check' | 'fence' | 'fence-if-idle' | 'unfence';
 
 /** Returns the request that must precede the next plan. A fence is removed after its promotion has failed. */
 export function cutoverStep(
   status: FollowStatus | undefined,
   commands: readonly FollowCommand[],
+  isRedisSource = false,
 ): CutoverStep | null {
   if (!['following', 'stopped', 'demoting', 'demoted'].includes(status?.phase ?? '')) return null;
   const argument = commands.find(({ name }) => name === 'promote')?.argument;
   if (argument === undefined) return status?.fence === undefined ? null : 'unfence';
   if (argument === FENCE) return 'fence';
   if (argument === FORCE) return status?.request?.name === 'promote' ? 'check' : null;
-  return argument === '' ? 'check' : null;
+  if (argument === '') return isRedisSource ? 'fence-if-idle' : 'check';
+  return argument === NO_FENCE ? 'check' : null;
 }
 
 export function isForcePending(commands: readonly FollowCommand[]): boolean {
@@ -53,8 +55,8 @@ export function promote(
   { argument, token }: FollowCommand,
 ): RequestStep {
   const refused = (refusal: string): RequestStep => ({ status, refusal });
-  if (!['', FENCE, FORCE].includes(argument))
-    return refused(`the argument must be empty, ${FENCE} or ${FORCE}`);
+  if (!['', FENCE, NO_FENCE, FORCE].includes(argument))
+    return refused(`the argument must be empty, ${FENCE}, ${NO_FENCE} or ${FORCE}`);
   if (status === undefined) return refused('the cluster does not follow another database');
   if (status.phase === 'promoted') return { status, refusal: '' };
   if (status.phase === 'promoting') return { status };
@@ -127,7 +129,10 @@ function awaitCutover(
   if ((check?.request ?? token) !== token) return { status: { ...status, request } };
   if (check?.result === 'ready') {
     // The status must keep the commands that undo the fence, because the replicator is deleted.
-    if (isFenced && replicatorOf(observed, status)?.fence === undefined)
+    if (
+      (isFenced || check.isFenced === true) &&
+      replicatorOf(observed, status)?.fence === undefined
+    )
       return { status: { ...status, request } };
     if (spec.follow?.redis === undefined && check.request === undefined)
       return { status, refusal: OUTDATED_REPLICATOR };

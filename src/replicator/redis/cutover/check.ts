@@ -16,6 +16,7 @@ const POLL_MS = 5;
 const IDLE_POLL_MS = 100;
 /** Writes fail while the target catches up, so a larger lag delays the fence. */
 const MAX_LAG_TO_FENCE_MS = 15_000;
+export const FENCE_FORBIDDEN = 'FenceForbidden';
 
 const waiting = (code: string, message: string): CutoverResult => ({
   result: 'waiting',
@@ -115,7 +116,7 @@ async function setFence(
     if (!(error instanceof ReplyError)) throw error;
     return {
       result: 'refused',
-      code: 'FenceForbidden',
+      code: FENCE_FORBIDDEN,
       message: `the source forbids the fence: grant +config|get +config|set, or stop the clients and promote without --fence (${error.message})`,
     };
   }
@@ -128,7 +129,8 @@ async function checkSource({ config, group, fence }: Cutover): Promise<CutoverRe
     const checks = (fence === null ? group.streams : []).map(({ receiver, slots }) =>
       checkPause(config, receiver.address, slots),
     );
-    return (await Promise.all(checks)).find(Boolean) ?? { result: 'ready', token: '' };
+    const ready = { result: 'ready', token: '', ...(fence && { isFenced: true }) } as const;
+    return (await Promise.all(checks)).find(Boolean) ?? ready;
   } catch (error) {
     if (!(error instanceof StopFollowing)) return NOT_CONNECTED;
     return { result: 'refused', code: error.reason.code, message: error.message };

@@ -372,6 +372,20 @@ describe('a promotion with a fence', () => {
     expect(cutoverStep(cluster.reconcile().status.follow, [])).toBeNull();
   });
 
+  test('is the default for an idle Redis source, and then also waits for the undo commands', () => {
+    const cluster = fencing().request('promote', '@1');
+    const { follow } = cluster.settle().status;
+    const stepFor = (argument: string, isRedisSource: boolean): unknown =>
+      cutoverStep(follow, [{ name: 'promote', argument, token: '1' }], isRedisSource);
+    expect(stepFor('', true)).toBe('fence-if-idle');
+    expect([stepFor('no-fence', true), stepFor('', false)]).toEqual(['check', 'check']);
+    cluster.cutover = { ...READY, isFenced: true };
+    cluster.replicator = null;
+    expect(cluster.settle().status.follow?.phase).toBe('following');
+    cluster.replicator = replicatorStatus({ fence: UNDO });
+    expect(cluster.settle().status.follow).toMatchObject({ phase: 'promoted', fence: UNDO });
+  });
+
   test('is refused for a standby', () => {
     const cluster = new FollowingCluster(1).request('promote', 'fence@1');
     cluster.settle();

@@ -51,7 +51,8 @@ export class FollowingObserver {
       return NOTHING_OBSERVED;
     }
     const isExpected = isCompanionDeployed(observed, 'replicator') && !cluster.value.spec.suspend;
-    const step = cutoverStep(previous?.follow, newCommands({ observed }));
+    const isRedisSource = cluster.value.spec.follow?.redis !== undefined;
+    const step = cutoverStep(previous?.follow, newCommands({ observed }), isRedisSource);
     // The status is read afterwards, so that it reports the fence.
     const cutover = step && (await this.#runCutoverStep(key, previous?.clusterId, step));
     const [{ status, problem }, states] = await Promise.all([

@@ -55,8 +55,10 @@ export async function requestCutover(
   if (step === 'check')
     return (await requestJson(host, port, '/cutover', isCutover)) as CutoverCheck;
   const token = createHash('sha256').update(`${FENCE_TOKEN_PREFIX}${spoolKey}`).digest('hex');
-  if (step === 'fence')
-    return (await requestJson(host, port, '/fence', isCutover, token)) as CutoverCheck;
+  // A replicator that has no fence ignores the token of `/cutover`.
+  const path = step === 'fence' ? '/fence' : '/cutover';
+  if (step !== 'unfence')
+    return (await requestJson(host, port, path, isCutover, token)) as CutoverCheck;
   await requestJson(host, port, '/unfence', record({}), token);
   return null;
 }
