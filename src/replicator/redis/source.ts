@@ -120,7 +120,8 @@ export class RedisSource implements Source {
     const check = (fence: Fence | null): Promise<CutoverResult> =>
       checkCutover({ config: this.#config, group, target, definitions, fence });
     if (fenceMode === 'always') return await check(this.fence);
-    if (fenceMode === 'never' || performance.now() < this.#unfencedUntilMs) return await check(null);
+    if (fenceMode === 'never' || performance.now() < this.#unfencedUntilMs)
+      return await check(null);
     if (this.fence.undo === '') {
       const unfenced = await check(null);
       if (unfenced.result !== 'ready') return unfenced;

@@ -129,7 +129,7 @@ async function checkSource({ config, group, fence }: Cutover): Promise<CutoverRe
     const checks = (fence === null ? group.streams : []).map(({ receiver, slots }) =>
       checkPause(config, receiver.address, slots),
     );
-    const ready = { result: 'ready', token: '', ...(fence && { isFenced: true }) } as const;
+    const ready: CutoverResult = { result: 'ready', token: '', ...(fence && { isFenced: true }) };
     return (await Promise.all(checks)).find(Boolean) ?? ready;
   } catch (error) {
     if (!(error instanceof StopFollowing)) return NOT_CONNECTED;
