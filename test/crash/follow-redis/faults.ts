@@ -12,9 +12,12 @@ export const TAGS = [
   ['a', 'd'],
 ];
 
-export function specFor({ config: { host, port }, sentinel }: TestSource): {
-  follow: { redis: object };
-} {
+interface SourceSpec {
+  readonly numReplicasPerShard: number;
+  readonly follow: { readonly redis: object };
+}
+
+export function specFor({ config: { host, port }, sentinel }: TestSource): SourceSpec {
   const redis = {
     host,
     port,

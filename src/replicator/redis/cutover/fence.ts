@@ -28,6 +28,7 @@ export class Fence implements SourceFence {
   #originals: Originals = {};
   #unfencedReplicas: readonly string[] = [];
   #lastOperation: Promise<unknown> = Promise.resolve();
+  #setting: { readonly primaries: string; readonly result: Promise<void> } | null = null;
 
   constructor(config: RedisSourceConfig, clusterId: string) {
     this.#config = config;
@@ -57,9 +58,19 @@ export class Fence implements SourceFence {
 
   /**
    * Fences the primaries, and their replicas in case of a failover. If a primary refuses, it removes the fence and
-   * rejects with the ReplyError.
+   * rejects with the ReplyError. A repeated call joins the running one, because a queue of slow calls would delay
+   * every result beyond the time limit of its check.
    */
   set(primaries: readonly string[]): Promise<void> {
+    if (this.#setting?.primaries === primaries.join()) return this.#setting.result;
+    const result = this.#set(primaries).finally(() => {
+      if (this.#setting?.result === result) this.#setting = null;
+    });
+    this.#setting = { primaries: primaries.join(), result };
+    return result;
+  }
+
+  #set(primaries: readonly string[]): Promise<void> {
     return this.#serialize(async (spool) => {
       const replicas: string[] = [];
       try {
@@ -85,6 +96,7 @@ export class Fence implements SourceFence {
   }
 
   remove(): Promise<void> {
+    this.#setting = null;
     return this.#serialize((spool) => this.#remove(spool));
   }
 
