@@ -145,3 +145,12 @@ test('`~` without LIMIT removes at most 100 full nodes', () => {
   expect(engine.call('XTRIM', 's', 'MAXLEN', '~', '1')).toBe(':100\r\n');
   expect(engine.call('XTRIM', 's', 'MAXLEN', '~', '1')).toBe(':1\r\n');
 });
+
+test('a delivery count stops at its maximum instead of wrapping', () => {
+  const engine = new Engine();
+  engine.call('XADD', 's', '1-1', 'f', 'v');
+  engine.call('XGROUP', 'CREATE', 's', 'g', '0');
+  engine.call('XCLAIM', 's', 'g', 'c', '0', '1-1', 'FORCE', 'RETRYCOUNT', '5000000000');
+  engine.call('XCLAIM', 's', 'g', 'c', '0', '1-1');
+  expect(engine.call('XPENDING', 's', 'g', '-', '+', '1')).toContain(':4294967295\r\n');
+});

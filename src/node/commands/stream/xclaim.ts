@@ -7,6 +7,9 @@ import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { parseId, readId, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
+/** A pending entry stores its count in 32 bits. */
+const MAX_DELIVERY_COUNT = 2 ** 32 - 1;
+
 const id = new StreamId();
 const lastId = new StreamId();
 
@@ -110,6 +113,7 @@ function claim(context: CommandContext, minIdleMs: number): boolean {
   let deliveryCount = isPending ? groups.deliveryCount : 1;
   if (options.deliveryCount >= 0) deliveryCount = options.deliveryCount;
   else if (!options.onlyIds) deliveryCount++;
+  deliveryCount = Math.min(deliveryCount, MAX_DELIVERY_COUNT);
   if (options.onlyIds) replyId(reply, id);
   else replyEntry(context);
   groups.assignPending(bytes, start, end, id, options.deliveredAtMs, deliveryCount);
