@@ -30,7 +30,8 @@ export async function findLastFlush(chains: readonly ArchivedChain[]): Promise<L
     oldestNeededMs,
   });
   if (lastOf.size === 0) {
-    const fix = 'name a time instead, or retry if the flush was only seconds ago';
+    const fix =
+      'name a time instead, or retry if the flush was only seconds ago. A flush before the cluster was restored is in the archive of the earlier cluster, so name its ID';
     throw new BackupJobError('NoFlush', `the log archive contains no FLUSHALL or FLUSHDB: ${fix}`);
   }
   const group = [...lastOf].filter(([, { timeMs }]) => timeMs >= oldestNeededMs());
