@@ -52,22 +52,30 @@ test.each([
     'GEOSEARCHSTORE page shops FROMLONLAT 1 1 BYRADIUS 900 km COUNT 2',
     'GEOSEARCHSTORE "page" "shops"',
   ],
-])('%s with a tie stops the following and names the key', async (command, named) => {
-  const source = await startTestSource({});
-  const [primary] = source.primaries;
-  const target = await follow(source);
-  await run(
-    primary,
-    'RPUSH ids 1 2 3',
-    'MSET city:1 Oslo city:2 Bern city:3 Oslo',
-    'GEOADD shops 1 1 a 2 2 b 2 2 c',
-    'SORT ids BY city:* ALPHA LIMIT 0 1 STORE first',
-    'GEOSEARCHSTORE nearest shops FROMLONLAT 1 1 BYRADIUS 900 km COUNT 1',
-  );
-  await target.expectEqual(primary);
-  await run(primary, command);
-  expect((await target.untilStopped())?.message).toContain(`cannot apply ${named}`);
-});
+  ['ZREMRANGEBYLEX mixed [a [b', 'ZREMRANGEBYLEX "mixed"'],
+  ['ZRANGESTORE page mixed [c [d BYLEX', 'ZRANGESTORE "page" "mixed"'],
+])(
+  '%s with an unspecified result stops the following and names the key',
+  async (command, named) => {
+    const source = await startTestSource({});
+    const [primary] = source.primaries;
+    const target = await follow(source);
+    await run(
+      primary,
+      'RPUSH ids 1 2 3',
+      'MSET city:1 Oslo city:2 Bern city:3 Oslo',
+      'GEOADD shops 1 1 a 2 2 b 2 2 c',
+      'ZADD mixed 1 a 2 c 3 b 4 d 5 e',
+      'ZRANGESTORE all mixed - + BYLEX',
+      'ZREMRANGEBYLEX mixed (d +',
+      'SORT ids BY city:* ALPHA LIMIT 0 1 STORE first',
+      'GEOSEARCHSTORE nearest shops FROMLONLAT 1 1 BYRADIUS 900 km COUNT 1',
+    );
+    await target.expectEqual(primary);
+    await run(primary, command);
+    expect((await target.untilStopped())?.message).toContain(`cannot apply ${named}`);
+  },
+);
 
 test('only the auxiliary records of search modules are skipped, and their names are kept', async () => {
   const file = new RdbFile();

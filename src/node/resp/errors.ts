@@ -64,6 +64,8 @@ export const ERRORS = {
     `ERR BITOP ${operation} must be called with at least two source keys.`,
   unspecifiedOrder:
     'ERR the stored result depends on the order of equal weights or distances, which differs between servers',
+  unspecifiedRange:
+    'ERR the result of a lexicographic range on members with different scores differs between servers',
   bitopNot: 'ERR BITOP NOT must be called with a single source key.',
   bitfieldType:
     'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',

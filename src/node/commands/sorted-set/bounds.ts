@@ -3,6 +3,7 @@
  * them to ranks. The rank range is half-open, from {@link Bounds.first} to {@link Bounds.endRank}. The end may be below
  * the start if the range is empty.
  */
+import { compareBytes } from '#base/bytes.ts';
 import type { SortedSets } from '#node/keyspace/types/sorted-set/api.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { parseShortDecimal } from '#node/resp/double.ts';
@@ -21,6 +22,13 @@ export interface Bounds {
   first(sortedSets: SortedSets): number;
   /** Returns the rank after the last member in range. */
   endRank(sortedSets: SortedSets): number;
+  /**
+   * Returns false if the members below, in and above the range are mixed. Redis leaves the result unspecified then, and
+   * the ranks may include members outside the range.
+   */
+  isWellDefined(sortedSets: SortedSets): boolean;
+  /** Returns the end of the longest run of ranks from `first`, and before `end`, whose members are in range. */
+  endOfRun(sortedSets: SortedSets, first: number, end: number): number;
 }
 
 export class ScoreBounds implements Bounds {
@@ -43,6 +51,14 @@ export class ScoreBounds implements Bounds {
 
   endRank(sortedSets: SortedSets): number {
     return sortedSets.countBelow(this.#maximum, this.#withMaximum);
+  }
+
+  isWellDefined(): boolean {
+    return true;
+  }
+
+  endOfRun(_sortedSets: SortedSets, _first: number, end: number): number {
+    return end;
   }
 }
 
@@ -99,6 +115,46 @@ export class MemberBounds implements Bounds {
     const start = this.#maximumStart;
     return sortedSets.countBelowMember(this.#bytes, start, this.#maximumEnd, inclusive);
   }
+
+  isWellDefined(sortedSets: SortedSets): boolean {
+    if (hasOneScore(sortedSets)) return true;
+    let highestSide = -1;
+    for (let has = sortedSets.seek(0); has; has = sortedSets.next()) {
+      const side = this.#sideOf(sortedSets);
+      if (side < highestSide) return false;
+      highestSide = side;
+    }
+    return true;
+  }
+
+  endOfRun(sortedSets: SortedSets, first: number, end: number): number {
+    if (first >= end || hasOneScore(sortedSets)) return end;
+    let rank = first;
+    sortedSets.seek(first);
+    for (; rank < end && this.#sideOf(sortedSets) === 0; rank++) sortedSets.next();
+    return rank;
+  }
+
+  /** Returns -1, 0 or 1 if the current member is below, in or above the range. */
+  #sideOf({ member }: SortedSets): number {
+    const low = this.#compare(member, this.#minimum, this.#minimumStart, this.#minimumEnd);
+    if (low < 0 || (low === 0 && this.#minimum === 'exclusive')) return -1;
+    const high = this.#compare(member, this.#maximum, this.#maximumStart, this.#maximumEnd);
+    return high > 0 || (high === 0 && this.#maximum === 'exclusive') ? 1 : 0;
+  }
+
+  #compare(member: SortedSets['member'], bound: MemberBound, start: number, end: number): number {
+    if (bound === 'lowest') return 1;
+    if (bound === 'highest') return -1;
+    return compareBytes(member.bytes, member.start, member.end, this.#bytes, start, end);
+  }
+}
+
+function hasOneScore(sortedSets: SortedSets): boolean {
+  sortedSets.seek(0);
+  const lowest = sortedSets.score;
+  sortedSets.seek(sortedSets.size - 1);
+  return sortedSets.score === lowest;
 }
 
 function memberBound(args: Arguments, i: number): MemberBound | null {

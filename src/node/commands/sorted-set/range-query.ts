@@ -80,6 +80,11 @@ export class RangeQuery {
     this.rank = this.reverse ? beyond - 1 - offset : first + offset;
   }
 
+  /** See {@link Bounds.isWellDefined}. */
+  isWellDefined({ keyspace }: CommandContext): boolean {
+    return this.#by === 'rank' || this.#bounds.isWellDefined(keyspace.sortedSets);
+  }
+
   get #bounds(): Bounds {
     return this.#by === 'score' ? scoreBounds : memberBounds;
   }

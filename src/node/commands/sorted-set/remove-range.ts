@@ -27,7 +27,13 @@ export function removeWithin(
     return;
   }
   const { sortedSets } = keyspace;
-  removeRanks(context, bounds.first(sortedSets), bounds.endRank(sortedSets), event);
+  if (keyspace.isReplicating && !bounds.isWellDefined(sortedSets)) {
+    reply.error(ERRORS.unspecifiedRange);
+    return;
+  }
+  const first = bounds.first(sortedSets);
+  const end = bounds.endOfRun(sortedSets, first, bounds.endRank(sortedSets));
+  removeRanks(context, first, end, event);
 }
 
 /**

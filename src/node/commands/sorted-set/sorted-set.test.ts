@@ -146,3 +146,21 @@ test('ZSCAN prints scores with 17 digits once the encoding is skiplist', () => {
   engine.call('ZADD', 'z', '1', 'x'.repeat(65));
   expect(engine.call('ZSCAN', 'z', '0', 'COUNT', '100')).toMatch('\r\n0.10000000000000001\r\n');
 });
+
+test.each([20, 600])(
+  'ZREMRANGEBYLEX on %i different scores removes nothing outside its range',
+  (size) => {
+    const engine = new Engine();
+    const members = Array.from({ length: size }, (_, at) => `m${at}`);
+    const outside = members.filter((member) => member < 'm12' || member > 'm5');
+    for (const factor of [7, 37, 101, 331]) {
+      engine.call(
+        'ZADD',
+        'z',
+        ...members.flatMap((member, at) => [`${(at * factor) % 601}`, member]),
+      );
+      engine.call('ZREMRANGEBYLEX', 'z', '[m12', '[m5');
+      expect(engine.call('ZMSCORE', 'z', ...outside)).not.toContain('$-1');
+    }
+  },
+);

@@ -1,5 +1,6 @@
 /** Implements ZRANGESTORE, which copies a range of a sorted set to a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 import { RangeQuery } from './range-query.ts';
 import { ScoredMembers } from './scored-members.ts';
@@ -12,6 +13,10 @@ function run(context: CommandContext): void {
   context.keyspace.countsLookUps = true;
   const found = findSortedSet(context, 2);
   if (found === 'refused') return;
+  if (found === 'found' && context.keyspace.isReplicating && !query.isWellDefined(context)) {
+    context.reply.error(ERRORS.unspecifiedRange);
+    return;
+  }
   result.clear(context);
   if (found === 'found') gather(context);
   result.store(context, 'zrangestore');

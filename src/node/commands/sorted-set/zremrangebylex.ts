@@ -1,5 +1,6 @@
 /**
- * Implements ZREMRANGEBYLEX, which removes the members in a lexicographic range. It assumes that all scores are equal.
+ * Implements ZREMRANGEBYLEX, which removes the members in a lexicographic range. If the scores differ, it may remove
+ * only some of them.
  */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
