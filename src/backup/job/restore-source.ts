@@ -118,7 +118,7 @@ export async function readHead(store: Store, part: Part): Promise<SnapshotHead> 
 /**
  * Reads the named RDB files several times. `manifest` describes them in messages.
  *
- * @param isFollowed true for a live migration. It creates the search indexes, and ignores state that no command returns.
+ * @param isFollowed true for a live migration, which creates the indexes and ignores state that no command returns
  */
 export async function openRdb(
   store: RdbFolder,
