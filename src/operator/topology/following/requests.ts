@@ -15,8 +15,6 @@ import { peerTokenOf } from './split.ts';
 
 type Request = NonNullable<FollowStatus['request']>;
 
-const OUTDATED_REPLICATOR =
-  'the image of the replicator is too old to record a switchover: upgrade this cluster, or force the promotion';
 const CONSULTING = 'checking that the other cluster of a switchover is not writable';
 /** Longer than the replicator needs to give up on the store and on the source. */
 const FORCE_WAIT_MS = 40_000;
@@ -121,7 +119,7 @@ function awaitCutover(
   token: string,
   isFenced: boolean,
 ): RequestStep {
-  const { spec, observed, now } = inputs;
+  const { observed, now } = inputs;
   const request = promotionRequest(inputs, status, token);
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
   const check = cutoverOf(inputs, status);
@@ -134,8 +132,6 @@ function awaitCutover(
       replicatorOf(observed, status)?.fence === undefined
     )
       return { status: { ...status, request } };
-    if (spec.follow?.redis === undefined && check.request === undefined)
-      return { status, refusal: OUTDATED_REPLICATOR };
     const promotion = { time: now, forced: false, switchoverToken: check.token };
     return { status: { ...status, phase: 'promoting', promotion } };
   }

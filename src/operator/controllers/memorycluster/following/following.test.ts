@@ -154,12 +154,11 @@ describe('a promotion', () => {
     expect(cluster.readOnlyShards()).toBe(2);
   });
 
-  test('is refused if the replicator is too old to record the switchover', () => {
+  test('works with a released replicator, which names no request', () => {
     const cluster = new FollowingCluster(1).request('promote', '@1');
     cluster.cutover = { result: 'ready', token: READY.token };
     cluster.settle();
-    expect(cluster.result('promote')).toContain('too old to record a switchover');
-    expect(cluster.readOnlyShards()).toBe(2);
+    expect(cluster.readOnlyShards()).toBe(0);
   });
 
   test.each(['', 'force'])('with "%s" waits for the decision on its own request', (argument) => {
