@@ -13,6 +13,7 @@ import {
   withSides,
 } from './client/client.ts';
 import type { Endpoint } from './client/endpoint.ts';
+import { type History, lostPrimary } from './client/history.ts';
 import { describeKey, type Difference } from './difference.ts';
 import { CopyError, orNull } from './errors.ts';
 import { compareLibraries } from './functions.ts';
@@ -56,6 +57,7 @@ interface Observation {
   readonly source: Activity;
   readonly target: Activity;
   readonly sent: Calls;
+  readonly targetPrimaries: readonly History[];
 }
 
 export function compareEndpoints(
@@ -92,6 +94,11 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
   if (before.layout !== after.layout) {
     throw new CopyError(
       'slots moved during the comparison, so it may have skipped keys: run it again',
+    );
+  }
+  if (lostPrimary(before.targetPrimaries, after.targetPrimaries) !== undefined) {
+    throw new CopyError(
+      'the target restarted, was replaced or became a replica during the comparison: run the command again',
     );
   }
   const foreign = (writes: Calls): Calls =>
@@ -154,7 +161,8 @@ function observe(sides: Sides): Promise<Observation> {
     await Promise.all(clients.map(checkNoOpenSlot));
     const [source, target] = await Promise.all(clients.map(activityOf));
     const layout = clients.flatMap(({ topology }) => topology.ranges.map(({ last }) => last));
-    return { layout: layout.join(), source, target, sent: sides.target.sent };
+    const { sent, topology } = sides.target;
+    return { layout: layout.join(), source, target, sent, targetPrimaries: topology.primaries };
   });
 }
 

@@ -11,22 +11,24 @@ import { compareSides, type Comparison } from './compare.ts';
 import { describeKey } from './difference.ts';
 import { CopyError, RefusedError, ReplyError } from './errors.ts';
 import { copyLibraries } from './functions.ts';
+import { type GuardOptions, LossError, SourceGuard } from './guard.ts';
 import { copyIndexes } from './indexes/indexes.ts';
 import { Journal } from './journal.ts';
-import { isEmpty, preflight } from './preflight.ts';
-import { checkSource, checkTarget } from './resume.ts';
+import { describeContent, preflight } from './preflight.ts';
+import { type Checkpoint, checkSource, checkTarget } from './resume.ts';
 import { type Cursors, scanKeys } from './scan.ts';
 import { copyKey, isAbsent, transferOf } from './values/key.ts';
+import { stagingKeyOf } from './values/staging.ts';
 import { Workers } from './workers.ts';
 
 const IDLE_MS = 50;
 const REFRESH_INTERVAL_MS = 10_000;
+const CHECK_INTERVAL_MS = 1000;
 const MAX_WARNINGS = 100;
 const EXTRA_KEYS_WARNING =
   'the target keeps data that the source does not have; to delete it, copy again with --mirror';
 
-export interface CopyOptions {
-  readonly stateFile: string;
+export interface CopyOptions extends GuardOptions {
   readonly parallel: number;
   /**
    * How to treat data that the target already has: `refuse` it, `replace` the keys that the source also has, or
@@ -37,7 +39,6 @@ export interface CopyOptions {
   /** Called after the scan. Changes are copied until it settles. */
   readonly untilWritesStop: () => Promise<void>;
   readonly onProgress: (line: string) => void;
-  readonly onWarning: (message: string) => void;
 }
 
 export interface CopyResult extends Comparison {
@@ -60,8 +61,10 @@ class Copy {
   readonly #workers: Workers;
   readonly #journal: Journal;
   readonly #changes: Changes;
+  readonly #guard: SourceGuard;
   readonly #warnings = new Set<string>();
   #refreshedAtMs = performance.now();
+  #checkedAtMs = performance.now();
   #targetAtStart: Activity | null = null;
 
   constructor(sides: Sides, options: CopyOptions) {
@@ -69,7 +72,9 @@ class Copy {
     this.#options = options;
     this.#workers = new Workers(sides, options.parallel);
     this.#journal = new Journal(options.stateFile, sides);
-    this.#changes = new Changes(sides.source, (message) => this.#warn(message));
+    const onWarning = (message: string): void => this.#warn(message);
+    this.#changes = new Changes(sides.source, onWarning);
+    this.#guard = new SourceGuard(sides.source, { ...options, onWarning });
   }
 
   async run(): Promise<CopyResult> {
@@ -102,22 +107,27 @@ class Copy {
   /** Throws if the copy could destroy data. Returns the cursors to resume from, or null for a new copy. */
   async #checkStart(): Promise<Cursors | null> {
     const { source, target } = this.#sides;
-    const { existing, stateFile, parallel, onProgress } = this.#options;
+    const { existing, parallel, onProgress } = this.#options;
     const saved = await this.#journal.load();
-    if (await isEmpty(target)) {
+    const content = await describeContent(target);
+    if (saved !== null && content !== null) await this.#checkResumedSource(saved.checkpoint);
+    else await this.#checkSource();
+    if (content === null) {
       if (saved !== null) this.#journal.remove();
       return null;
     }
-    if (saved !== null) checkSource(this.#sides, saved.checkpoint, stateFile);
-    if (existing === 'mirror' && (await isEmpty(source))) {
+    // FLUSHALL keeps function libraries, so they do not show that the source is intact.
+    const isEmpty =
+      source.keyCount === 0 && (target.keyCount > 0 || (await describeContent(source)) === null);
+    if (existing === 'mirror' && isEmpty) {
       throw new RefusedError(
-        'the source is empty, so --mirror would delete all data of the target: check the source',
+        'the source has no keys, so --mirror would delete all data of the target: check the source',
       );
     }
     if (saved === null) {
       if (existing !== 'refuse') return null;
       throw new RefusedError(
-        `${target.endpoint.label} is not empty: add --replace to overwrite the keys and functions that the source also has, or --mirror to also delete the others`,
+        `${target.endpoint.label} already has ${content}: add --replace to overwrite the keys and functions that the source also has, or --mirror to also delete the others`,
       );
     }
     if (existing === 'refuse')
@@ -126,11 +136,30 @@ class Copy {
     return saved.cursors;
   }
 
+  async #checkResumedSource(checkpoint: Checkpoint | null): Promise<void> {
+    checkSource(this.#sides, checkpoint, this.#options.stateFile);
+    this.#guard.losses = checkpoint?.losses ?? null;
+    try {
+      await this.#checkSource();
+    } catch (error) {
+      if (!(error instanceof LossError) || checkpoint === null) throw error;
+      // A later run must still refuse if the source's statistics are reset.
+      this.#journal.append({ checkpoint: { ...checkpoint, losses: this.#guard.losses } });
+      throw new RefusedError(error.message);
+    }
+  }
+
+  async #checkSource(): Promise<void> {
+    await retrying(this.#sides, () => this.#guard.check());
+    this.#checkedAtMs = performance.now();
+  }
+
   #saveCheckpoint(cursors?: Cursors): void {
     const { source, target } = this.#sides;
     if (this.#targetAtStart === null) return;
     const checkpoint = {
       source: source.topology.primaries,
+      losses: this.#guard.losses,
       target: this.#targetAtStart,
       sent: target.sent,
     };
@@ -140,9 +169,12 @@ class Copy {
   #copyDefinitions(): Promise<void> {
     const { existing, skipsIndexes } = this.#options;
     return retrying(this.#sides, async () => {
-      await copyLibraries(this.#sides, existing === 'mirror');
+      const confirm = this.#guard.begin();
+      await copyLibraries(this.#sides, existing === 'mirror', confirm);
       if (skipsIndexes === true) return;
-      await copyIndexes(this.#sides, existing !== 'refuse', (message) => this.#warn(message));
+      await copyIndexes(this.#sides, existing !== 'refuse', confirm, (message) =>
+        this.#warn(message),
+      );
     });
   }
 
@@ -187,6 +219,7 @@ class Copy {
       ...(existing === 'mirror' && { repairExtra: repair }),
       ownsTarget: existing !== 'replace',
     });
+    await this.#checkSource();
     await this.#changes.flush();
     const lateWrites = this.#changes.writeCount - writesBefore;
     const { missing, different, extra, disturbances } = comparison;
@@ -204,7 +237,10 @@ class Copy {
     for await (const { keys = [] } of this.#journal.records()) {
       const stale = await this.#workers.inBatches(keys, (batch) => source.withoutExisting(batch));
       await this.#workers.map(stale, async (key) => {
-        if (await isAbsent(source.key(key))) await target.key(key)('UNLINK');
+        const confirm = this.#guard.begin();
+        if (!(await isAbsent(source.key(key)))) return;
+        await confirm();
+        await target.key(key)('UNLINK');
       });
       this.#options.onProgress('checking for deleted keys');
     }
@@ -217,6 +253,7 @@ class Copy {
       this.#refreshedAtMs = performance.now();
       this.#saveCheckpoint();
     }
+    if (performance.now() - this.#checkedAtMs > CHECK_INTERVAL_MS) await this.#checkSource();
     await retrying(this.#sides, () => this.#changes.subscribe());
     const keys = this.#changes.take();
     // Recording only new keys keeps a frequently changed key from growing the file.
@@ -228,7 +265,15 @@ class Copy {
     if (unrecorded.length > 0) this.#journal.append({ keys: unrecorded });
     await this.#workers.mapValues(keys, async (key, sizeBytes) => {
       try {
-        await copyKey(transferOf(this.#sides, key, sizeBytes));
+        await copyKey(transferOf(this.#sides, key, sizeBytes), {
+          confirm: this.#guard.begin(),
+          stage: () => {
+            const staging = stagingKeyOf(key);
+            this.#journal.append({ keys: [staging] });
+            return this.#sides.target.key(staging);
+          },
+          name: key.name,
+        });
       } catch (error) {
         if (!(error instanceof ReplyError) || error.code === 'NOPERM') throw error;
         if (error.code === 'OOM') {

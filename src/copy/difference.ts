@@ -3,7 +3,7 @@ import { quote } from '#base/printable.ts';
 import type { Key } from './client/client.ts';
 
 export interface Difference {
-  readonly kind: 'missing' | 'extra' | 'type' | 'value' | 'expiry';
+  readonly kind: 'missing' | 'extra' | 'type' | 'value' | 'expiry' | 'unknown';
   /** The first part that differs. Absent for a missing or extra object. */
   readonly detail?: string;
 }

@@ -3,6 +3,7 @@ import type { Client, Sides } from './client/client.ts';
 import { recordOf } from './client/connection.ts';
 import type { Difference } from './difference.ts';
 import { ifSupported } from './errors.ts';
+import type { Confirm } from './guard.ts';
 
 type CodeByName = Map<string, string>;
 
@@ -52,8 +53,10 @@ export async function compareLibraries({
 export async function copyLibraries(
   { source, target }: Sides,
   deletesExtra: boolean,
+  confirm: Confirm,
 ): Promise<void> {
   const expected = await librariesOf(source);
+  await confirm();
   for (const { address } of target.topology.primaries) {
     const actual = await librariesAt(target, address);
     for (const name of actual.keys()) {

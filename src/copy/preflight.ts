@@ -1,14 +1,22 @@
 /** The checks that precede a copy. */
 import { randomUUID } from 'node:crypto';
+import { quote } from '#base/printable.ts';
 import type { Client, Sides } from './client/client.ts';
 import { RefusedError } from './errors.ts';
 import { librariesOf } from './functions.ts';
 import { isAbsent } from './values/key.ts';
 
 const PROBE_TTL_MS = 60_000;
+const MAX_NAMED = 3;
 
-export async function isEmpty(client: Client): Promise<boolean> {
-  return client.keyCount === 0 && (await librariesOf(client)).size === 0;
+/** Names the keys and function libraries of a side, or returns null if it has none. */
+export async function describeContent(client: Client): Promise<string | null> {
+  const { keyCount } = client;
+  const libraries = [...(await librariesOf(client)).keys()];
+  const parts = libraries.slice(0, MAX_NAMED).map((name) => `function library ${quote(name)}`);
+  if (libraries.length > MAX_NAMED) parts.push(`${libraries.length - MAX_NAMED} more libraries`);
+  if (keyCount > 0) parts.unshift(keyCount === 1 ? '1 key' : `${keyCount} keys`);
+  return parts.length === 0 ? null : parts.join(', ');
 }
 
 /** Throws unless the target has the source's databases, accepts writes and is distinct from the source. */

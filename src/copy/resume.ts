@@ -11,9 +11,11 @@ import type { Sides } from './client/client.ts';
 import { type History, lostPrimary } from './client/history.ts';
 import { type CompareOptions, compareSides } from './compare.ts';
 import { RefusedError } from './errors.ts';
+import type { Losses } from './losses.ts';
 
 export interface Checkpoint {
   readonly source: readonly History[];
+  readonly losses: Losses | null;
   /** The target's counters at the start of the run, and the commands that the run has sent to it. */
   readonly target: Activity;
   readonly sent: Calls;
@@ -23,7 +25,7 @@ export interface Checkpoint {
 const WHOLE_VALUE_WRITES = ['restore', 'unlink', 'function', 'ft.create'];
 /** It also sends these, but so do applications. */
 const PIECE_WRITES =
-  'append rpush sadd zadd hset hpexpireat pexpireat json.set xadd xdel xtrim xsetid xgroup xclaim'.split(
+  'append rpush sadd zadd hset hpexpireat pexpireat json.set xadd xdel xtrim xsetid xgroup xclaim rename'.split(
     ' ',
   );
 
@@ -31,7 +33,7 @@ export function checkSource({ source }: Sides, checkpoint: Checkpoint | null, fi
   const lost = lostPrimary(checkpoint?.source ?? [], source.topology.primaries);
   if (lost === undefined) return;
   throw new RefusedError(
-    `primary ${lost.address} of the source has restarted or was replaced since the last run, and may have lost data that the target has: if the source is intact, delete ${file} and copy again with --mirror`,
+    `primary ${lost.address} of the source has restarted, was replaced or became a replica since the last run, and may have lost data that the target has: if the source is intact, delete ${file} and copy again with --mirror`,
   );
 }
 

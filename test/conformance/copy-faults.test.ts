@@ -45,22 +45,45 @@ interface Trial {
 
 type Fault = (trial: Trial, killCopy: () => void) => unknown;
 
-const FAULTS: Readonly<Record<string, Fault>> = {
-  'the copy is killed': (_, killCopy) => killCopy(),
+async function evict(client: Redis): Promise<void> {
+  const usedBytes = Number(/used_memory:(\d+)/.exec(await client.info('memory'))?.[1]);
+  await client.config('SET', 'maxmemory', usedBytes - 300_000);
+  await client.ping();
+  await client.config('SET', 'maxmemory', 0);
+}
+
+/** The process stays the same, and is a primary again afterwards. */
+async function replicateEmptyServer(client: Redis): Promise<void> {
+  const empty = await startStandalone('redis-server', { 'repl-diskless-sync-delay': '0' });
+  try {
+    await client.replicaof('127.0.0.1', empty.port);
+    await expect.poll(() => client.info('replication'), { timeout: 40_000 }).toContain('status:up');
+    await client.replicaof('NO', 'ONE');
+  } finally {
+    await empty.stop();
+  }
+}
+
+/** After these faults, the target has the only copy of some keys. */
+const LOSSES: Readonly<Record<string, Fault>> = {
   'the source restarts empty': ({ source }) => source.restart(),
+  'the source replicates an empty server': ({ source }) => source.use(replicateEmptyServer),
+  'the source is flushed': ({ source, prng }) =>
+    source.use((client) => client.call(prng.chance(0.5) ? 'FLUSHALL' : 'FLUSHDB')),
+  'the source swaps its databases': ({ source }) => source.use((client) => client.swapdb(0, 1)),
+  'the source evicts': ({ source }) => source.use(evict),
+};
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  ...LOSSES,
+  'the copy is killed': (_, killCopy) => killCopy(),
   'the target restarts': ({ target }) => target.restart(),
   'the source drops its connections': ({ source }) => source.relay.dropConnections(),
   'the target drops its connections': ({ target }) => target.relay.dropConnections(),
   'the source is written': ({ source, prng, keys }) => source.use((one) => mutate(one, prng, keys)),
   'the target is written': ({ target, prng, keys }) => target.use((one) => mutate(one, prng, keys)),
   'the target is flushed': ({ target }) => target.use((client) => client.flushall()),
-  'the target evicts': ({ target }) =>
-    target.use(async (client) => {
-      const usedBytes = Number(/used_memory:(\d+)/.exec(await client.info('memory'))?.[1]);
-      await client.config('SET', 'maxmemory', usedBytes - 300_000);
-      await client.ping();
-      await client.config('SET', 'maxmemory', 0);
-    }),
+  'the target evicts': ({ target }) => target.use(evict),
 };
 
 async function redisServer(notifications: string): Promise<Server> {
@@ -158,11 +181,11 @@ async function interrupt(trial: Trial, name: string): Promise<void> {
   });
   console.log(`${name}: exit code ${code}`);
   if (name.includes('drops')) expect(code).toBe(0);
-  if (name === 'the source restarts empty') {
+  if (name in LOSSES) {
     expect(code).toBe(3);
     if (keysAtFault > 0) expect(await runCopy(trial, ['--mirror'], null)).toBe(REFUSED);
     expect(await countKeys()).toBe(keysAtFault);
-    await source.use((client) => populate(client, prng, keys));
+    await source.use((client) => client.flushall().then(() => populate(client, prng, keys)));
     rmSync(join(folder, 'holdfast-copy.state'));
   }
   if (code !== 0) await finish(trial, flags);
@@ -179,7 +202,9 @@ async function runTrial(kind: 'Redis' | 'Holdfast', keys: number, count: number)
   );
   await source.use((client) => populate(client, prng, keys));
   // A Holdfast cluster has no CONFIG SET maxmemory.
-  const names = Object.keys(FAULTS).filter((name) => kind === 'Redis' || !name.includes('evicts'));
+  const names = Object.keys(FAULTS).filter(
+    (name) => kind === 'Redis' || name !== 'the target evicts',
+  );
   for (let left = Math.min(count, names.length); left > 0; left--) {
     const [name] = names.splice(prng.below(names.length), 1);
     await interrupt({ source, target, prng, keys, folder }, name);

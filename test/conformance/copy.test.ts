@@ -256,7 +256,7 @@ test('a large value is copied and compared in pieces', async () => {
   expect(await compareEndpoints(source.readOnly, target.readOnly)).toMatchObject({ different: 1 });
 });
 
-test('a live copy through Sentinel survives lost connections and a flush, and keeps unrelated keys', async () => {
+test('a live copy through Sentinel survives lost connections, and keeps unrelated keys', async () => {
   const sentinel = await startSentinel('redis-server', source);
   onTestFinished(() => sentinel.stop());
   await run(source, SAMPLES);
@@ -265,7 +265,10 @@ test('a live copy through Sentinel survives lost connections and a flush, and ke
     await run(target, 'CLIENT KILL USER app');
     await run(source, 'GET unrelated; RENAME string renamed');
     await expect.poll(() => target.admin.mget('string', 'renamed'), POLL).toEqual([null, 'v']);
-    await run(source, 'CLIENT KILL USER app; FLUSHALL; MSET a 1 b 2; MOVE b 5');
+    await run(
+      source,
+      'CLIENT KILL USER app; DEL renamed list set zset hash stream empty-stream; MSET a 1 b 2; MOVE b 5',
+    );
   };
   const from = urlEndpoint(`redis://app@127.0.0.1:${sentinel.port}?master=shop`, { password });
   const warnings: string[] = [];
@@ -308,7 +311,10 @@ test('a write during the final comparison fails the copy', async () => {
 test('an unsafe copy is refused', async () => {
   await expect(copy({}, target.readOnly)).rejects.toThrow('the same server');
   await run(target, 'SET a 1');
-  await expect(copy()).rejects.toThrow('is not empty');
+  await expect(copy()).rejects.toThrow('already has 1 key: add --replace');
+  await target.admin.function('LOAD', LIBRARY);
+  await run(target, 'DEL a');
+  await expect(copy()).rejects.toThrow('already has function library "lib": add');
   writeFileSync(stateFile, 'notes');
   await expect(copy({ existing: 'replace' })).rejects.toThrow('not the state of this copy');
   expect(readFileSync(stateFile, 'utf8')).toBe('notes');
@@ -404,7 +410,10 @@ test('a copy that a full target has stopped resumes after the limit is raised', 
 test('a mirror deletes extra keys and libraries, unless the source is empty', async () => {
   await run(target, 'MSET a 1 b 2; MOVE b 4');
   await target.admin.function('LOAD', LIBRARY.replace('name=lib', 'name=renamed'));
-  await expect(copy({ existing: 'mirror' })).rejects.toThrow('the source is empty');
+  await expect(copy({ existing: 'mirror' })).rejects.toThrow('the source has no keys');
+  await source.admin.function('LOAD', LIBRARY);
+  await expect(copy({ existing: 'mirror' })).rejects.toThrow('the source has no keys');
+  await run(source, 'FUNCTION FLUSH');
   await fill(source);
   expect(await copy({ existing: 'mirror' })).toMatchObject(COMPLETE);
   expect(await target.admin.call('DEBUG', 'DIGEST')).toBe(

@@ -17,7 +17,7 @@ import type { Command, Connection, Value } from './connection.ts';
 import { type Endpoint, logIn } from './endpoint.ts';
 import { continues, historyOf, lostPrimary } from './history.ts';
 import { Refusal } from './reply-parser.ts';
-import { discover, type Topology } from './topology.ts';
+import { discover, parsePrimary, type Primary, type Topology } from './topology.ts';
 
 const RETRY_PERIOD_MS = 60_000;
 const RETRY_DELAY_MS = 250;
@@ -40,6 +40,8 @@ export interface Sides {
 export class Client {
   readonly endpoint: Endpoint;
   topology: Topology;
+  /** Increases when a refresh finds other processes as primaries. */
+  generation = 0;
   /** The commands that the side is known to lack. */
   readonly unsupported = new Set<string>();
   readonly #side: keyof Sides;
@@ -51,6 +53,7 @@ export class Client {
     this.#side = side;
     this.endpoint = endpoint;
     this.topology = topology;
+    this.#refuseFollowingSource(topology);
   }
 
   /** The number of keys at the last refresh. */
@@ -158,6 +161,22 @@ export class Client {
     return this.#refreshing;
   }
 
+  /**
+   * Returns INFO of each primary, or rejects if one is no longer a primary with its earlier data. It records the
+   * replication offsets, so that a later primary must have every write that was read before this call.
+   */
+  async verifyPrimaries(): Promise<string[]> {
+    const { topology } = this;
+    const addresses = topology.primaries.map(({ address }) => address);
+    const infos = await Promise.all(addresses.map((one) => this.call(one, 0, ['INFO', 'all'])));
+    const primaries = infos.map((info, i) => parsePrimary(this.endpoint, addresses[i], info));
+    const isSame = processesOf(primaries) === processesOf(this.topology.primaries);
+    if (!isSame || lostPrimary(topology.primaries, primaries) !== undefined)
+      throw new TransientError(`the primaries of ${this.endpoint.label} keep changing`);
+    this.topology = { ...this.topology, primaries };
+    return infos;
+  }
+
   async close(): Promise<void> {
     for (const opening of this.#connections.values()) (await opening.catch(() => null))?.close();
   }
@@ -169,13 +188,23 @@ export class Client {
     const lost = lostPrimary(this.topology.primaries, topology.primaries);
     if (this.#side === 'source' && lost !== undefined) {
       throw new CopyError(
-        `primary ${lost.address} of the source has restarted or was replaced, and may have lost data: check the source; the target keeps its keys`,
+        `primary ${lost.address} of the source has restarted, was replaced or became a replica, and may have lost data: check the source; the target keeps its keys`,
       );
     }
+    this.#refuseFollowingSource(topology);
+    if (processesOf(topology.primaries) !== processesOf(this.topology.primaries)) this.generation++;
     this.topology = topology;
     for (const [id, opening] of this.#connections) {
       if ((await opening.catch(() => null))?.isOpen !== true) this.#connections.delete(id);
     }
+  }
+
+  /** Like a replica, a following cluster can be arbitrarily far behind, and no counter shows the writes it applies. */
+  #refuseFollowingSource({ primaries }: Topology): void {
+    if (this.#side !== 'source' || !primaries.some(({ isFollowing }) => isFollowing)) return;
+    throw new RefusedError(
+      `${this.endpoint.label} follows another database, so its data may be old and can change unnoticed: use that database as the source, or promote the cluster first`,
+    );
   }
 
   #addressOf(name: string): string {
@@ -241,6 +270,10 @@ export class Client {
       throw error;
     }
   }
+}
+
+function processesOf(primaries: readonly Primary[]): string {
+  return primaries.map(({ address, runId }) => `${address}/${runId}`).join();
 }
 
 /** Connects to both sides for the duration of `work`. */

@@ -9,6 +9,8 @@ test.each([
   ['another Holdfast member', 'run_id:b master_replid:x', true],
   ['a current replica', 'run_id:b master_replid:y master_replid2:x second_repl_offset:101', true],
   ['an old snapshot', 'run_id:b master_replid:y master_replid2:x second_repl_offset:100', false],
+  ['a former replica', 'run_id:a master_replid:y master_replid2:z second_repl_offset:900', false],
+  ['a cluster that has followed since', 'run_id:a master_replid:x following_epoch:1', false],
   ['an empty restart', 'run_id:b master_replid:y master_replid2:0 second_repl_offset:-1', false],
 ])('%s has the earlier data', (_, fields, isIntact) => {
   expect(lostPrimary([EARLIER], [at(fields)])).toBe(isIntact ? undefined : EARLIER);

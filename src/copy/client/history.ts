@@ -10,6 +10,8 @@ export interface History {
   /** The ID that the server had before its promotion or restart, and the first offset that it lacks of that ID. */
   readonly previousId: string;
   readonly previousEnd: number;
+  /** Increases whenever a Holdfast cluster starts to follow, which can replace its data. */
+  readonly followingEpoch: number;
 }
 
 export function infoField(info: string, name: string): string | undefined {
@@ -24,11 +26,15 @@ export function historyOf(address: string, info: string): History {
     offset: Number(infoField(info, 'master_repl_offset') ?? 0),
     previousId: infoField(info, 'master_replid2') ?? '',
     previousEnd: Number(infoField(info, 'second_repl_offset') ?? -1),
+    followingEpoch: Number(infoField(info, 'following_epoch') ?? 0),
   };
 }
 
 export function continues(later: History, earlier: History): boolean {
-  if (later.runId === earlier.runId) return true;
+  if (later.followingEpoch > earlier.followingEpoch) return false;
+  // A primary also changes its ID when it creates or frees its backlog. It has a previous ID only if it was a replica.
+  const wasReplica = later.replicationId !== earlier.replicationId && later.previousEnd >= 0;
+  if (later.runId === earlier.runId && !wasReplica) return true;
   if (earlier.replicationId === '') return false;
   if (later.replicationId === earlier.replicationId) return true;
   return later.previousId === earlier.replicationId && later.previousEnd > earlier.offset;

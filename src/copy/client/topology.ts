@@ -11,6 +11,10 @@ export interface Primary extends History {
   readonly keyCount: number;
   /** The value of `proto-max-bulk-len`. Only Holdfast reports it in INFO. */
   readonly maxArgumentBytes: number | null;
+  /** True for a Holdfast cluster that applies the writes of another database. */
+  readonly isFollowing: boolean;
+  /** True if its hashes can have expiring fields, even if it lacks the commands for them. */
+  readonly canExpireFields: boolean;
 }
 
 export interface SlotRange {
@@ -32,7 +36,9 @@ export async function discover(
   try {
     const ranges = await slotRanges(endpoint, await resolveSentinel(endpoint, seed));
     const addresses = [...new Set(ranges.map(({ address }) => address))];
-    return { ranges, primaries: await Promise.all(addresses.map((one) => inspect(endpoint, one))) };
+    const inspect = async (address: string): Promise<Primary> =>
+      parsePrimary(endpoint, address, await ask(endpoint, address, ['INFO']));
+    return { ranges, primaries: await Promise.all(addresses.map(inspect)) };
   } catch (error) {
     if (!(error instanceof TransientError) || others.length === 0) throw error;
     return await discover(endpoint, others);
@@ -88,8 +94,13 @@ function primaryOf(info: string): string {
   return `${infoField(info, 'master_host')}:${infoField(info, 'master_port')}`;
 }
 
-async function inspect(endpoint: Endpoint, address: string): Promise<Primary> {
-  const info = await ask(endpoint, address, ['INFO']);
+function isAtLeast(version: string | undefined, major: number, minor: number): boolean {
+  const [a, b] = (version ?? '0.0').split('.').map(Number);
+  return a > major || (a === major && b >= minor);
+}
+
+/** Throws unless the server is a primary that has loaded its data. */
+export function parsePrimary(endpoint: Endpoint, address: string, info: string): Primary {
   if (/^loading:1/m.test(info)) throw new TransientError(`${endpoint.label} is loading its data`);
   // A replica can be arbitrarily far behind, even if its link is up.
   if (infoField(info, 'role') === 'slave') {
@@ -101,6 +112,11 @@ async function inspect(endpoint: Endpoint, address: string): Promise<Primary> {
   return {
     ...historyOf(address, info),
     maxArgumentBytes: Number(infoField(info, 'max_value_bytes')) || null,
+    isFollowing: infoField(info, 'following') === '1',
+    canExpireFields:
+      infoField(info, 'holdfast_version') !== undefined ||
+      isAtLeast(infoField(info, 'redis_version'), 7, 4) ||
+      isAtLeast(infoField(info, 'valkey_version'), 9, 0),
     databases: databases.map(([, index]) => Number(index)),
     keyCount: databases.reduce((sum, match) => sum + Number(match[2]), 0),
   };

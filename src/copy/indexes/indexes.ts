@@ -4,6 +4,7 @@ import type { Client, Sides } from '#copy/client/client.ts';
 import { type Command, pairsOf, type Value } from '#copy/client/connection.ts';
 import { type Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#copy/errors.ts';
+import type { Confirm } from '#copy/guard.ts';
 import {
   createArguments,
   type Definition,
@@ -84,12 +85,15 @@ export async function compareIndexes(sides: Sides): Promise<Map<string, Differen
 export async function copyIndexes(
   sides: Sides,
   replaces: boolean,
+  confirm: Confirm,
   warn: (message: string) => void,
 ): Promise<void> {
   const { target } = sides;
   const [{ address }] = target.topology.primaries;
   const call = (...command: Command): Promise<string> => target.call(address, 0, command);
-  for (const { name, definition, difference, missingAliases } of await pairIndexes(sides)) {
+  const pairs = await pairIndexes(sides);
+  await confirm();
+  for (const { name, definition, difference, missingAliases } of pairs) {
     const differs = difference?.kind === 'value';
     if (differs && !replaces) continue;
     try {

@@ -2,6 +2,8 @@
 import type { Key, KeyAccess, Sides } from '#copy/client/client.ts';
 import { contrast, type Difference } from '#copy/difference.ts';
 import { ifSupported, NoDatabaseError, orNull, ReplyError } from '#copy/errors.ts';
+import type { Confirm } from '#copy/guard.ts';
+import { describeHiddenExpiry, hidesFieldExpiry } from './hidden-expiry.ts';
 import { JSON_DOCUMENT } from './json.ts';
 import { LIST, SORTED_SET, STRING } from './ordered.ts';
 import { STREAM } from './stream.ts';
@@ -24,15 +26,26 @@ const MAX_DUMP_BYTES = 8 * 1024 * 1024;
 const FOOTER_BYTES = 10;
 /** These errors mean that the key has changed since TYPE. */
 const CHANGED = /^(?:WRONGTYPE|NOGROUP) |no such key/;
+/** Holdfast stores a later expiry time as this one, so all later times count as equal. */
+const LATEST_EXPIRY_MS = Number.MAX_SAFE_INTEGER;
 
-export function transferOf(
-  { source, target }: Sides,
-  key: Key,
-  sizeBytes: number,
-  graceMs = 0,
-): Transfer {
-  const checkLength = (bytes: number): Promise<void> => target.checkLength(key, bytes);
-  return { source: source.key(key), target: target.key(key), sizeBytes, graceMs, checkLength };
+/** Keeps the target's value until its replacement is known to come from an intact source. */
+export interface Protection {
+  readonly name: string;
+  readonly confirm: Confirm;
+  /** Returns another key of the target that can be renamed to `name`. */
+  readonly stage: () => KeyAccess;
+}
+
+export function transferOf(sides: Sides, key: Key, sizeBytes: number, graceMs = 0): Transfer {
+  return {
+    source: sides.source.key(key),
+    target: sides.target.key(key),
+    sizeBytes,
+    graceMs,
+    checkLength: (bytes) => sides.target.checkLength(key, bytes),
+    hidesFieldExpiry: (side) => hidesFieldExpiry(sides[side], key),
+  };
 }
 
 async function typeOf(key: KeyAccess): Promise<string> {
@@ -51,10 +64,15 @@ export async function isAbsent(key: KeyAccess): Promise<boolean> {
 /** `atMs` is -1 without an expiry time, and -2 without a key. Servers before Redis 7.0 report only the time left. */
 async function expiryOf(key: KeyAccess): Promise<{ atMs: number; toleranceMs: number }> {
   const exact = await ifSupported(key('PEXPIRETIME'));
-  if (exact !== null)
-    return { atMs: Math.min(Number(exact), Number.MAX_SAFE_INTEGER), toleranceMs: 0 };
+  if (exact !== null) return { atMs: Math.min(Number(exact), LATEST_EXPIRY_MS), toleranceMs: 0 };
   const leftMs = Number(await key('PTTL'));
-  return { atMs: leftMs < 0 ? leftMs : Date.now() + leftMs, toleranceMs: EXPIRY_TOLERANCE_MS };
+  const atMs = leftMs < 0 ? leftMs : Math.min(Date.now() + leftMs, LATEST_EXPIRY_MS);
+  return { atMs, toleranceMs: EXPIRY_TOLERANCE_MS };
+}
+
+function describeExpiry(atMs: number): string {
+  // A Date ends before the latest expiry time.
+  return atMs < 0 ? 'never' : new Date(atMs).toJSON() || `${atMs} ms after 1970`;
 }
 
 /** Returns null if the key is equal on both sides, absent from both, or has expired on only one so far. */
@@ -67,14 +85,17 @@ export async function compareKey(transfer: Transfer): Promise<Difference | null>
     return (await isExpiring(reversed, targetType)) ? null : { kind: 'extra' };
   }
   if (type !== targetType) return { kind: 'type', detail: contrast(type, targetType) };
+  for (const side of type === 'hash' ? (['source', 'target'] as const) : []) {
+    if ((await orNull(transfer.hidesFieldExpiry(side), CHANGED)) === true)
+      return { kind: 'unknown', detail: describeHiddenExpiry(side) };
+  }
   const detail = await valueDifference(transfer, type);
   const [a, b] = await readBoth(transfer, expiryOf);
   // The key has expired or was deleted since TYPE.
   if (a.atMs === -2 || b.atMs === -2) return await compareKey(transfer);
   if (detail !== null) return { kind: 'value', detail };
   if (Math.abs(a.atMs - b.atMs) <= a.toleranceMs + b.toleranceMs) return null;
-  const [expected, actual] = [a, b].map(({ atMs }) => new Date(atMs < 0 ? NaN : atMs).toJSON());
-  return { kind: 'expiry', detail: contrast(expected || 'never', actual || 'never') };
+  return { kind: 'expiry', detail: contrast(describeExpiry(a.atMs), describeExpiry(b.atMs)) };
 }
 
 /** Returns true if the source's key has expired or is about to. */
@@ -99,23 +120,42 @@ async function payloadBody(key: KeyAccess): Promise<string | undefined> {
 }
 
 /** Replaces the target's key with that of the source, or deletes it if the source has none. */
-export async function copyKey(transfer: Transfer): Promise<void> {
+export async function copyKey(transfer: Transfer, protection: Protection): Promise<void> {
   const { source, target, sizeBytes } = transfer;
   const [type, { atMs }] = await Promise.all([typeOf(source), expiryOf(source)]);
   if (type === 'none' || atMs === -2) {
+    await protection.confirm();
     await target('UNLINK');
     return;
   }
   const valueType = TYPES.get(type);
   const isSmall = sizeBytes <= MAX_DUMP_BYTES;
-  if ((isSmall || valueType === undefined) && (await restore(transfer, atMs))) return;
+  if ((isSmall || valueType === undefined) && (await restore(transfer, atMs, protection))) return;
   if (valueType === undefined) {
     throw new ReplyError(`the target cannot restore the type ${type}`, 'RESTORE', 'ERR');
   }
-  await target('UNLINK');
+  if (valueType === HASH && (await transfer.hidesFieldExpiry('source')))
+    throw new ReplyError(describeHiddenExpiry('source'), 'HPEXPIRETIME', 'ERR');
+  await rebuild(transfer, valueType, atMs, protection);
+}
+
+/** A value that the target already has stays until the new one is complete, because the source can fail meanwhile. */
+async function rebuild(
+  transfer: Transfer,
+  valueType: ValueType,
+  expiresAtMs: number,
+  { name, confirm, stage }: Protection,
+): Promise<void> {
+  const isStaged = !(await isAbsent(transfer.target));
+  const target = isStaged ? stage() : transfer.target;
+  if (isStaged) await target('UNLINK');
   try {
-    await valueType.rebuild(transfer);
-    if (atMs > 0) await target('PEXPIREAT', atMs);
+    await valueType.rebuild({ ...transfer, target });
+    await confirm();
+    // The staging key is absent if the source has deleted the value meanwhile.
+    if (isStaged && (await orNull(target('RENAME', name), CHANGED)) === null)
+      await transfer.target('UNLINK');
+    if (expiresAtMs > 0) await transfer.target('PEXPIREAT', expiresAtMs);
   } catch (error) {
     // A partial value could be mistaken for the whole one.
     await target('UNLINK');
@@ -124,9 +164,14 @@ export async function copyKey(transfer: Transfer): Promise<void> {
 }
 
 /** Returns false if a side forbids its command, or if the target does not accept the payload. */
-async function restore({ source, target }: Transfer, expiresAtMs: number): Promise<boolean> {
+async function restore(
+  { source, target }: Transfer,
+  expiresAtMs: number,
+  { confirm }: Protection,
+): Promise<boolean> {
   const payload = await orNull(source<string | null>('DUMP'));
   if (payload === null) return false;
+  await confirm();
   const restoring = target('RESTORE', Math.max(expiresAtMs, 0), payload, 'REPLACE', 'ABSTTL');
   return (await orNull(restoring, /^(?:ERR|NOPERM) /)) !== null;
 }

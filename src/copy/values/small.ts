@@ -6,6 +6,7 @@ import type { Client, Key, Sides } from '#copy/client/client.ts';
 import type { Command, Value } from '#copy/client/connection.ts';
 import { Refusal } from '#copy/client/reply-parser.ts';
 import { isUnsupported } from '#copy/errors.ts';
+import { canExpireFields, hasExpiringFields } from './hidden-expiry.ts';
 import { TYPES } from './key.ts';
 import { fieldsOf, HASH } from './unordered.ts';
 import { EXPIRY_TOLERANCE_MS, isSame, type ValueType } from './value-type.ts';
@@ -97,16 +98,23 @@ function isSameExpiry({ source, target }: Sides, reply: Reply, otherReply: Reply
   return isInexact && a > 0 && b > 0 && Math.abs(a - b) <= EXPIRY_TOLERANCE_MS;
 }
 
-/** Returns for each hash the times of its fields, null if none expires, or undefined after an error. */
+/** Returns for each hash the times of its fields, null if none expires, or undefined if they are unknown. */
 async function readFieldTimes(
   client: Client,
   hashes: readonly (Key & { readonly fields: string[] })[],
 ): Promise<(Value | undefined)[]> {
-  if (client.unsupported.has('HPEXPIRETIME')) return hashes.map(() => null);
+  if (client.unsupported.has('HPEXPIRETIME')) {
+    if (!canExpireFields(client)) return hashes.map(() => null);
+    const payloads = await client.pipeline(hashes, ({ name }) => [['DUMP', name]]);
+    return payloads.map((one) =>
+      typeof one === 'string' && !hasExpiringFields(one) ? null : undefined,
+    );
+  }
   const replies = await client.pipeline(hashes, ({ name, fields }): Command[] => [
     ['HPEXPIRETIME', name, 'FIELDS', fields.length, ...fields],
   ]);
-  if (learnsUnsupported(client, 'HPEXPIRETIME', replies[0])) return hashes.map(() => null);
+  if (learnsUnsupported(client, 'HPEXPIRETIME', replies[0]))
+    return await readFieldTimes(client, hashes);
   return replies.map((reply) => {
     if (!Array.isArray(reply)) return undefined;
     return reply.every((time) => time === '-1') ? null : reply;

@@ -11,6 +11,8 @@ export interface Transfer {
   readonly graceMs: number;
   /** Throws if the target cannot store a string of this size. */
   readonly checkLength: (bytes: number) => Promise<void>;
+  /** Returns true if the side's hash has expiring fields whose times the side cannot report. */
+  readonly hidesFieldExpiry: (side: 'source' | 'target') => Promise<boolean>;
 }
 
 export interface ValueType {

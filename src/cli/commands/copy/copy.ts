@@ -36,6 +36,10 @@ export const copy: Subcommand = {
       type: 'boolean',
       help: 'Like `--replace`, but also delete the keys and function libraries that the source does not have.',
     },
+    'allow-evictions': {
+      type: 'boolean',
+      help: 'Continue if the source evicts keys, and delete those keys in the target too.',
+    },
     state: {
       type: 'string',
       value: 'FILE',
@@ -50,6 +54,7 @@ export const copy: Subcommand = {
       stateFile: String(options['state'] ?? STATE_FILE),
       parallel: parallelOf(options),
       existing: existingOf(options),
+      allowsEvictions: options['allow-evictions'] === true,
       skipsIndexes: options['skip-indexes'] === true,
       untilWritesStop:
         options['writes-stopped'] === true ? () => Promise.resolve() : untilConfirmed,

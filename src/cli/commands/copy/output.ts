@@ -9,6 +9,7 @@ const DIFFERENCES = {
   type: 'has a different type',
   value: 'has a different value',
   expiry: 'has a different expiry time',
+  unknown: 'cannot be compared',
 } as const;
 
 export function printNotice(line: string): void {

@@ -1,5 +1,6 @@
 /** Implements OBJECT, which reports a key's encoding, access statistics and reference count. */
 import { helpOf } from '#node/commands/help.ts';
+import { hasFieldExpiryCommands } from '#node/commands/server/version.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { parseInt64 } from '#node/resp/number.ts';
@@ -20,7 +21,16 @@ function findObject({ args, keyspace, reply }: CommandContext): boolean {
 }
 
 function runEncoding(context: CommandContext): void {
-  if (findObject(context)) context.reply.bulkLatin1(context.keyspace.encodingName());
+  if (!findObject(context)) return;
+  const { args, keyspace, node, reply } = context;
+  const name = keyspace.encodingName();
+  // Without HPEXPIRETIME, nothing else reveals the field expiry of a hash that is too large for DUMP.
+  const isMarked =
+    name === 'hashtable' &&
+    !hasFieldExpiryCommands(node.engine) &&
+    keyspace.peek(args.bytes, args.start(2), args.end(2)) === 'hash' &&
+    keyspace.hashes.fieldsExpire;
+  reply.bulkLatin1(isMarked ? 'hashtableex' : name);
 }
 
 function runReferenceCount(context: CommandContext): void {

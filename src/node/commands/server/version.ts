@@ -24,6 +24,11 @@ export interface EngineIdentity {
   readonly redisVersion: string;
 }
 
+/** Returns true at the command level that adds the commands for expiring hash fields. */
+export function hasFieldExpiryCommands({ version }: EngineIdentity): boolean {
+  return version === REDIS_RELEASES['7.3'];
+}
+
 export function engineOf(name: EngineIdentity['name'], level: CommandLevel): EngineIdentity {
   if (name === 'redis') {
     const version = REDIS_RELEASES[level];
