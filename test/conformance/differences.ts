@@ -24,6 +24,15 @@ function withoutRedis(error: string): string {
     .replace('redis.', 'server.');
 }
 
+/** Describes an array reply, with each string that has a zero byte cut there. */
+function upToZeroBytes(reply: string): string {
+  return JSON.stringify(parseReply(reply), (_, value: unknown) =>
+    typeof value === 'string' && value.includes('\0')
+      ? value.slice(value.indexOf('\n'), value.indexOf('\0'))
+      : value,
+  );
+}
+
 const DIFFERENCES: readonly Difference[] = [
   {
     oracle: 'redis-server',
@@ -73,6 +82,15 @@ const DIFFERENCES: readonly Difference[] = [
       /^sort(_ro)?$/i.test(line[0]) &&
       ours.startsWith('*') &&
       theirs.startsWith("-ERR One or more scores can't be converted"),
+  })),
+  ...ORACLE_NAMES.map((oracle) => ({
+    oracle,
+    why: 'SORT ALPHA in Redis compares only up to a zero byte, and leaves the order of such ties unspecified',
+    applies: (line: Line, ours: string, theirs: string) =>
+      /^sort(_ro)?$/i.test(line[0]) &&
+      line.some((word) => /^alpha$/i.test(word)) &&
+      ours.startsWith('*') &&
+      upToZeroBytes(ours) === upToZeroBytes(theirs),
   })),
   {
     oracle: 'redis-server',
