@@ -195,6 +195,11 @@ export class RaftLog {
     this.#commitIndex = index;
   }
 
+  /** The next committed entry to deliver is only on disk, as after a restart. */
+  get deliversFromDisk(): boolean {
+    return this.#deliveredIndex < this.#commitIndex && this.#deliveredIndex + 1 < this.#cacheFrom;
+  }
+
   /** Marks all committed entries as delivered without reading them. Returns the commit index. */
   skipCommitted(): number {
     this.#deliveredIndex = this.#commitIndex;

@@ -261,6 +261,11 @@ export class Raft {
     this.#core.applied(index);
   }
 
+  /** {@link takeReady} would read committed entries from disk. After a restart, that can be the whole log. */
+  get deliversFromDisk(): boolean {
+    return this.#core.log.deliversFromDisk;
+  }
+
   /**
    * Omits the entries committed so far from {@link takeReady}, for a host that will read them from disk itself. Returns
    * the index of the last one.

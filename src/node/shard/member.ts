@@ -549,7 +549,9 @@ export class Member implements MemberState {
   }
 
   #drainRaft(): void {
-    if (this.applier.loading) this.applier.committedIndex = this.raft.skipCommitted();
+    // The applier reads such entries itself, one slice at a time.
+    const isBacklog = this.applier.loading || this.raft.deliversFromDisk;
+    if (isBacklog) this.applier.committedIndex = this.raft.skipCommitted();
     for (;;) {
       const ready = this.raft.takeReady();
       if (ready === null) break;

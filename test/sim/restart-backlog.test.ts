@@ -1,0 +1,29 @@
+/** A member that restarts with a long log and no snapshot must not read the whole log into memory at once. */
+import { expect, test } from 'vitest';
+import { ask } from './clients/ask.ts';
+import { SimShard } from './parts/shard.ts';
+
+const MIB = 1 << 20;
+
+test.each(['log', 'data'])('a restarted %s member holds only a slice of its log', (kind) => {
+  const shard = new SimShard({ seed: 91 });
+  const primary = shard.ready();
+  const client = shard.connect(primary);
+  for (let key = 0; key < 24; key++) ask(shard, client, 'SETRANGE', 'k', '0', 'x'.repeat(MIB / 2));
+  const node = shard.members.filter((one) => one !== primary && one.kind === kind)[0];
+  shard.world.runUntil(shard.world.nowMs + 100);
+  shard.crash(node);
+  const read = node.disk.read.bind(node.disk);
+  let mostUnapplied = 0;
+  node.disk.read = (...range) => {
+    const entries = read(...range);
+    const appliedIndex = node.member?.applier.appliedIndex ?? 0;
+    mostUnapplied = Math.max(mostUnapplied, (entries.at(-1)?.index ?? 0) - appliedIndex);
+    return entries;
+  };
+  shard.start(node);
+  expect(shard.world.runUntilDone(() => node.member?.caughtUpOnce === true, 5000)).toBe(true);
+  expect(mostUnapplied).toBeGreaterThan(0);
+  expect(mostUnapplied).toBeLessThan(8);
+  expect(shard.divergence()).toEqual([]);
+});
