@@ -77,7 +77,7 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
     for (const error of await Promise.all(writers.map((writer) => writer.stop())))
       expect(error).toBeNull();
     expect(await holdfast(directory, 'promote', 'shop', '--fence', '--yes')).toMatch(
-      /^shop is promoted and accepts writes\nThe source is fenced/,
+      /^shop is promoted and accepts writes\nThe source was fenced/,
     );
     await vi.waitFor(async () => expect(await probeWrite(target)).toBe(':0\r\n'), PATIENTLY);
     const pauseMs = Math.round(performance.now() - pausedAtMs);

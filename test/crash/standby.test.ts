@@ -115,8 +115,14 @@ describe('a standby with another number of shards', { timeout: TIMEOUT_MS }, () 
 
   test('switches over and back without losing a write', async () => {
     await east.follow(define('east', { numShards: 1, ...standbyOf('west') }));
-    await vi.waitUntil(() => east.archiving.health()?.condition.status === 'True', PATIENTLY);
-    await demote(east, west);
+    // The new location restarts the archiver, and a demotion is refused until it is healthy again.
+    const isDemoted = (): Promise<boolean> =>
+      demote(east, west).then(
+        () => true,
+        (error: Error) =>
+          error.message.includes('needs a healthy archive') ? false : Promise.reject(error),
+      );
+    await vi.waitUntil(isDemoted, PATIENTLY);
     await killReplicator(east);
     await promote(west);
     await expect(promote(east, '--force')).rejects.toThrow(/has been promoted|is writable/);
