@@ -7,17 +7,21 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --omit=optional --no-audit --no-fund \
     && find node_modules -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.[cm]ts' \) -delete
 
-# The bundled JavaScript starts in less than two thirds of the time of the sources. This stage also compiles the Lua
-# interpreter and the vector kernel, which takes a minute, unless the checkout already has them.
+# The bundled JavaScript starts in less than two thirds of the time of the sources. This stage also compiles the native
+# I/O module and, unless the checkout has them, the Lua interpreter and the vector kernel, which take a minute.
 FROM node:24-bookworm-slim AS programs
+RUN apt-get update -qq \
+    && apt-get install -y -qq --no-install-recommends gcc libc6-dev \
+    && rm -rf /var/lib/apt/lists/*
 WORKDIR /holdfast
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund
 COPY rolldown.config.ts tsconfig.json ./
 COPY tools ./tools
 COPY src ./src
-# No pod serves the console, so its page is not built.
-RUN npm run build:programs
+# The module is built with the image's Node, and `npm run` would use the packaged one. No pod serves the console, so its
+# page is not built.
+RUN node tools/build/native/main.ts --required && node tools/build/wasm/main.ts && node node_modules/.bin/rolldown --config --logLevel warn
 
 FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \
@@ -48,6 +52,8 @@ RUN mkdir -p src/backup/archiver src/gateway src/node src/operator src/replicato
     && ln -s ../../dist/replicator/main.js src/replicator/main.ts \
     && chown 1000:1000 .compile-cache
 USER 1000:1000
+# The build fails unless the image's Node can load the native I/O module.
+RUN node -e "process.dlopen({ exports: {} }, '/holdfast/dist/node/io/native/io.node', os.constants.dlopen.RTLD_NOW)"
 # Fills the compile cache, which halves the startup time. At run time the cache is read-only and used only by this user.
 RUN node src/node/main.ts --help >/dev/null && node src/operator/main.ts --version
 # node runs as PID 1 and is the only process, so it receives signals directly.

@@ -60,6 +60,8 @@ type WasmNeed = 'required' | 'optional';
 
 /** Files that are copied unchanged. */
 const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt', 'node/vectors/vectors.wasm'];
+/** Copied if this system could build it. The Dockerfile and the release check that it exists. */
+const NATIVE_MODULE = 'node/io/native/io.node';
 
 /**
  * The only package that the build includes. As a dependency, it would install client-node 0.20 and its vulnerable
@@ -75,6 +77,7 @@ const PACKAGE = {
     '#backup/*.ts': './backup/*.js',
     '#console/static/*': './console/static/*',
     '#local/*.ts': './local/*.js',
+    '#node/*.node': './node/*.node',
     '#node/*.ts': './node/*.js',
     '#node/*.wasm': './node/*.wasm',
     '#operator/*.ts': './operator/*.js',
@@ -119,9 +122,10 @@ const constantFunctions: Plugin = {
 const assets = (wasm: WasmNeed): Plugin => ({
   name: 'assets',
   generateBundle() {
-    for (const fileName of ASSETS) {
+    for (const fileName of [...ASSETS, NATIVE_MODULE]) {
       const path = join(import.meta.dirname, 'src', fileName);
-      if (wasm === 'optional' && !existsSync(path)) continue;
+      const isOptional = wasm === 'optional' || fileName === NATIVE_MODULE;
+      if (isOptional && !existsSync(path)) continue;
       this.emitFile({ type: 'asset', fileName, source: readFileSync(path) });
     }
     const license = readFileSync(

@@ -208,6 +208,13 @@ spec:
                     - lease
                     - log
                   default: lease
+                ioPath:
+                  description: "auto: members use the native I/O module for sockets and the transaction log. portable: they use only Node, which is slower. A change restarts the members one at a time."
+                  type: string
+                  enum:
+                    - auto
+                    - portable
+                  default: auto
                 asyncLossBoundMs:
                   description: With durability async, the maximum period of acknowledged writes that can be lost, in milliseconds. Writes wait or are rejected to keep this bound.
                   type: integer

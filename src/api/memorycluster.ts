@@ -176,6 +176,14 @@ const durabilityFields = {
     ),
     'lease',
   ),
+  ioPath: defaulted(
+    choice(
+      'auto: members use the native I/O module for sockets and the transaction log. portable: they use only Node, ' +
+        'which is slower. A change restarts the members one at a time.',
+      ['auto', 'portable'],
+    ),
+    'auto',
+  ),
   asyncLossBoundMs: defaulted(
     integer(
       'With durability async, the maximum period of acknowledged writes that can be lost, in milliseconds. Writes wait or are rejected to keep this bound.',

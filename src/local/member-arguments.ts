@@ -42,6 +42,9 @@ const MALLOC = {
 /** Local mode stops all members at once, so there is no switchover target and no client to redirect. */
 const QUICK_SHUTDOWN: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 100 };
 
+/** The member validates the value. */
+const IO_PATH = process.env['HOLDFAST_IO_PATH'] as Options['ioPath'] | undefined;
+
 export interface MemberCommand {
   readonly command: string;
   readonly args: readonly string[];
@@ -97,6 +100,8 @@ export function memberCommand(
     adminPort: member.ports.admin,
     advertiseHost: LOOPBACK,
     ...QUICK_SHUTDOWN,
+    // The program of an earlier release lacks this option.
+    ...(program === NODE_MAIN && IO_PATH !== undefined ? { ioPath: IO_PATH } : {}),
     peerTlsDir: paths.peerTls,
     ...(asPod.encryptionKeyFile === undefined ? {} : { encryptionKeyFile: files.encryptionKey }),
     ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),

@@ -6,6 +6,7 @@ import { rmSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import { issue, makeCa, type TestLeaf, writeTls } from '#node/net/testing/certificates.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
@@ -46,6 +47,7 @@ async function listen(
 ): Promise<number> {
   const listener = new ClientListener(
     {
+      transport: testTransport(),
       listener: 'test',
       host: '127.0.0.1',
       port: 0,

@@ -1,6 +1,7 @@
 /** Sends the same requests to Holdfast's Sentinel port and to a real Sentinel, and compares the replies. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import { Sentinel } from '#node/sentinel/sentinel.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
@@ -65,6 +66,7 @@ beforeAll(async () => {
   });
   listener = new ClientListener(
     {
+      transport: testTransport(),
       listener: 'sentinel',
       host,
       port: 0,

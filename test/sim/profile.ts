@@ -85,6 +85,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     database: seed % 8 === 5 ? 3 : 0,
     retainsLog: seed % 5 === 4,
     ioThreads: seed % 7 === 3 || seed % 7 === 5,
+    loadsEntries: seed % 3 === 0,
   };
   return {
     shard,

@@ -103,11 +103,13 @@ export const NODE_MODULES: Record<string, Module> = {
   'src/node/vectors': { pure: true, may: ['#base'] },
   'src/node/vector-threads': { pure: false, may: ['#base', '#node/gc', '#node/vectors', 'node:'] },
   'src/node/gc': { pure: false, may: ['node:'] },
+  'src/node/io': { pure: false, may: ['#base', 'node:'] },
   'src/node/log': {
     pure: false,
     may: [
       '#base',
       '#node/gc',
+      '#node/io/native',
       '#node/shard/ports.ts',
       '#node/raft/entry.ts',
       '#node/raft/hard-state.ts',
@@ -117,16 +119,16 @@ export const NODE_MODULES: Record<string, Module> = {
   },
   'src/node/net': {
     pure: false,
-    may: ['#base', '#node/resp', '#node/shard/ports.ts', 'node:', 'pino'],
+    may: ['#base', '#node/io', '#node/resp', '#node/shard/ports.ts', 'node:', 'pino'],
   },
   'src/node/auth': { pure: false, may: ['#base', '#node/acl', 'node:', 'pino'] },
   'src/node/heartbeat': {
     pure: false,
-    may: ['#base', '#node/shard/ports.ts', '#node/net', 'node:'],
+    may: ['#base', '#node/io', '#node/shard/ports.ts', '#node/net', 'node:'],
   },
   'src/node/io-threads': {
     pure: false,
-    may: ['#base', '#node/shard/ports.ts', '#node/net', 'node:'],
+    may: ['#base', '#node/io', '#node/shard/ports.ts', '#node/net', 'node:'],
   },
   'src/node/admin': {
     pure: false,

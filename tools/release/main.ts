@@ -50,6 +50,7 @@ function buildKrewFiles(version: string, url: string): void {
 /** npm and Helm would give their archives the same name. */
 function buildPackage(version: string): void {
   const folder = join(ROOT, '.cache');
+  run('node', 'tools/build/native/main.ts', '--required');
   run('npm', 'pack', '--loglevel=error', `--pack-destination=${folder}`);
   copyFileSync(
     join(folder, `holdfast-${version}.tgz`),

@@ -43,6 +43,8 @@ const SAMPLE: MetricsSample = {
   netInputBytesTotal: 100,
   netOutputBytesTotal: 200,
   netStaticRead: 1,
+  nativeIo: 1,
+  logDirectIo: 1,
   databaseMemoryUsagePercentage: 12.5,
   memoryUsedBytes: 1000,
   maxmemoryBytes: 8000,

@@ -17,6 +17,7 @@ interface Links {
 export function processInfo(
   runId: string,
   options: Options,
+  io: ProcessInfo['io'],
   clients: Clients | null,
   links: Links,
   log: { readonly sizeBytes: number },
@@ -31,6 +32,7 @@ export function processInfo(
     clientHost: options.clientHost === '' ? '*' : options.clientHost,
     clientPort: options.clientPort,
     clientTls: options.clientTlsDir !== '',
+    io,
     ioThreads: clients?.ioThreadStats ?? { count: 0, sockets: 0, reads: 0, writes: 0 },
     peers: { links: links.linked.length, ...links.traffic },
     logBytes: log.sizeBytes,

@@ -196,6 +196,12 @@ const ENGINE = {
     description:
       'Number of threads that serve clients, as in Redis: one runs commands, and the other I/O threads read, write and encrypt. Automatic: 1 with fewer than four CPUs or only a few clients; otherwise one for each CPU, up to 5, or fewer on a small member (1 with 512 MiB, 2 with 1 GiB).',
   }),
+  ioPath: choiceOption({
+    of: ['auto', 'native', 'portable'],
+    default: 'auto',
+    description:
+      'How sockets and the log are read and written: native uses the native I/O module and fails to start without it; portable uses only Node; auto uses the module if it loads.',
+  }),
   enableTestCommands: choiceOption({
     of: ['no', 'yes'],
     default: 'no',

@@ -5,6 +5,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import { ByteWriter } from '#base/bytes.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { FRAME_HELLO, writeFrame } from '#node/net/frames.ts';
 import { encodeHello, type PeerIdentity } from '#node/net/hello.ts';
 import { issue, makeCa, type TestCa, writeTls } from '#node/net/testing/certificates.ts';
@@ -36,6 +37,7 @@ class Member {
     this.memberId = number.toString(16).padStart(16, '0');
     this.name = `shop-0001-00${number}`;
     this.thread = new HeartbeatThread({
+      ioPath: testTransport().path,
       self: identityOf(number),
       host: '127.0.0.1',
       port: 0,

@@ -8,6 +8,7 @@
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import { invariant } from '#base/invariant.ts';
+import { transportOf } from '#node/io/paths.ts';
 import { PeerLinks } from '#node/net/peers.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
 import { SharedWords } from './cell.ts';
@@ -24,8 +25,9 @@ import { BEAT_BYTES, decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from '
 
 invariant(parentPort !== null, 'heartbeat-worker.ts must run as a worker thread');
 const parent = parentPort;
+const given = workerData as HeartbeatWorkerData;
 const { self, host, port, tlsDir, tlsReloadMs, silenceMs, timing, cell, epochNs, hostedProgram } =
-  workerData as HeartbeatWorkerData;
+  given;
 
 /**
  * The send queue limit for a member that is not reading. Heartbeats queued beyond this would be too old to be useful.
@@ -50,6 +52,7 @@ tls?.start();
 
 const links = new PeerLinks(
   {
+    transport: transportOf(given.ioPath),
     self,
     host,
     port,

@@ -6,6 +6,7 @@
  * logs the failure, relies on the heartbeats of its Raft core and starts a new thread.
  */
 import { type MessagePort, Worker } from 'node:worker_threads';
+import type { IoPath } from '#node/io/transport.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
 import { CELL_BYTES, SharedWords } from './cell.ts';
 import { CommandSide } from './command-side.ts';
@@ -17,6 +18,7 @@ export interface HeartbeatThreadOptions {
   readonly host: string;
   /** 0 selects any free port. */
   readonly port: number;
+  readonly ioPath: IoPath;
   /** An empty string disables TLS, for tests. */
   readonly tlsDir: string;
   readonly tlsReloadMs: number;

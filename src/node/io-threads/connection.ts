@@ -2,7 +2,6 @@
 import { invariant } from '#base/invariant.ts';
 import type { HeldConnection } from '#node/net/client-socket.ts';
 import type { ConnectionIdentity } from '#node/net/connection.ts';
-import { PENDING_WRITE_BYTES } from '#node/net/raw-stream.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';
 
@@ -11,6 +10,8 @@ import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from '
  * unconfirmed bytes do not count as buffered output.
  */
 const ASK_BYTES = 16 * 1024;
+/** The most memory that a write occupies in an I/O thread, besides its bytes. */
+const PENDING_WRITE_BYTES = 1024;
 const NOTHING = new Uint8Array(0);
 
 export interface IoThreadConnectionOptions extends Opened, ConnectionIdentity {

@@ -6,11 +6,11 @@
  * connections are closed and no further messages are sent to it.
  */
 import { Worker } from 'node:worker_threads';
-import type { Socket } from 'node:net';
 import { ByteWriter, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { afterCallback } from '#node/io/callback-tasks.ts';
+import type { AcceptedSocket, Certificates, Transport } from '#node/io/transport.ts';
 import type { TakenClient } from '#node/net/clients.ts';
-import type { Certificates } from '#node/net/tls-files.ts';
 import { IoThreadConnection, type IoThreadConnectionOptions } from './connection.ts';
 import {
   BYTES,
@@ -29,11 +29,13 @@ import { PIPE_BYTES, type PipeEvents, PipeReader, PipeWriter } from './pipe.ts';
 /** Shared by all I/O threads, because their pipes are read one at a time. */
 const SCRATCH = new Uint8Array(64 * 1024);
 
-export interface IoThreadOptions extends Omit<IoThreadData, 'toCommand' | 'fromCommand'> {
+export interface IoThreadOptions
+  extends Omit<IoThreadData, 'toCommand' | 'fromCommand' | 'claimed' | 'ioPath'> {
+  readonly transport: Transport;
   readonly opened: (client: TakenClient, localAddress: string) => void;
-  /** Called if the thread exits unexpectedly, after its connections have been closed. */
   /** Counts the reads and writes of all I/O threads. */
   readonly events: { reads: number; writes: number };
+  /** Called if the thread exits unexpectedly, after its connections have been closed. */
   readonly died: (reason: string) => void;
 }
 
@@ -47,15 +49,26 @@ export class IoThread implements PipeEvents {
   readonly #connections = new Map<number, IoThreadConnection>();
   /** The parts of an {@link Opened} message received so far. */
   readonly #openedBytes = new ByteWriter();
+  readonly #claimed = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  /** The newest posted descriptors. If the thread exits before it has claimed them, nothing else closes them. */
+  readonly #posted: number[] = [];
+  /** The number of all posted sockets, as a 32-bit integer. */
+  #postedCount = 0;
+  readonly #flush = (): void => {
+    this.#flushScheduled = false;
+    this.#replies.flush();
+  };
   #readScheduled = false;
   #flushScheduled = false;
   #closed = false;
 
   constructor(options: IoThreadOptions) {
-    const { opened: _, died: __, ...rest } = options;
+    const { opened: _, died: __, transport, ...rest } = options;
     this.#options = options;
     const workerData: IoThreadData = {
       ...rest,
+      ioPath: transport.path,
+      claimed: this.#claimed,
       toCommand: new SharedArrayBuffer(PIPE_BYTES),
       fromCommand: new SharedArrayBuffer(PIPE_BYTES),
     };
@@ -75,15 +88,25 @@ export class IoThread implements PipeEvents {
   }
 
   /** Transfers `socket` to the thread. Returns false, leaving the socket unchanged, if it cannot be transferred. */
-  take(socket: Socket): boolean {
+  take(socket: AcceptedSocket, keepAliveSeconds: number): boolean {
+    const message: ToIoThread = { socket, keepAliveSeconds };
     try {
       // The type declarations do not allow transferring a socket yet.
-      this.#worker.postMessage({ socket } satisfies ToIoThread, [socket as unknown as ArrayBuffer]);
-      this.sockets++;
-      return true;
+      const transfer = typeof socket === 'number' ? [] : [socket as unknown as ArrayBuffer];
+      this.#worker.postMessage(message, transfer);
     } catch {
       return false;
     }
+    this.sockets++;
+    this.#postedCount = (this.#postedCount + 1) | 0;
+    if (typeof socket === 'number') this.#posted.push(socket);
+    this.#forgetClaimed();
+    return true;
+  }
+
+  #forgetClaimed(): void {
+    const unclaimed = (this.#postedCount - Atomics.load(this.#claimed, 0)) | 0;
+    this.#posted.splice(0, this.#posted.length - unclaimed);
   }
 
   use(certificates: Certificates): void {
@@ -134,7 +157,7 @@ export class IoThread implements PipeEvents {
       if (this.#flushScheduled) return;
       // Flush once for all output of the current event-loop iteration.
       this.#flushScheduled = true;
-      process.nextTick(flushIoThread, this);
+      afterCallback(this.#flush);
     };
     this.#options.opened((identity) => {
       const { events } = this.#options;
@@ -142,12 +165,6 @@ export class IoThread implements PipeEvents {
       this.#connections.set(key, connection);
       return connection;
     }, socketInfo.localAddress);
-  }
-
-  /** @internal called by {@link flushIoThread}. */
-  flush(): void {
-    this.#flushScheduled = false;
-    this.#replies.flush();
   }
 
   /** @internal called by {@link readIoThread}. */
@@ -173,13 +190,11 @@ export class IoThread implements PipeEvents {
     this.#closed = true;
     const connections = [...this.#connections.values()];
     this.#connections.clear();
+    this.#forgetClaimed();
+    for (const fd of this.#posted.splice(0)) this.#options.transport.reject(fd);
     for (const connection of connections) connection.closed();
     if (!wasClosed) this.#options.died(reason);
   }
-}
-
-function flushIoThread(ioThread: IoThread): void {
-  ioThread.flush();
 }
 
 function readIoThread(ioThread: IoThread): void {

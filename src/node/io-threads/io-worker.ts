@@ -2,12 +2,14 @@
  * The entry point of an I/O thread (see `pool.ts`). It reads and writes client sockets and performs their TLS
  * handshakes, without interpreting the bytes.
  */
-import type { Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 import { utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { afterInput } from '#node/io/callback-tasks.ts';
+import { transportOf } from '#node/io/paths.ts';
+import type { Stream } from '#node/io/transport.ts';
+import { clientStreamSettings } from '#node/net/client-streams.ts';
 import { Connection } from '#node/net/connection.ts';
-import { Handshakes } from '#node/net/handshakes.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import {
   ASK,
@@ -53,23 +55,23 @@ const requests = new PipeWriter(data.toCommand, wake);
 const replies = new PipeReader(data.fromCommand, wake, new Uint8Array(SCRATCH_BYTES));
 const connections = new Map<number, Connection>();
 const stats = { inputBytes: 0, outputBytes: 0 };
-const handshakes = new Handshakes(
-  { tls: data.tls, clientAuth: data.clientAuth, timeoutMs: data.handshakeTimeoutMs },
-  open,
+const acceptor = transportOf(data.ioPath).acceptor(
+  clientStreamSettings(data.tls, data.clientAuth, data.handshakeTimeoutMs),
+  { ready: open, failed: () => post(0, GONE) },
 );
+/** The newest value of `tcp-keepalive`. */
+let keepAliveSeconds = 0;
 let lastKey = 0;
 let isScheduled = false;
 let quietTurns = 0;
 
 parent.on('message', (message: typeof WAKE | ToIoThread) => {
   if (message === WAKE) turn();
-  else if ('use' in message) handshakes.use(message.use);
+  else if ('use' in message) acceptor.use(message.use);
   else {
-    const socket = message.socket as Socket;
-    // Clients often disconnect with a reset. A 'close' event follows.
-    socket.on('error', () => undefined);
-    socket.on('close', () => post(0, GONE));
-    handshakes.begin(socket);
+    ({ keepAliveSeconds } = message);
+    Atomics.add(data.claimed, 0, 1);
+    acceptor.begin(message.socket);
   }
 });
 
@@ -101,6 +103,7 @@ class EventForwarder implements ClientHandler {
   closed(): void {
     connections.delete(this.#key);
     post(this.#key, CLOSED);
+    post(0, GONE);
   }
 }
 
@@ -123,15 +126,14 @@ const command = {
   },
 };
 
-function open(socket: Socket): void {
-  socket.on('error', () => undefined);
+function open(stream: Stream): void {
+  stream.setKeepAlive(keepAliveSeconds);
   const key = ++lastKey | 0;
   const connection = new Connection({
     id: key,
-    socket,
+    stream,
     tls: data.tls !== null,
     listener: '',
-    byStream: false,
     closeTimeoutMs: data.closeTimeoutMs,
     stats,
   });
@@ -154,7 +156,7 @@ function schedule(): void {
   quietTurns = 0;
   if (isScheduled) return;
   isScheduled = true;
-  setImmediate(turn);
+  afterInput(turn);
 }
 
 /** Flushes all input received since the last call, and processes messages from the command thread. */

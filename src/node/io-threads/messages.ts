@@ -2,7 +2,8 @@
  * Defines the messages between the command thread and an I/O thread, sent through the shared-memory pipes or with
  * `postMessage`.
  */
-import type { Certificates } from '#node/net/tls-files.ts';
+import type { AcceptedSocket, Certificates, IoPath } from '#node/io/transport.ts';
+import type { ClientAuth } from '#node/net/client-streams.ts';
 
 // In both directions: bytes from or for a client.
 export const BYTES = 0;
@@ -38,9 +39,12 @@ export interface Opened {
 export interface IoThreadData {
   readonly toCommand: SharedArrayBuffer;
   readonly fromCommand: SharedArrayBuffer;
+  /** Its only element counts the posted sockets for which the thread has become responsible. */
+  readonly claimed: Int32Array<SharedArrayBuffer>;
+  readonly ioPath: IoPath;
   /** Null for plaintext. */
   readonly tls: Certificates | null;
-  readonly clientAuth: 'none' | 'optional' | 'required';
+  readonly clientAuth: ClientAuth;
   readonly handshakeTimeoutMs: number;
   readonly closeTimeoutMs: number;
 }
@@ -49,4 +53,6 @@ export interface IoThreadData {
 export const WAKE = 0;
 
 /** The messages, other than {@link WAKE}, that are posted to an I/O thread. */
-export type ToIoThread = { readonly socket: unknown } | { readonly use: Certificates };
+export type ToIoThread =
+  | { readonly socket: AcceptedSocket; readonly keepAliveSeconds: number }
+  | { readonly use: Certificates };

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { TlsFiles, type TlsMaterial } from '#node/net/tls-files.ts';
@@ -29,6 +30,7 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
   const { promise: died, resolve: onDied } = Promise.withResolvers<string>();
   const events: string[] = [];
   const ioThreads = new IoThreadPool({
+    transport: testTransport(),
     count: 1,
     afterClients: 0,
     tls,
@@ -42,6 +44,7 @@ test('an I/O thread that dies disconnects its clients, and new clients are serve
   });
   const listener = new ClientListener(
     {
+      transport: testTransport(),
       listener: 'client',
       host: '127.0.0.1',
       port: 0,

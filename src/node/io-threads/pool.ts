@@ -11,19 +11,22 @@
  * If an I/O thread dies, its connections are closed and a new thread replaces it. If a socket cannot be transferred to
  * a thread (on older Node versions), the command thread serves it.
  */
-import type { Socket } from 'node:net';
+import type { AcceptedSocket, Transport } from '#node/io/transport.ts';
+import type { ClientAuth } from '#node/net/client-streams.ts';
 import type { SocketThreads, TakenClient } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import { IoThread } from './io-thread.ts';
 
 export interface IoThreadPoolOptions {
+  /** The command thread's transport. The I/O threads use the same I/O path. */
+  readonly transport: Transport;
   /** The number of I/O threads; at least 1. */
   readonly count: number;
   /** The number of clients that the command thread serves before I/O threads are used. */
   readonly afterClients: number;
   /** Null for plaintext. */
   readonly tls: TlsFiles | null;
-  readonly clientAuth: 'none' | 'optional' | 'required';
+  readonly clientAuth: ClientAuth;
   /** Longest TLS handshake. Default 10000. */
   readonly handshakeTimeoutMs?: number;
   /** The same as the listener's `closeTimeoutMs`. Default 10000. */
@@ -88,7 +91,7 @@ export class IoThreadPool implements SocketThreads {
     this.#opened = listener;
   }
 
-  take(socket: Socket, clients: number): boolean {
+  take(socket: AcceptedSocket, clients: number, keepAliveSeconds: number): boolean {
     const { count, afterClients } = this.#options;
     if (clients < afterClients) return false;
     if (!this.#started) for (let i = 0; i < count; i++) this.#start();
@@ -97,7 +100,7 @@ export class IoThreadPool implements SocketThreads {
     for (const ioThread of this.#ioThreads) {
       if (idlest === null || ioThread.sockets < idlest.sockets) idlest = ioThread;
     }
-    return idlest !== null && idlest.take(socket);
+    return idlest !== null && idlest.take(socket, keepAliveSeconds);
   }
 
   async close(): Promise<void> {
@@ -110,6 +113,7 @@ export class IoThreadPool implements SocketThreads {
   #start(): void {
     const { tls, clientAuth, handshakeTimeoutMs = 10_000, closeTimeoutMs = 10_000 } = this.#options;
     const ioThread = new IoThread({
+      transport: this.#options.transport,
       tls: tls?.current ?? null,
       clientAuth,
       handshakeTimeoutMs,

@@ -1,8 +1,8 @@
 /**
- * The file system interface of the log. `nodeFiles` is the production implementation. Tests use a simulated disk that
- * loses unsynced data, fills up and fails on demand.
+ * The file system interface of the log. `nodeFiles` is the portable implementation, and direct-files.ts has the
+ * native one. Tests use a simulated disk that loses unsynced data, fills up and fails on demand.
  *
- * The log uses blocking calls while it opens and when it reads entries. Once it is open, it writes asynchronously.
+ * The log uses blocking calls while it opens and when the member replays entries. All other calls are asynchronous.
  * Failed file operations report the system error with its `code`. A created, renamed or removed directory entry is
  * durable only after `syncDirectory` on its directory.
  */
@@ -17,6 +17,8 @@ export interface DiskSpace {
 }
 
 export interface Files {
+  /** Returns zeros. The bytes for {@link append} and {@link writeAsync} must start such an array. */
+  allocate(length: number): Uint8Array;
   /** Acquires an inter-process lock on `path`. The returned function releases it. */
   lock(path: string): () => void;
   /** Durably creates the directory and its parents. Does nothing if it exists. */
@@ -41,6 +43,7 @@ export interface Files {
 
   /**
    * Writes bytes[0, length) to a file from {@link open}. The data is durable when `done` is called without an error.
+   * `length` and `position` are multiples of 512, as they are for {@link writeAsync} on the log's files.
    * `done` is never called synchronously. This uses a callback instead of a promise because it runs for every batch.
    */
   append(
@@ -67,10 +70,13 @@ export interface Files {
  */
 const DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : 0;
 const { O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
-const FILE_MODE = 0o660;
+export const FILE_MODE = 0o660;
 
 /** The implementation that uses the local file system. */
 export const nodeFiles: Files = {
+  allocate(length) {
+    return new Uint8Array(length);
+  },
   lock(path) {
     return takeLock(path);
   },

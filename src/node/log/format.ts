@@ -12,6 +12,7 @@ import type { Entry } from '#node/raft/entry.ts';
 import { checksum } from './checksum.ts';
 import { type FileCipher, type KeyRing, TAG_BYTES } from './cipher.ts';
 import { LogCorruptionError, LogVersionError } from './errors.ts';
+import type { Files } from './files.ts';
 
 /** The version of segment files. The hard state file stores this value plus the format level of the entries. */
 export const FORMAT_VERSION = 2;
@@ -343,10 +344,12 @@ export class BatchEncoder {
   length = BATCH_HEADER_BYTES;
   recordCount = 0;
   #segment: SegmentHeader = { ordinal: 0, generation: 0, salt: 0, sizeBytes: 0, cipher: null };
-  #encrypted = new Uint8Array(0);
+  #encrypted: Uint8Array = new Uint8Array(0);
+  readonly #memory: Pick<Files, 'allocate'>;
 
-  constructor(capacityBytes: number) {
-    this.bytes = new Uint8Array(alignUp(capacityBytes, BATCH_ALIGNMENT));
+  constructor(memory: Pick<Files, 'allocate'>, capacityBytes: number) {
+    this.#memory = memory;
+    this.bytes = memory.allocate(alignUp(capacityBytes, BATCH_ALIGNMENT));
     this.output = this.bytes;
     this.view = viewOf(this.bytes);
   }
@@ -400,7 +403,8 @@ export class BatchEncoder {
 
   #encrypt(cipher: FileCipher, offset: number): Uint8Array {
     const { bytes, length, paddedLength } = this;
-    if (this.#encrypted.length < paddedLength) this.#encrypted = new Uint8Array(bytes.length);
+    if (this.#encrypted.length < paddedLength)
+      this.#encrypted = this.#memory.allocate(bytes.length);
     encryptBatch(bytes, 0, length, cipher, offset, this.#encrypted);
     this.#encrypted.fill(0, length, paddedLength);
     return this.#encrypted;
@@ -427,7 +431,7 @@ export class BatchEncoder {
   #reserve(count: number): void {
     const need = alignUp(this.length + count, BATCH_ALIGNMENT);
     if (need <= this.bytes.length) return;
-    const grown = new Uint8Array(Math.max(need, this.bytes.length * 2));
+    const grown = this.#memory.allocate(Math.max(need, this.bytes.length * 2));
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
     this.view = viewOf(grown);

@@ -45,12 +45,13 @@ export class HardStateFile {
   level: number;
   readonly #files: Files;
   readonly #file: number;
-  readonly #slot = new Uint8Array(SLOT_BYTES);
+  readonly #slot: Uint8Array;
   #sequence: number;
 
   private constructor(files: Files, file: number, slot: Slot) {
     this.#files = files;
     this.#file = file;
+    this.#slot = files.allocate(SLOT_BYTES);
     this.state = slot.state;
     this.mark = slot.mark;
     this.level = slot.level;

@@ -19,7 +19,7 @@ import { IdentityCorruptError, LogVersionError } from './errors.ts';
 import { type Files, nodeFiles } from './files.ts';
 
 const FILE_FORMAT = 1;
-const IDENTITY_FILE = 'identity.json';
+export const IDENTITY_FILE = 'identity.json';
 const RECORD_FILE = 'bootstrap.json';
 const PEERS_FILE = 'peers.json';
 const LOCK_FILE = 'identity-lock';

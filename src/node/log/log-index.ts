@@ -20,6 +20,8 @@ export class LogIndex implements RecordVisitor {
   lastIndex: number;
   lastTerm: number;
   terms: TermRuns;
+  /** Counts the truncations and restarts, after which an index can name another entry. */
+  revision = 0;
   readonly positions = new PositionIndex();
   #ordinal = 0;
   #shift = 0;
@@ -58,6 +60,7 @@ export class LogIndex implements RecordVisitor {
 
   truncate(from: number, termBefore: number): void {
     if (from > this.lastIndex) return;
+    this.revision++;
     this.positions.truncate(from);
     this.terms.truncate(from, termBefore);
     this.lastIndex = from - 1;
@@ -67,6 +70,7 @@ export class LogIndex implements RecordVisitor {
   }
 
   restart(index: number, term: number): void {
+    this.revision++;
     this.positions.clear();
     this.terms = new TermRuns(term);
     this.firstIndex = index + 1;

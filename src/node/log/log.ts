@@ -30,7 +30,8 @@ import {
 import type { HardStateFile } from './hard-state-file.ts';
 import type { LogIndex } from './log-index.ts';
 import type { LogOptions } from './options.ts';
-import { readEntries } from './read.ts';
+import { readEntries, readEntriesAsync } from './reading/entries.ts';
+import { ReadAhead } from './reading/read-ahead.ts';
 import type { RecoveredSegments } from './recovery.ts';
 import { RetainedSegments } from './retention/segments.ts';
 import type { Segment } from './segment.ts';
@@ -87,6 +88,11 @@ export class Log implements Disk, FeedLog {
   readonly #segments: Segment[];
   readonly #supply: SegmentSupply;
   readonly #retained: RetainedSegments;
+  readonly #readAhead = new ReadAhead({
+    revision: () => this.#index.revision,
+    read: (from, toExclusive, maxBytes) => this.#readAsync(from, toExclusive, maxBytes),
+    onLoaded: () => this.#state === 'open' && this.#options.onLoaded(),
+  });
   readonly #encoder: BatchEncoder;
   readonly #unlock: () => void;
   #position: number;
@@ -136,7 +142,7 @@ export class Log implements Disk, FeedLog {
     this.#unlock = unlock;
     this.#commit = Math.min(recovered.commit, recovered.index.lastIndex);
     this.#accepted = new AcceptedLog(hardStates.state.term, this.#index);
-    this.#encoder = new BatchEncoder(Math.min(options.maxBatchBytes, 1 << 20));
+    this.#encoder = new BatchEncoder(options.files, Math.min(options.maxBatchBytes, 1 << 20));
     this.#supply = new SegmentSupply(
       {
         files: options.files,
@@ -157,7 +163,10 @@ export class Log implements Disk, FeedLog {
     this.#supply.prepare();
     // Finish any segment drop or restart that a crash interrupted.
     this.dropBefore(this.#index.firstIndex);
-    this.#housekeeping = setInterval(() => this.#supply.measure(), HOUSEKEEPING_MS);
+    this.#housekeeping = setInterval(() => {
+      this.#supply.measure();
+      this.#readAhead.expire();
+    }, HOUSEKEEPING_MS);
     this.#housekeeping.unref();
   }
 
@@ -200,8 +209,19 @@ export class Log implements Disk, FeedLog {
   /** See {@link FeedLog}. */
   async readRetained(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
     if (this.#state !== 'open') throw new Error('the log is closed');
-    if (from >= this.firstIndex) return this.read(from, toExclusive, maxBytes);
+    const entries = await this.#readAsync(from, toExclusive, maxBytes);
+    // Compaction may also have dropped the entries during the read.
+    if (entries.length > 0 || from >= this.firstIndex) return entries;
     return await this.#retained.read(from, toExclusive, maxBytes);
+  }
+
+  /** See Raft's `LogReader`. `onLoaded` is called when a load has finished. Throws as {@link read} does. */
+  readIfLoaded(from: number, toExclusive: number, maxBytes: number): Entry[] {
+    return this.#readAhead.take(from, toExclusive, maxBytes);
+  }
+
+  #readAsync(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
+    return readEntriesAsync(this.#files, this.#segments, this.#index, from, toExclusive, maxBytes);
   }
 
   /** Free bytes of the disk, as last measured. Retained segments count as free, because they yield their space. */

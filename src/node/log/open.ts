@@ -140,6 +140,7 @@ function withDefaults(options: LogOptions): CompleteLogOptions {
   const segmentBytes = options.segmentBytes ?? 64 << 20;
   const complete: CompleteLogOptions = {
     onFull: () => {},
+    onLoaded: () => {},
     onSync: () => {},
     segmentBytes,
     maxBatchBytes: 4 << 20,

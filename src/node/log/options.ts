@@ -21,6 +21,8 @@ export interface LogOptions {
    * full, and then requests wait. Called with false when space is available again.
    */
   readonly onFull?: (full: boolean) => void;
+  /** Called when entries that `Log.readIfLoaded` did not have are loaded. */
+  readonly onLoaded?: () => void;
   /** Called after each synced write with its duration and size, for metrics. */
   readonly onSync?: (durationMs: number, bytes: number) => void;
   /** Size of a segment file in bytes; default 64 MiB. At least 64 KiB. */

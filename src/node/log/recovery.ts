@@ -411,7 +411,7 @@ function createTail(
   try {
     fillSegment(files, file, header);
     content.copy(file, header);
-    const mark = new BatchEncoder(BATCH_ALIGNMENT);
+    const mark = new BatchEncoder(files, BATCH_ALIGNMENT);
     mark.start(header);
     if (content.restart !== null) mark.restart(content.restart.index, content.restart.term);
     const { lastIndex, lastTerm } = index;

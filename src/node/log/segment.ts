@@ -104,6 +104,12 @@ export function fillSegment(files: Files, file: number, header: SegmentHeader): 
   files.write(file, encodeSegmentHeader(header), SEGMENT_HEADER_BYTES, 0);
 }
 
+function writeHeader(files: Files, file: number, header: SegmentHeader): Promise<void> {
+  const bytes = files.allocate(SEGMENT_HEADER_BYTES);
+  bytes.set(encodeSegmentHeader(header));
+  return files.writeAsync(file, bytes, SEGMENT_HEADER_BYTES, 0);
+}
+
 /**
  * Durably creates an empty segment under its final name, without blocking. A failure leaves at most a temporary file,
  * which is removed when the log is next opened.
@@ -117,7 +123,7 @@ export async function createSegment(
   const temporary = name + TEMPORARY_SUFFIX;
   const file = await files.createAsync(temporary);
   try {
-    const zeros = new Uint8Array(Math.min(FILL_BYTES, header.sizeBytes));
+    const zeros = files.allocate(Math.min(FILL_BYTES, header.sizeBytes));
     let unsynced = 0;
     for (let at = 0; at < header.sizeBytes; at += zeros.length) {
       const count = Math.min(zeros.length, header.sizeBytes - at);
@@ -128,7 +134,7 @@ export async function createSegment(
       unsynced = 0;
       onProgress();
     }
-    await files.writeAsync(file, encodeSegmentHeader(header), SEGMENT_HEADER_BYTES, 0);
+    await writeHeader(files, file, header);
     await files.syncAsync(file);
   } catch (error) {
     files.close(file);
@@ -153,7 +159,7 @@ export async function recycleSegment(
   const name = segmentPath(directory, header.ordinal);
   const file = files.open(spare);
   try {
-    await files.writeAsync(file, encodeSegmentHeader(header), SEGMENT_HEADER_BYTES, 0);
+    await writeHeader(files, file, header);
     await files.syncAsync(file);
     await files.renameAsync(spare, name);
     await files.syncDirectoryAsync(directory);
@@ -163,6 +169,16 @@ export async function recycleSegment(
     throw error;
   }
   return { header, path: name, file };
+}
+
+/** Thrown by a reader that must not block, if it needs bytes up to file offset `end` that are not in its window. */
+export class OutsideWindow extends Error {
+  readonly end: number;
+
+  constructor(end: number) {
+    super('the bytes are not loaded');
+    this.end = end;
+  }
 }
 
 /**
@@ -181,6 +197,7 @@ export class SegmentReader {
   #plainEnd = 0;
   readonly #files: Files;
   readonly #windowBytes: number;
+  #mayBlock = true;
 
   /**
    * @param windowBytes the minimum size of a read. A range that crosses the end of the window is read again.
@@ -201,20 +218,43 @@ export class SegmentReader {
 
   /** Loads [at, at + length) of the file into the window. Returns false if the file is too short. */
   load(at: number, length: number): boolean {
-    if (at >= this.start && at + length <= this.start + this.#filled) return true;
-    const size = this.segment.header.sizeBytes;
-    if (at + length > size) return false;
+    if (this.has(at, length)) return true;
+    if (at + length > this.segment.header.sizeBytes) return false;
+    if (!this.#mayBlock) throw new OutsideWindow(at + length);
+    const count = this.#moveWindow(at, length);
+    this.#filled = this.#files.read(this.segment.file, this.bytes, 0, count, at);
+    invariant(this.#filled === count, `${this.segment.path} must not shrink while it is open`);
+    return true;
+  }
+
+  /**
+   * Moves the window to [at, at + length), as far as the file reaches, without blocking. From then on, the other
+   * methods throw {@link OutsideWindow} instead of reading the file.
+   */
+  async loadAsync(at: number, length: number): Promise<void> {
+    const { file, header, path: name } = this.segment;
+    this.#mayBlock = false;
+    const count = this.#moveWindow(at, Math.min(length, header.sizeBytes - at));
+    this.#filled = await this.#files.readAsync(file, this.bytes, count, at);
+    if (this.#filled < count) throw new LogCorruptionError(name, at, 'the file has shrunk');
+  }
+
+  /** Whether [at, at + length) of the file is in the window. */
+  has(at: number, length: number): boolean {
+    return at >= this.start && at + length <= this.start + this.#filled;
+  }
+
+  /** Empties the window and returns the number of bytes to read into it. */
+  #moveWindow(at: number, length: number): number {
     if (length > this.bytes.length) {
       this.bytes = new Uint8Array(alignUp(length, SEGMENT_HEADER_BYTES));
       this.view = viewOf(this.bytes);
     }
-    const count = Math.min(Math.max(length, this.#windowBytes), size - at);
-    this.#filled = this.#files.read(this.segment.file, this.bytes, 0, count, at);
     this.start = at;
+    this.#filled = 0;
     this.#plainFrom = at;
     this.#plainEnd = at;
-    invariant(this.#filled === count, `${this.segment.path} must not shrink while it is open`);
-    return true;
+    return Math.min(Math.max(length, this.#windowBytes), this.segment.header.sizeBytes - at);
   }
 
   /** The valid batch header at `at`, or null. */

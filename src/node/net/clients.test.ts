@@ -7,6 +7,7 @@ import { connect as tlsConnect } from 'node:tls';
 import type { ConnectionOptions as TlsConnectionOptions, TLSSocket } from 'node:tls';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { IoThreadPool } from '#node/io-threads/pool.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
 import type { ClientListenerOptions } from './clients.ts';
@@ -15,6 +16,7 @@ import { TlsFiles } from './tls-files.ts';
 
 /** The number of I/O threads. With 0, the command thread owns the sockets. */
 let ioThreads = 0;
+const transport = testTransport();
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
@@ -66,6 +68,7 @@ async function start(clients: Clients, options: Partial<ClientListenerOptions> =
   const { tls = null, clientAuth = 'none', handshakeTimeoutMs, closeTimeoutMs } = options;
   const listener = new ClientListener(
     {
+      transport,
       listener: 'client',
       host: '127.0.0.1',
       port: 0,
@@ -77,6 +80,7 @@ async function start(clients: Clients, options: Partial<ClientListenerOptions> =
         ioThreads === 0
           ? null
           : new IoThreadPool({
+              transport,
               count: ioThreads,
               afterClients: 0,
               tls,
@@ -170,78 +174,73 @@ describe.each([
     },
   );
 
-  for (const staticRead of threads === 0 ? [true, false] : [true]) {
-    const path = staticRead ? 'shared read buffer' : 'public path';
-
-    test(`plaintext is exchanged through the ${path}, and stats report that path`, async () => {
-      const echo = new Echo();
-      const { listener, port } = await start(echo, { staticRead });
-      expect(listener.stats.staticRead).toBe(staticRead);
-      const socket = await dial(port);
-      socket.write('PING\r\n');
-      expect(await readExactly(socket, 6)).toBe('PING\r\n');
-      expect(echo.opened[0].localAddress).toBe(`127.0.0.1:${port}`);
-      expect(echo.opened[0].remoteAddress).toMatch(/^127\.0\.0\.1:\d+$/);
-      expect(echo.opened[0].tls).toBe(false);
-      const large = 'x'.repeat(1_000_000);
-      socket.write(large);
-      expect((await readExactly(socket, large.length)).length).toBe(large.length);
-      expect(listener.stats).toMatchObject({
-        open: 1,
-        accepted: 1,
-        inputBytes: 1_000_006,
-        outputBytes: 1_000_006,
-      });
-      socket.destroy();
-      await echo.until(() => echo.events.at(-1) === 'closed');
-      expect(listener.stats.open).toBe(0);
+  test('plaintext is exchanged and counted', async () => {
+    const echo = new Echo();
+    const { listener, port } = await start(echo);
+    const socket = await dial(port);
+    socket.write('PING\r\n');
+    expect(await readExactly(socket, 6)).toBe('PING\r\n');
+    expect(echo.opened[0].localAddress).toBe(`127.0.0.1:${port}`);
+    expect(echo.opened[0].remoteAddress).toMatch(/^127\.0\.0\.1:\d+$/);
+    expect(echo.opened[0].tls).toBe(false);
+    const large = 'x'.repeat(1_000_000);
+    socket.write(large);
+    expect((await readExactly(socket, large.length)).length).toBe(large.length);
+    expect(listener.stats).toMatchObject({
+      open: 1,
+      accepted: 1,
+      inputBytes: 1_000_006,
+      outputBytes: 1_000_006,
     });
+    socket.destroy();
+    await echo.until(() => echo.events.at(-1) === 'closed');
+    expect(listener.stats.open).toBe(0);
+  });
 
-    test(`a paused connection is not read (${path})`, async () => {
-      const echo = new Echo();
-      echo.reply = false;
-      const { port } = await start(echo, { staticRead });
-      const socket = await dial(port);
-      socket.write('a');
-      await echo.until(() => echo.received === 'a');
-      echo.opened[0].pause();
-      const other = await dial(port);
-      const roundTrip = async (): Promise<void> => {
-        send(echo.opened[1], '?');
-        await readExactly(other, 1);
-        const before = echo.received.length;
-        other.write('c');
-        await echo.until(() => echo.received.length > before);
-      };
-      await echo.until(() => echo.opened.length === 2);
-      // A round trip on another connection ensures that the pause has taken effect.
-      await roundTrip();
-      socket.write('b');
-      for (let i = 0; i < 4; i++) await roundTrip();
-      expect(echo.received).toBe('accccc');
-      echo.opened[0].resume();
-      await echo.until(() => echo.received === 'acccccb');
-    });
+  test('a paused connection is not read', async () => {
+    const echo = new Echo();
+    echo.reply = false;
+    const { port } = await start(echo);
+    const socket = await dial(port);
+    socket.write('a');
+    await echo.until(() => echo.received === 'a');
+    echo.opened[0].pause();
+    const other = await dial(port);
+    const roundTrip = async (): Promise<void> => {
+      send(echo.opened[1], '?');
+      await readExactly(other, 1);
+      const before = echo.received.length;
+      other.write('c');
+      await echo.until(() => echo.received.length > before);
+    };
+    await echo.until(() => echo.opened.length === 2);
+    // A round trip on another connection ensures that the pause has taken effect.
+    await roundTrip();
+    socket.write('b');
+    for (let i = 0; i < 4; i++) await roundTrip();
+    expect(echo.received).toBe('accccc');
+    echo.opened[0].resume();
+    await echo.until(() => echo.received === 'acccccb');
+  });
 
-    test(`a half-closed connection is closed immediately unless the handler has ended() (${path})`, async () => {
-      const echo = new Echo();
-      const { port } = await start(echo, { staticRead });
-      const socket = await dial(port);
-      socket.end('x');
-      expect(await readExactly(socket, 1)).toBe('x');
-      await echo.until(() => echo.events.includes('closed'));
+  test('a half-closed connection is closed immediately unless the handler has ended()', async () => {
+    const echo = new Echo();
+    const { port } = await start(echo);
+    const socket = await dial(port);
+    socket.end('x');
+    expect(await readExactly(socket, 1)).toBe('x');
+    await echo.until(() => echo.events.includes('closed'));
 
-      const { promise: ended, resolve: onEnded } = Promise.withResolvers<void>();
-      echo.handler = { ended: onEnded };
-      const second = await dial(port);
-      second.end('y');
-      expect(await readExactly(second, 1)).toBe('y');
-      await ended;
-      send(echo.opened[1], 'late');
-      echo.opened[1].close();
-      expect(await readExactly(second, 4)).toBe('late');
-    });
-  }
+    const { promise: ended, resolve: onEnded } = Promise.withResolvers<void>();
+    echo.handler = { ended: onEnded };
+    const second = await dial(port);
+    second.end('y');
+    expect(await readExactly(second, 1)).toBe('y');
+    await ended;
+    send(echo.opened[1], 'late');
+    echo.opened[1].close();
+    expect(await readExactly(second, 4)).toBe('late');
+  });
 
   test('small and large writes are sent in order', async () => {
     const echo = new Echo();
@@ -354,25 +353,23 @@ describe.each([
     await echo.until(() => echo.events.filter((event) => event === 'closed').length === 2);
   });
 
-  for (const staticRead of threads === 0 ? [true, false] : [true]) {
-    test(`a connection above maxConnections gets an error and is closed (static read ${staticRead})`, async () => {
-      const echo = new Echo();
-      const { listener, port } = await start(echo, { maxConnections: 2, staticRead });
-      const first = await dial(port);
-      await dial(port);
-      await echo.until(() => echo.opened.length === 2);
-      const third = await dial(port);
-      let got = '';
-      for await (const chunk of third) got += String(chunk);
-      expect(got).toBe('-ERR max number of clients reached\r\n');
-      expect(listener.stats).toMatchObject({ open: 2, accepted: 2, rejected: 1 });
-      first.destroy();
-      await echo.until(() => echo.events.includes('closed'));
-      const fourth = await dial(port);
-      fourth.write('hi');
-      expect(await readExactly(fourth, 2)).toBe('hi');
-    });
-  }
+  test('a connection above maxConnections gets an error and is closed', async () => {
+    const echo = new Echo();
+    const { listener, port } = await start(echo, { maxConnections: 2 });
+    const first = await dial(port);
+    await dial(port);
+    await echo.until(() => echo.opened.length === 2);
+    const third = await dial(port);
+    let got = '';
+    for await (const chunk of third) got += String(chunk);
+    expect(got).toBe('-ERR max number of clients reached\r\n');
+    expect(listener.stats).toMatchObject({ open: 2, accepted: 2, rejected: 1 });
+    first.destroy();
+    await echo.until(() => echo.events.includes('closed'));
+    const fourth = await dial(port);
+    fourth.write('hi');
+    expect(await readExactly(fourth, 2)).toBe('hi');
+  });
 
   test('stopAccepting refuses new connections and keeps open ones', async () => {
     const echo = new Echo();

@@ -9,16 +9,15 @@
  * Invariants: for each connection, `open` is called once and `closed` once after it; no handler is called after
  * `closed`; at most `maxConnections` connections are open.
  */
-import type { Socket } from 'node:net';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
+import type { AcceptedSocket, Acceptor, Stream, Transport } from '#node/io/transport.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import type { HeldConnection } from './client-socket.ts';
+import { type ClientAuth, clientStreamSettings } from './client-streams.ts';
 import { Connection, type ConnectionIdentity } from './connection.ts';
 import { FRAME_CLIENT, writeFrame } from './frames.ts';
-import { Handshakes } from './handshakes.ts';
 import { Listener, STORM_SOCKETS } from './listener.ts';
 import type { Introduction, Origin } from './proxy-handshake.ts';
-import { RawStream } from './raw-stream.ts';
 import type { TlsFiles } from './tls-files.ts';
 
 /** Threads that handle client sockets instead of the command thread. */
@@ -37,7 +36,7 @@ export interface SocketThreads {
    * Offers an unread socket to the threads; `clients` is the number of open connections. Returns false, leaving the
    * socket unchanged, if the command thread must serve it.
    */
-  take(socket: Socket, clients: number): boolean;
+  take(socket: AcceptedSocket, clients: number, keepAliveSeconds: number): boolean;
   /** Ends the threads. */
   close(): Promise<void>;
 }
@@ -46,6 +45,7 @@ export interface SocketThreads {
 export type TakenClient = (identity: ConnectionIdentity) => HeldConnection;
 
 export interface ClientListenerOptions {
+  readonly transport: Transport;
   /** Name in descriptors and redirects. */
   readonly listener: string;
   readonly host: string;
@@ -53,7 +53,7 @@ export interface ClientListenerOptions {
   readonly port: number;
   /** Null for plaintext. */
   readonly tls: TlsFiles | null;
-  readonly clientAuth: 'none' | 'optional' | 'required';
+  readonly clientAuth: ClientAuth;
   readonly maxConnections: number;
   /** Returns true if the memory budget allows `count` more connections. If absent, there is no limit. */
   readonly hasMemoryFor?: (count: number) => boolean;
@@ -63,8 +63,6 @@ export interface ClientListenerOptions {
   readonly handshakeTimeoutMs?: number;
   /** How long a connection that is being closed may take to accept its last bytes. Default 10000. */
   readonly closeTimeoutMs?: number;
-  /** Whether to use the shared read buffer. Default true. */
-  readonly staticRead?: boolean;
   /** If null or absent, the command thread owns all sockets. */
   readonly ioThreads?: SocketThreads | null;
 }
@@ -76,8 +74,6 @@ export interface ClientStats {
   rejected: number;
   inputBytes: number;
   outputBytes: number;
-  /** Connections are read into the shared buffer. */
-  staticRead: boolean;
 }
 
 const TOO_MANY = utf8('-ERR max number of clients reached\r\n');
@@ -104,16 +100,15 @@ export class ClientListener {
     rejected: 0,
     inputBytes: 0,
     outputBytes: 0,
-    staticRead: false,
   };
   readonly #options: ClientListenerOptions;
   readonly #clients: Clients;
   readonly #connections = new Set<HeldConnection>();
   readonly #listener: Listener;
-  readonly #handshakes: Handshakes;
+  readonly #acceptor: Acceptor;
   readonly #ioThreads: SocketThreads | null;
   readonly #stopWatching: () => void;
-  /** The number of TLS sockets on this thread, including those in a handshake. */
+  /** The number of accepted sockets on this thread, including those in a TLS handshake. */
   #rawSockets = 0;
   /** The number of the first port, once it is open. */
   #port = 0;
@@ -126,14 +121,21 @@ export class ClientListener {
     this.#options = options;
     this.#clients = clients;
     this.#ioThreads = ioThreads;
-    this.#handshakes = new Handshakes(
-      { tls: tls?.current ?? null, clientAuth, timeoutMs: options.handshakeTimeoutMs ?? 10_000 },
-      (socket) => this.#begin(this.#connectionOf(socket)),
+    this.#acceptor = options.transport.acceptor(
+      clientStreamSettings(tls?.current ?? null, clientAuth, options.handshakeTimeoutMs ?? 10_000),
+      {
+        ready: (stream) => {
+          const connection = this.#connectionOf(stream);
+          void connection.gone.then(() => this.#rawSockets--);
+          this.#begin(connection);
+        },
+        // A failed handshake is a client error.
+        failed: () => this.#rawSockets--,
+      },
     );
     this.#stopWatching =
-      tls?.onChange((material) => this.#handshakes.use(material)) ?? (() => undefined);
+      tls?.onChange((material) => this.#acceptor.use(material)) ?? (() => undefined);
     this.#listener = this.#listenerOn(port);
-    this.stats.staticRead = options.staticRead !== false && RawStream.isKnown;
     ioThreads?.onOpened((client, localAddress) => {
       const localPort = Number(localAddress.slice(localAddress.lastIndexOf(':') + 1));
       this.#begin(client(this.#identity(localPort)));
@@ -191,13 +193,12 @@ export class ClientListener {
    * Accepts a client that another member proxies. Obtains the socket from `take` and treats it like a direct
    * connection. Returns null, or the reason for refusing.
    */
-  adopt(introduction: Introduction, take: () => Socket): string | null {
+  adopt(introduction: Introduction, take: () => Stream): string | null {
     const { proxying } = this.#clients;
     if (proxying?.isAccepting !== true) return 'this member is not the primary';
-    const socket = take();
-    socket.write(TAKEN.written);
-    this.#keepAlive(socket);
-    this.#begin(this.#connectionOf(socket, introduction), (connection) =>
+    const stream = take();
+    stream.write(TAKEN.bytes, 0, TAKEN.length);
+    this.#begin(this.#connectionOf(stream, introduction), (connection) =>
       proxying.open(connection, introduction.profile),
     );
     return null;
@@ -211,56 +212,43 @@ export class ClientListener {
   }
 
   #listenerOn(port: number): Listener {
-    const { host } = this.#options;
-    // A socket that has been read cannot be transferred to another thread.
-    const pauseOnConnect = this.#ioThreads !== null;
-    return new Listener(
-      { host, port, width: STORM_SOCKETS, allowHalfOpen: true, noDelay: true, pauseOnConnect },
-      (socket) => this.#accept(socket),
+    const { transport, host } = this.#options;
+    return new Listener({ transport, host, port, width: STORM_SOCKETS }, (socket) =>
+      this.#accept(socket),
     );
   }
 
-  #accept(socket: Socket): void {
-    // Clients often disconnect with a reset. A 'close' event follows.
-    socket.on('error', () => undefined);
-    if (this.#options.tls !== null && !this.#admitHandshake(socket)) return;
-    this.#keepAlive(socket);
-    if (this.#ioThreads?.take(socket, this.stats.open) !== true) this.#handshakes.begin(socket);
+  #accept(socket: AcceptedSocket): void {
+    const { transport, tls, keepAliveSeconds } = this.#options;
+    if (tls !== null && !this.#admitsHandshake()) {
+      this.stats.rejected++;
+      transport.reject(socket);
+    } else if (this.#ioThreads?.take(socket, this.stats.open, keepAliveSeconds()) !== true) {
+      this.#rawSockets++;
+      this.#acceptor.begin(socket);
+    }
   }
 
-  /** Checks the limits for a socket before its TLS handshake, and destroys it if they are exceeded. */
-  #admitHandshake(socket: Socket): boolean {
+  /** Checks the limits for a socket before its TLS handshake. */
+  #admitsHandshake(): boolean {
     const sockets = this.#rawSockets + (this.#ioThreads?.sockets ?? 0);
     const handshakes = sockets - this.stats.open - HANDSHAKE_ALLOWANCE;
     const lacksMemory = handshakes > 0 && this.#options.hasMemoryFor?.(handshakes) === false;
-    if (lacksMemory || sockets >= this.#options.maxConnections + HANDSHAKE_ALLOWANCE) {
-      this.stats.rejected++;
-      socket.destroy();
-      return false;
-    }
-    this.#rawSockets++;
-    socket.on('close', () => this.#rawSockets--);
-    return true;
+    return !lacksMemory && sockets < this.#options.maxConnections + HANDSHAKE_ALLOWANCE;
   }
 
-  #keepAlive(socket: Socket): void {
-    const seconds = this.#options.keepAliveSeconds();
-    if (seconds > 0) socket.setKeepAlive(true, seconds * 1000);
-  }
-
-  #connectionOf(socket: Socket, origin?: Origin): Connection {
-    socket.on('error', () => undefined);
-    const { staticRead, closeTimeoutMs = 10_000 } = this.#options;
+  #connectionOf(stream: Stream, origin?: Origin): Connection {
+    const { keepAliveSeconds, closeTimeoutMs = 10_000 } = this.#options;
+    stream.setKeepAlive(keepAliveSeconds());
     return new Connection({
-      ...this.#identity(socket.localPort, origin),
-      socket,
+      ...this.#identity(stream.local.port, origin),
+      stream,
       ...(origin === undefined ? {} : { origin }),
-      byStream: staticRead === false,
       closeTimeoutMs,
     });
   }
 
-  #identity(localPort: number | undefined, origin?: Origin): ConnectionIdentity {
+  #identity(localPort: number, origin?: Origin): ConnectionIdentity {
     const second = localPort === this.#port ? undefined : this.#second?.name;
     return {
       id: ++lastConnectionId,

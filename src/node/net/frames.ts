@@ -53,9 +53,9 @@ export class FrameReader {
     this.#part.clear();
   }
 
-  /** Parses bytes[0, end). Returns false if a frame exceeds the limit; the link must then be closed. */
-  push(bytes: Uint8Array, end: number): boolean {
-    let at = 0;
+  /** Parses bytes[start, end). Returns false if a frame exceeds the limit; the link must then be closed. */
+  push(bytes: Uint8Array, start: number, end: number): boolean {
+    let at = start;
     while (at < end && !this.#stopped) {
       while (this.#headerBytes < FRAME_HEADER_BYTES) {
         if (at === end) return true;

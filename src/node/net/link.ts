@@ -5,16 +5,16 @@
  * The dialing side sends its hello first. The other side replies with its own only if it accepts the link, so a link is
  * either up on both sides or closed. Frames sent during one callback usually share one write. Frames that do not fit in
  * the send queue are dropped, which Raft tolerates. A link that receives nothing for too long is closed, because TCP
- * alone would need minutes to detect a dead peer. All links read into one buffer and reuse their write buffers, so
- * replicating a batch creates no garbage here.
+ * alone would need minutes to detect a dead peer. A link reuses its write buffers, so replicating a batch creates no
+ * garbage here.
  *
  * Invariants for the owner's callbacks: `up` is called at most once and before any `frame`; `closed` is called exactly
- * once and last, unless the owner takes the socket with {@link Link.give}. No callback follows `give`.
+ * once and last, unless the owner takes the stream with {@link Link.give}. No callback follows `give`.
  */
-import type { Socket } from 'node:net';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import { afterCallback, beginCallback, endCallback } from './callback-tasks.ts';
+import { afterCallback, beginCallback, endCallback } from '#node/io/callback-tasks.ts';
+import type { Endpoint, Stream, StreamHandler } from '#node/io/transport.ts';
 import {
   FRAME_CLIENT,
   FRAME_HELLO,
@@ -26,10 +26,9 @@ import {
 import { MAX_HELLO_BYTES, decodeHello, encodeHello } from './hello.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
-import { RawStream } from './raw-stream.ts';
 
 export interface LinkOptions {
-  readonly socket: Socket;
+  readonly stream: Stream;
   /** This side opened the connection. */
   readonly dialled: boolean;
   readonly self: PeerIdentity;
@@ -59,24 +58,22 @@ export const QUIET_TICKS = 6;
 /** Frames sent with {@link Link.offer} may use 1/OFFERED_SHARE of the queue. */
 const OFFERED_SHARE = 4;
 
-/** The read buffer shared by all links. A TLS record holds 16 KiB. */
-const READ_BUFFER = new Uint8Array(64 * 1024);
 const EMPTY: Uint8Array = new Uint8Array(0);
 
-export class Link {
+export class Link implements StreamHandler {
   readonly dialled: boolean;
   readonly address: string;
   /** When the link came up, by `performance.now()`. */
   upSinceMs = 0;
   identity: PeerIdentity | null = null;
-  readonly #socket: Socket;
+  inputBytes = 0;
+  outputBytes = 0;
+  readonly #stream: Stream;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
   readonly #reader: FrameReader;
   readonly #greetingTimer: NodeJS.Timeout;
   #state: 'greeting' | 'up' | 'closed' = 'greeting';
-  /** Null if the socket's stream is used. */
-  readonly #raw: RawStream | null;
   /** Frames for the next write. */
   #queued = new ByteWriter();
   /** Frames of the current write, which the kernel has not fully accepted yet. */
@@ -87,33 +84,22 @@ export class Link {
   };
   readonly #flushTask = (): void => this.flush();
   #scheduled = false;
-  /** If true, the socket is ended after all output is written. */
+  /** If true, the stream is ended after all output is written. */
   #refusing = false;
   #quietTicks = 0;
   #sentSinceTick = false;
   #reason = '';
-  readonly #onError = (error: Error): void => this.#note(error.message);
-  readonly #onData = ({ buffer, byteOffset, length }: Buffer): void =>
-    this.#received(new Uint8Array(buffer, byteOffset, length), length);
-  readonly #onEnd = (): void => this.close('closed by the other side');
-  readonly #onClose = (): void => this.#finish();
 
   constructor(options: LinkOptions, owner: LinkOwner) {
-    const { socket } = options;
+    const { stream } = options;
     this.dialled = options.dialled;
-    this.address = hostAndPort(socket.remoteAddress, socket.remotePort);
-    this.#socket = socket;
+    this.address = hostAndPort(stream.remote);
+    this.#stream = stream;
     this.#options = options;
     this.#owner = owner;
     this.#reader = new FrameReader(MAX_HELLO_BYTES, (type, payload) => this.#take(type, payload));
     this.#greetingTimer = setTimeout(() => this.close('no hello'), options.greetingTimeoutMs);
-    socket.setNoDelay(true);
-    socket.on('error', this.#onError);
-    this.#raw = RawStream.of(socket, () => undefined);
-    // Used until the link is up, and always if the fast path is unavailable.
-    socket.on('data', this.#onData);
-    socket.once('end', this.#onEnd);
-    socket.once('close', this.#onClose);
+    stream.handler = this;
     if (options.dialled) this.#queue(FRAME_HELLO, encodeHello(options.self));
   }
 
@@ -122,17 +108,9 @@ export class Link {
   }
 
   /** The address on which the peer listens: the dialed port, or the port from its hello. */
-  get peerAddress(): { readonly host: string; readonly port: number } {
-    const { remoteAddress: host = '', remotePort = 0 } = this.#socket;
-    return { host, port: this.dialled ? remotePort : (this.identity?.peerPort ?? 0) };
-  }
-
-  get inputBytes(): number {
-    return this.#socket.bytesRead;
-  }
-
-  get outputBytes(): number {
-    return this.#socket.bytesWritten;
+  get peerAddress(): Endpoint {
+    const { host, port } = this.#stream.remote;
+    return { host, port: this.dialled ? port : (this.identity?.peerPort ?? 0) };
   }
 
   /** Bytes queued and not yet taken by the kernel. */
@@ -165,7 +143,7 @@ export class Link {
   close(reason: string): void {
     this.#note(reason);
     this.#reader.stop();
-    this.#socket.destroy();
+    this.#stream.destroy();
   }
 
   /** Sends `reason` to the peer and closes the link. */
@@ -175,23 +153,15 @@ export class Link {
     this.#queue(FRAME_REFUSED, utf8(reason));
     this.#refusing = true;
     this.#flush();
-    setTimeout(() => this.#socket.destroy(), 1000).unref();
+    setTimeout(() => this.#stream.destroy(), 1000).unref();
   }
 
-  /**
-   * Transfers the socket to the caller, which must attach its own listeners immediately. The link emits no further
-   * events.
-   */
-  give(): Socket {
-    const socket = this.#socket;
+  /** Transfers the stream to the caller, which must set its handler immediately. The link emits no further events. */
+  give(): Stream {
     clearTimeout(this.#greetingTimer);
     this.#state = 'closed';
     this.#reader.stop();
-    socket.off('error', this.#onError);
-    socket.off('data', this.#onData);
-    socket.off('end', this.#onEnd);
-    socket.off('close', this.#onClose);
-    return socket;
+    return this.#stream;
   }
 
   /**
@@ -205,10 +175,30 @@ export class Link {
     this.#sentSinceTick = false;
   }
 
-  /** bytes[0, count) arrived. */
-  #received(bytes: Uint8Array, count: number): void {
+  // StreamHandler implementation.
+
+  data(bytes: Uint8Array, start: number, end: number): void {
     this.#quietTicks = 0;
-    if (!this.#reader.push(bytes, count)) this.close('a frame is larger than allowed');
+    this.inputBytes += end - start;
+    beginCallback();
+    if (!this.#reader.push(bytes, start, end)) this.close('a frame is larger than allowed');
+    endCallback();
+  }
+
+  drained(): void {
+    // Not needed: each write reports its own completion.
+  }
+
+  ended(): void {
+    this.close('closed by the other side');
+  }
+
+  closed(error: Error | null): void {
+    this.#note(error?.message ?? 'closed');
+    clearTimeout(this.#greetingTimer);
+    this.#state = 'closed';
+    this.#queued.clear();
+    this.#owner.closed(this, this.#reason);
   }
 
   #take(type: number, payload: Uint8Array): void {
@@ -239,11 +229,6 @@ export class Link {
     }
     clearTimeout(this.#greetingTimer);
     this.#reader.maxBytes = this.#options.maxFrameBytes;
-    this.#raw?.readInto(READ_BUFFER, (bytes, count) => {
-      beginCallback();
-      this.#received(bytes, count);
-      endCallback();
-    });
     this.#state = 'up';
     this.upSinceMs = performance.now();
     if (!this.dialled) this.#queue(FRAME_HELLO, encodeHello(this.#options.self));
@@ -264,28 +249,21 @@ export class Link {
     this.#flush();
   }
 
-  /** TLS allows only one write at a time. Frames queued meanwhile go into the next write. */
+  /** Frames that are queued while a write is in progress go into the next one. */
   #flush(): void {
-    if (this.#writing.length > 0 || !this.#socket.writable) return;
+    if (this.#writing.length > 0 || this.#state === 'closed') return;
     if (this.#queued.length === 0) {
-      if (this.#refusing) this.#socket.end();
+      if (this.#refusing) this.#stream.end();
       return;
     }
     const writer = this.#queued;
     this.#queued = this.#writing;
     this.#writing = writer;
-    if (this.#raw === null) this.#socket.write(writer.written, this.#onTaken);
-    else if (this.#raw.give(writer.written, this.#onTaken)) this.#onTaken();
+    this.outputBytes += writer.length;
+    if (this.#stream.lend(writer.bytes, writer.length, this.#onTaken)) this.#onTaken();
   }
 
   #note(reason: string): void {
     if (this.#reason === '') this.#reason = reason;
-  }
-
-  #finish(): void {
-    clearTimeout(this.#greetingTimer);
-    this.#state = 'closed';
-    this.#queued.clear();
-    this.#owner.closed(this, this.#reason === '' ? 'closed' : this.#reason);
   }
 }

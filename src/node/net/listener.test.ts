@@ -1,17 +1,22 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect } from 'node:net';
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { testTransport } from '#node/io/testing/paths.ts';
+import type { AcceptedSocket } from '#node/io/transport.ts';
 import { Listener, STORM_SOCKETS } from './listener.ts';
 
 const host = '127.0.0.1';
+const transport = testTransport();
 
-function listenerAt(port: number, width: number, accepted: Socket[] = []): Listener {
-  const listener = new Listener({ host, port, width }, (socket) => accepted.push(socket));
+function listenerAt(port: number, width: number, accepted: AcceptedSocket[] = []): Listener {
+  const listener = new Listener({ transport, host, port, width }, (socket) =>
+    accepted.push(socket),
+  );
   onTestFinished(() => {
     listener.close();
-    for (const socket of accepted) socket.destroy();
+    for (const socket of accepted) transport.reject(socket);
   });
   return listener;
 }
@@ -30,7 +35,7 @@ test.runIf(process.platform === 'linux')(
   'a connection storm is accepted in a few event-loop iterations, not one connection in each',
   async () => {
     const count = 10 * STORM_SOCKETS;
-    const accepted: Socket[] = [];
+    const accepted: AcceptedSocket[] = [];
     connectStorm(await listenerAt(0, STORM_SOCKETS, accepted).open(), count);
     let rounds = 0;
     for (; accepted.length < count; rounds++) await nextRound();
@@ -46,7 +51,7 @@ test.each([
 ])(
   'a port with %i listening sockets stays open and cannot be opened by a listener with %i',
   async (first, second) => {
-    const accepted: Socket[] = [];
+    const accepted: AcceptedSocket[] = [];
     const port = await listenerAt(0, first, accepted).open();
     await expect(listenerAt(port, second).open()).rejects.toMatchObject({ code: 'EADDRINUSE' });
     connectStorm(port, STORM_SOCKETS);
@@ -58,7 +63,7 @@ test('a listener opens the requested port', async () => {
   const any = listenerAt(0, 1);
   const port = await any.open();
   any.close();
-  const accepted: Socket[] = [];
+  const accepted: AcceptedSocket[] = [];
   expect(await listenerAt(port, STORM_SOCKETS, accepted).open()).toBe(port);
   connectStorm(port, 1);
   while (accepted.length === 0) await nextRound();

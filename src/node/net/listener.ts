@@ -1,27 +1,21 @@
 /**
  * Listens on a port with several sockets, so that many connections can be accepted at once.
  *
- * Node accepts one connection per listening socket in each event-loop iteration, and each iteration also serves all
- * active clients. With one socket, the time to accept a connection storm after a failover would grow quadratically with
- * its size. With `SO_REUSEPORT`, each of several sockets accepts one connection per iteration.
+ * A transport accepts one connection per listening socket in each event-loop iteration, and each iteration also
+ * serves all active clients. With one socket, the time to accept a connection storm after a failover would grow
+ * quadratically with its size. With `SO_REUSEPORT`, each of several sockets accepts one connection per iteration.
  *
  * Invariant: opening fails if anything already listens on the port, even a listener that allows sharing.
  */
-import { once } from 'node:events';
-import {
-  type AddressInfo,
-  createServer,
-  type Server,
-  type ServerOpts,
-  type Socket,
-} from 'node:net';
+import type { AcceptedSocket, ListeningSocket, Transport } from '#node/io/transport.ts';
 
 /** The number of listening sockets for a port on which all clients may connect at once. */
 export const STORM_SOCKETS = 32;
 /** The listen backlog of each socket. */
 const BACKLOG = 511;
 
-export interface ListenerOptions extends ServerOpts {
+export interface ListenerOptions {
+  readonly transport: Transport;
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
@@ -31,11 +25,11 @@ export interface ListenerOptions extends ServerOpts {
 
 export class Listener {
   readonly #options: ListenerOptions;
-  readonly #accept: (socket: Socket) => void;
-  readonly #servers: Server[] = [];
+  readonly #accept: (socket: AcceptedSocket) => void;
+  readonly #sockets: ListeningSocket[] = [];
   #closed = false;
 
-  constructor(options: ListenerOptions, accept: (socket: Socket) => void) {
+  constructor(options: ListenerOptions, accept: (socket: AcceptedSocket) => void) {
     this.#options = options;
     this.#accept = accept;
   }
@@ -50,7 +44,7 @@ export class Listener {
     if (first === null) return (await this.#add(host, port, false)).port;
     try {
       // Use the resolved address, because the name may resolve differently next time.
-      for (let count = 1; count < width; count++) await this.#add(first.address, first.port, true);
+      for (let count = 1; count < width; count++) await this.#add(first.host, first.port, true);
     } catch {
       // The process is out of file descriptors. Continue with fewer sockets.
     }
@@ -60,24 +54,20 @@ export class Listener {
   /** Stops accepting. Accepted connections continue. */
   close(): void {
     this.#closed = true;
-    for (const server of this.#servers.splice(0)) server.close();
+    for (const socket of this.#sockets.splice(0)) socket.close();
   }
 
-  /** Adds a listening socket and resolves with its address. */
-  async #add(host: string, port: number, reusePort: boolean): Promise<AddressInfo> {
-    const server = await this.#listen(host, port, reusePort);
-    const address = server.address() as AddressInfo;
-    if (this.#closed) server.close();
-    else this.#servers.push(server);
-    return address;
+  async #add(host: string, port: number, reusePort: boolean): Promise<ListeningSocket> {
+    const socket = await this.#listen(host, port, reusePort);
+    if (this.#closed) socket.close();
+    else this.#sockets.push(socket);
+    return socket;
   }
 
-  async #listen(host: string, port: number, reusePort: boolean): Promise<Server> {
-    const server = createServer(this.#options, this.#accept);
-    // Ignore accept errors such as EMFILE. The client sees a refused connection.
-    server.on('error', () => undefined);
-    server.listen({ host, port, backlog: BACKLOG, reusePort });
-    await once(server, 'listening');
-    return server;
+  #listen(host: string, port: number, reusePort: boolean): Promise<ListeningSocket> {
+    return this.#options.transport.listen(
+      { host, port, backlog: BACKLOG, reusePort },
+      this.#accept,
+    );
   }
 }

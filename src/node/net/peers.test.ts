@@ -5,6 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { Addresses } from './addresses.ts';
 import { FRAME_HEADER_BYTES, FrameReader, writeFrame } from './frames.ts';
 import { encodeHello } from './hello.ts';
@@ -38,6 +39,7 @@ class Member implements PeerEvents {
     const self = identityOf(number, { clientPort: 6379, pulsePort: 16380, ...identity });
     this.links = new PeerLinks(
       {
+        transport: testTransport(),
         self,
         host: '127.0.0.1',
         port: 0,
@@ -445,7 +447,7 @@ test('frames are parsed correctly wherever the stream is split', () => {
     const reader = new FrameReader(40, (type, payload) => got.push([type, Buffer.from(payload)]));
     for (let at = 0; at < stream.length; ) {
       const end = Math.min(stream.length, at + 1 + random.below(20));
-      expect(reader.push(stream.subarray(at, end), end - at), `seed ${seed}`).toBe(true);
+      expect(reader.push(stream, at, end), `seed ${seed}`).toBe(true);
       at = end;
     }
     expect(got, `seed ${seed}`).toEqual(payloads.map((payload, index) => [index, payload]));

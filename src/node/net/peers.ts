@@ -9,30 +9,22 @@
  * A member is identified by its hello (the first message on a link) and, with TLS, its certificate. The addresses in
  * `setMembers` are only hints for where to dial.
  */
-import { connect, type Socket } from 'node:net';
-import {
-  connect as tlsConnect,
-  createSecureContext,
-  createServer as createTlsServer,
-} from 'node:tls';
-import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
+import type { Stream, Transport } from '#node/io/transport.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
-import { memberUri, subjectUris } from './identity.ts';
 import { Link, QUIET_TICKS } from './link.ts';
 import type { LinkOwner } from './link.ts';
-import { Listener, STORM_SOCKETS } from './listener.ts';
+import { STORM_SOCKETS } from './listener.ts';
+import { PeerStreams } from './peer-streams.ts';
 import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { Target } from './target.ts';
 import type { PeerTarget } from './target.ts';
-import { secureContext, type TlsFiles, type TlsMaterial } from './tls-files.ts';
-
-/** The minimum TLS version between members. */
-const TLS_VERSION = 'TLSv1.3';
+import type { TlsFiles } from './tls-files.ts';
 
 export interface PeerLinksOptions {
+  readonly transport: Transport;
   readonly self: PeerIdentity;
   readonly host: string;
   /** With 0, any free port is used and announced in the hello. */
@@ -58,10 +50,10 @@ export interface PeerEvents {
   linkUp(identity: PeerIdentity): void;
   linkDown(memberId: string, reason: string): void;
   /**
-   * Called when another member proxies a client to this one. The handler either calls `take` and immediately listens to
-   * the socket, or returns the reason for refusing. If absent, no proxied client is accepted.
+   * Called when another member proxies a client to this one. The handler either calls `take` and immediately sets the
+   * stream's handler, or returns the reason for refusing. If absent, no proxied client is accepted.
    */
-  client?(introduction: Introduction, take: () => Socket): string | null;
+  client?(introduction: Introduction, take: () => Stream): string | null;
   /** Called when either side refuses a connection. It is not repeated for the same reason within a minute. */
   refused(address: string, reason: string): void;
 }
@@ -83,19 +75,13 @@ export class PeerLinks implements Peers, LinkOwner {
   readonly #past = { inputBytes: 0, outputBytes: 0 };
   readonly #options: PeerLinksOptions;
   readonly #events: PeerEvents;
-  readonly #listener: Listener;
+  readonly #streams: PeerStreams;
   readonly #addresses: Addresses;
   readonly #links = new Map<string, Link>();
   /** Connections without a hello yet, with the target that was dialed. */
   readonly #greeting = new Map<Link, Target | null>();
   readonly #targets = new Map<string, Target>();
   readonly #refusedAtMs = new Map<string, number>();
-  readonly #stopWatching: () => void;
-  /**
-   * The TLS context for dialing. It is created once per certificate change, because each context costs milliseconds and
-   * memory.
-   */
-  #dialling: { readonly material: TlsMaterial; readonly context: SecureContext } | null = null;
   #self: PeerIdentity;
   #tickTimer: NodeJS.Timeout | null = null;
   #closed = false;
@@ -105,38 +91,18 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#events = events;
     this.#self = options.self;
     this.#addresses = options.addresses ?? new Addresses();
-    const { tls, host, port, self } = options;
-    // Proxied clients also connect to a data member's peer port.
-    const endpoint = {
+    const { transport, tls, host, port, self } = options;
+    this.#streams = new PeerStreams({
+      transport,
       host,
       port,
+      // Proxied clients also connect to a data member's peer port.
       width: self.kind === 'data' && self.link === 'peer' ? STORM_SOCKETS : 1,
-    };
-    if (tls === null) {
-      this.#listener = new Listener(endpoint, (socket) => this.#greet(socket, null));
-      this.#stopWatching = () => undefined;
-      return;
-    }
-    const server = createTlsServer({
-      ...secureContext(tls.current, TLS_VERSION),
-      requestCert: true,
-      rejectUnauthorized: true,
-      handshakeTimeout: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
-    });
-    server.on('secureConnection', (socket) => this.#acceptSecure(socket));
-    server.on('tlsClientError', (error, socket) => {
-      this.#refused(
-        hostAndPort(socket.remoteAddress, socket.remotePort),
-        `TLS handshake: ${error.message}`,
-      );
-      socket.destroy();
-    });
-    this.#stopWatching = tls.onChange((material) => {
-      server.setSecureContext(secureContext(material, TLS_VERSION));
-    });
-    // A proxied client may half-close its connection and still wait for replies.
-    this.#listener = new Listener({ ...endpoint, allowHalfOpen: true }, (socket) => {
-      server.emit('connection', socket);
+      clusterId: self.clusterId,
+      tls,
+      timeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
+      accepted: (stream) => this.#greet(stream, null),
+      refused: (remote, reason) => this.#refused(hostAndPort(remote), reason),
     });
   }
 
@@ -146,7 +112,7 @@ export class PeerLinks implements Peers, LinkOwner {
    * @param pulsePort the heartbeat port to announce in hellos; defaults to that of `self`.
    */
   async listen(pulsePort = this.#self.pulsePort): Promise<number> {
-    const port = await this.#listener.open();
+    const port = await this.#streams.listen();
     if (this.#closed) return port;
     this.#self = { ...this.#self, peerPort: port, pulsePort };
     const tickMs = Math.ceil(this.#options.silenceMs / QUIET_TICKS);
@@ -258,21 +224,21 @@ export class PeerLinks implements Peers, LinkOwner {
   /** Closes everything; no event follows. */
   close(): void {
     this.#closed = true;
-    this.#stopWatching();
     if (this.#tickTimer !== null) clearInterval(this.#tickTimer);
     for (const target of this.#targets.values()) target.stop();
     for (const link of [...this.#greeting.keys(), ...this.#links.values()]) link.close('stopping');
-    this.#listener.close();
+    this.#streams.close();
   }
 
   /**
-   * Opens a separate connection to a linked member for one proxied client. It is usable after `secureConnect`. Returns
-   * null if there is no link, or without TLS, because the other member could not trust the client's identity.
+   * Opens a separate connection to a linked member for one proxied client. Returns false, and never calls `done`, if
+   * there is no link, or without TLS, because the other member could not trust the client's identity.
    */
-  dialFor(memberId: string): TLSSocket | null {
+  dialFor(memberId: string, done: (result: Stream | Error) => void): boolean {
     const endpoint = this.#links.get(memberId)?.peerAddress;
-    const { tls } = this.#options;
-    return endpoint === undefined || tls === null ? null : this.#connectSecurely(tls, endpoint);
+    if (endpoint === undefined || this.#options.tls === null) return false;
+    this.#streams.dial(endpoint, done);
+    return true;
   }
 
   get memberId(): string {
@@ -287,7 +253,7 @@ export class PeerLinks implements Peers, LinkOwner {
       link.refuse('no client for this member');
       return;
     }
-    const take = (): Socket => {
+    const take = (): Stream => {
       this.#greeting.delete(link);
       return link.give();
     };
@@ -367,61 +333,33 @@ export class PeerLinks implements Peers, LinkOwner {
       target.reached();
       return;
     }
-    const { tls } = this.#options;
-    const socket =
-      tls === null
-        ? connect({ host: address, port })
-        : this.#connectSecurely(tls, { host: address, port });
-    const timer = setTimeout(
-      () => socket.destroy(),
-      this.#options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
-    );
-    const onFailed = (): void => {
-      clearTimeout(timer);
-      target.failed();
-    };
-    socket.once('close', onFailed);
-    socket.once('error', (error: NodeJS.ErrnoException) => {
-      if (isIdentityError(error)) this.#refused(hostAndPort(host, port), error.message);
-    });
-    socket.once(tls === null ? 'connect' : 'secureConnect', () => {
-      clearTimeout(timer);
-      socket.removeListener('close', onFailed);
-      this.#addresses.worked(host, address);
-      if (this.#closed || target.stopped || this.#isReached(target)) {
-        socket.destroy();
-        target.reached();
+    this.#streams.dial({ host: address, port }, (result) => {
+      if (result instanceof Error) {
+        // The peer was reached but failed authentication, as opposed to being unreachable.
+        const isRefusal = result.code?.startsWith('ERR_TLS') === true;
+        if (isRefusal) this.#refused(hostAndPort({ host, port }), result.message);
+        target.failed();
         return;
       }
-      this.#greet(socket, target);
+      this.#addresses.worked(host, address);
+      if (target.stopped || this.#isReached(target)) {
+        result.destroy();
+        target.reached();
+      } else {
+        this.#greet(result, target);
+      }
     });
   }
 
-  #connectSecurely(tls: TlsFiles, endpoint: { host: string; port: number }): TLSSocket {
-    const { current } = tls;
-    if (this.#dialling?.material !== current) {
-      const context = createSecureContext(secureContext(current, TLS_VERSION));
-      this.#dialling = { material: current, context };
-    }
-    const socket = tlsConnect({
-      secureContext: this.#dialling.context,
-      ...endpoint,
-      rejectUnauthorized: true,
-      checkServerIdentity: (_, certificate) => this.#checkCertificate(certificate),
-    });
-    socket.allowHalfOpen = true;
-    return socket;
-  }
-
-  #greet(socket: Socket, target: Target | null): void {
-    if (this.#greeting.size >= MAX_GREETING) {
-      socket.destroy();
+  #greet(stream: Stream, target: Target | null): void {
+    if (this.#closed || this.#greeting.size >= MAX_GREETING) {
+      stream.destroy();
       target?.failed();
       return;
     }
     const link = new Link(
       {
-        socket,
+        stream,
         dialled: target !== null,
         self: this.#self,
         maxFrameBytes: this.#options.maxFrameBytes,
@@ -431,25 +369,6 @@ export class PeerLinks implements Peers, LinkOwner {
       this,
     );
     this.#greeting.set(link, target);
-  }
-
-  #acceptSecure(socket: TLSSocket): void {
-    const certificateError = this.#checkCertificate(socket.getPeerCertificate());
-    if (certificateError === undefined) {
-      this.#greet(socket, null);
-      return;
-    }
-    socket.on('error', () => undefined);
-    this.#refused(hostAndPort(socket.remoteAddress, socket.remotePort), certificateError.message);
-    socket.destroy();
-  }
-
-  #checkCertificate(certificate: PeerCertificate): Error | undefined {
-    const wanted = memberUri(this.#self.clusterId);
-    const uris = subjectUris(certificate.subjectaltname);
-    if (uris.includes(wanted)) return undefined;
-    const error = new Error(`the certificate is for ${uris.join(', ') || 'no URI'}, not ${wanted}`);
-    return Object.assign(error, { code: 'WRONG_IDENTITY' });
   }
 
   /** Saves the traffic counters of a link that has been removed. */
@@ -470,12 +389,6 @@ export class PeerLinks implements Peers, LinkOwner {
   #tick(): void {
     for (const link of this.#links.values()) link.tick();
   }
-}
-
-/** Returns true if the peer was reached but failed authentication, as opposed to being unreachable. */
-function isIdentityError(error: NodeJS.ErrnoException): boolean {
-  const code = error.code ?? '';
-  return code === 'WRONG_IDENTITY' || code.startsWith('ERR_') || /CERT|SIGNATURE/.test(code);
 }
 
 function isForMessages({ takesMessages, kind }: PeerIdentity): boolean {

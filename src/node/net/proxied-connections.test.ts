@@ -11,6 +11,7 @@ import type {
   Clients,
   UpstreamConnection,
 } from '#node/shard/ports.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { ClientListener } from './clients.ts';
 import { PeerLinks } from './peers.ts';
 import { ProxiedConnections } from './proxied-connections.ts';
@@ -116,6 +117,7 @@ async function start(clientTls: boolean): Promise<Pair> {
   const links = [1, 2].map((number) => {
     const made = new PeerLinks(
       {
+        transport: testTransport(),
         self: identityOf(number, { name: `member-${number}` }),
         host: '127.0.0.1',
         port: 0,
@@ -149,6 +151,7 @@ async function start(clientTls: boolean): Promise<Pair> {
   for (const clients of [primary, replica]) {
     const listener = new ClientListener(
       {
+        transport: testTransport(),
         listener: 'client',
         host: '127.0.0.1',
         port: 0,

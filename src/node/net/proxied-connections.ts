@@ -7,9 +7,9 @@
  * is read only while little output is buffered for the other; a half-close is propagated, and if one side closes, the
  * other is closed too.
  */
-import type { TLSSocket } from 'node:tls';
 import { ByteWriter, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import type { Stream } from '#node/io/transport.ts';
 import type {
   ClientConnection,
   ClientHandler,
@@ -52,14 +52,12 @@ export class ProxiedConnections implements Forwarder {
     events: UpstreamEvents,
   ): UpstreamConnection | null {
     invariant(isHeld(client), 'the client connection comes from the network layer');
-    const socket = this.#links.dialFor(memberId);
-    if (socket === null) return null;
+    if (!this.#links.dialFor(memberId, (result) => proxiedConnection.dialed(result))) return null;
     const { remoteAddress, localAddress, tls, listener } = client;
     const { memberId: from } = this.#links;
     const to = memberId;
     const proxiedConnection = new ProxiedConnection(
       client,
-      socket,
       encodeIntroduction({ from, to, remoteAddress, localAddress, tls, listener, profile }),
       {
         opened: () => events.opened(),
@@ -82,64 +80,68 @@ export class ProxiedConnections implements Forwarder {
 
 class ProxiedConnection implements UpstreamConnection {
   readonly #client: HeldConnection;
-  readonly #upstream: Connection;
+  readonly #introduction: Uint8Array;
+  /** Null until the other member is reached. */
+  #upstream: Connection | null = null;
   readonly #events: UpstreamEvents;
   readonly #timer: NodeJS.Timeout;
   /** Bytes received from the other member before relaying starts. */
   readonly #early = new ByteWriter();
-  #state: 'opening' | 'opened' | 'passing' = 'opening';
+  #state: 'opening' | 'opened' | 'passing' | 'closed' = 'opening';
   #reason = '';
   /** The other member is not read while more than this many bytes are buffered for the client. */
   #clientBufferLimit = MAX_WAITING_BYTES;
   #readAheadTimer: NodeJS.Timeout | null = null;
 
-  constructor(
-    client: HeldConnection,
-    socket: TLSSocket,
-    introduction: Uint8Array,
-    events: UpstreamEvents,
-  ) {
+  constructor(client: HeldConnection, introduction: Uint8Array, events: UpstreamEvents) {
     this.#client = client;
+    this.#introduction = introduction;
     this.#events = events;
     this.#timer = setTimeout(() => this.#fail('timed out'), OPENING_TIMEOUT_MS);
-    socket.setNoDelay(true);
-    socket.on('error', (error) => {
-      this.#reason ||= error.message;
-    });
-    this.#upstream = new Connection({
+  }
+
+  /** Introduces the client once the other member is reached. */
+  dialed(result: Stream | Error): void {
+    if (result instanceof Error) {
+      this.#fail(result.message);
+      return;
+    }
+    if (this.#state === 'closed') {
+      result.destroy();
+      return;
+    }
+    const upstream = new Connection({
       id: 0,
-      socket,
+      stream: result,
       tls: true,
       listener: '',
-      byStream: false,
       closeTimeoutMs: CLOSE_TIMEOUT_MS,
       stats: { inputBytes: 0, outputBytes: 0 },
     });
+    this.#upstream = upstream;
     const handler: ClientHandler = {
       data: (bytes, start, end) => this.#answered(bytes, start, end),
       drained: () => undefined,
       ended: () => this.#fail('closed by the other member'),
       closed: () => this.#closed(),
     };
-    this.#upstream.begin(handler, () => undefined);
-    socket.once('secureConnect', () => {
-      const frame = new ByteWriter();
-      writeFrame(frame, FRAME_CLIENT, introduction);
-      this.#upstream.send(frame.bytes, 0, frame.length);
-    });
+    upstream.begin(handler, () => undefined);
+    const frame = new ByteWriter();
+    writeFrame(frame, FRAME_CLIENT, this.#introduction);
+    upstream.send(frame.bytes, 0, frame.length);
   }
 
   take(first: Uint8Array): void {
+    const client = this.#client;
+    const upstream = this.#upstream;
     invariant(
-      this.#state === 'opened',
+      this.#state === 'opened' && upstream !== null,
       'relaying starts only once, after the connection has opened',
     );
     this.#state = 'passing';
-    const client = this.#client;
-    const upstream = this.#upstream;
     client.send(this.#early.bytes, FRAME_HEADER_BYTES, this.#early.length);
-    upstream.follow(this.#toClient(), () => undefined);
-    client.follow(this.#fromClient(), () => this.#dismiss());
+    upstream.follow(this.#toClient(upstream), () => undefined);
+    client.follow(this.#fromClient(upstream), () => this.#dismiss());
     upstream.send(first, 0, first.length);
     upstream.resume();
     if (client.hasEnded) upstream.finish();
@@ -147,7 +149,7 @@ class ProxiedConnection implements UpstreamConnection {
   }
 
   close(): void {
-    this.#upstream.destroy();
+    this.#fail('');
     if (this.#state === 'passing') this.#client.destroy();
   }
 
@@ -161,14 +163,13 @@ class ProxiedConnection implements UpstreamConnection {
       return;
     }
     clearTimeout(this.#timer);
-    this.#upstream.pause();
+    this.#upstream?.pause();
     this.#state = 'opened';
     this.#events.opened();
   }
 
-  #toClient(): ClientHandler {
+  #toClient(upstream: Connection): ClientHandler {
     const client = this.#client;
-    const upstream = this.#upstream;
     return {
       data: (bytes, start, end) => {
         client.send(bytes, start, end);
@@ -188,9 +189,8 @@ class ProxiedConnection implements UpstreamConnection {
     };
   }
 
-  #fromClient(): ClientHandler {
+  #fromClient(upstream: Connection): ClientHandler {
     const client = this.#client;
-    const upstream = this.#upstream;
     return {
       data: (bytes, start, end) => {
         upstream.send(bytes, start, end);
@@ -212,7 +212,7 @@ class ProxiedConnection implements UpstreamConnection {
     const limit = this.#client.bufferedBytes + READ_AHEAD_BYTES;
     if (limit > MAX_READ_AHEAD_BYTES) return;
     this.#clientBufferLimit = limit;
-    this.#upstream.resume();
+    this.#upstream?.resume();
   }
 
   #stopReadingAhead(): void {
@@ -223,18 +223,23 @@ class ProxiedConnection implements UpstreamConnection {
   /** Stops reading from the client, delivers the outstanding replies, and then closes it. */
   #dismiss(): void {
     this.#client.pause();
-    this.#upstream.finish();
+    this.#upstream?.finish();
     setTimeout(() => this.close(), CLOSE_TIMEOUT_MS).unref();
   }
 
   #fail(reason: string): void {
     this.#reason ||= reason;
-    this.#upstream.destroy();
+    if (this.#upstream !== null) {
+      this.#upstream.destroy();
+    } else if (this.#state !== 'closed') {
+      this.#state = 'closed';
+      setImmediate(() => this.#closed());
+    }
   }
 
   #closed(): void {
     clearTimeout(this.#timer);
     this.#stopReadingAhead();
-    this.#events.closed(this.#reason);
+    this.#events.closed(this.#reason || (this.#upstream?.error?.message ?? ''));
   }
 }

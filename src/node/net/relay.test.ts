@@ -1,6 +1,7 @@
 /** Tests the relaying of Pub/Sub messages to other members. */
 import { afterEach, expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { PEER_FRAME_MESSAGE } from '#node/shard/ports.ts';
 import type { PeerIdentity } from './hello.ts';
 import { PeerLinks } from './peers.ts';
@@ -25,6 +26,7 @@ async function listen(number: number, identity: Partial<PeerIdentity>): Promise<
   const received: string[] = [];
   const links = new PeerLinks(
     {
+      transport: testTransport(),
       self: identityOf(number, { name: `member-${number}`, ...identity }),
       host: '127.0.0.1',
       port: 0,

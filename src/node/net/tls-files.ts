@@ -4,7 +4,7 @@
  * or invalid set never replaces a valid one.
  */
 import { X509Certificate, createPrivateKey } from 'node:crypto';
-import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { createSecureContext } from 'node:tls';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -31,14 +31,6 @@ export interface TlsFilesOptions {
   readonly reloadMs: number;
   /** Called if changed files are unusable. The current certificates remain in use. */
   readonly onError: (error: Error) => void;
-}
-
-/** Returns the TLS options for a server or client with these certificates and the given minimum version. */
-export function secureContext(
-  { cert, key, ca }: Certificates,
-  minVersion: 'TLSv1.2' | 'TLSv1.3',
-): SecureContextOptions {
-  return { cert, key, ...(ca === null ? {} : { ca }), minVersion };
 }
 
 /** Watches one TLS directory. Call `start()`, and read `current` for each new connection. */

@@ -13,6 +13,11 @@ export interface LogReader {
    * entries that were reported as persisted and not truncated since, so they exist.
    */
   read(from: number, toExclusive: number, maxBytes: number): Entry[];
+  /**
+   * Like {@link read}, but returns no entries if that would wait for the disk. The host then loads them, and calls
+   * `Raft.entriesLoaded` afterwards. If it is absent, `read` never waits.
+   */
+  readIfLoaded?(from: number, toExclusive: number, maxBytes: number): Entry[];
 }
 
 /**

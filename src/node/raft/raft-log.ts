@@ -214,6 +214,13 @@ export class RaftLog {
     return entries;
   }
 
+  /** Like {@link slice} up to the last entry, but returns no entries while the host is loading them from disk. */
+  sliceIfLoaded(from: number, maxBytes: number): readonly Entry[] {
+    const isOnDisk = from >= this.#firstIndex && from < this.#cacheFrom;
+    const loaded = isOnDisk ? this.#reader.readIfLoaded?.(from, this.#cacheFrom, maxBytes) : null;
+    return loaded ?? this.slice(from, this.#lastIndex + 1, maxBytes);
+  }
+
   /**
    * Returns entries [from, toExclusive): as many as fit in `maxBytes`, but at least one. The result stops at the
    * boundary between disk and cache. The array is shared and must not be modified.

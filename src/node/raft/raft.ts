@@ -256,6 +256,12 @@ export class Raft {
     core.trimLog();
   }
 
+  /** Reports that the reader has loaded entries that it did not have at first. */
+  entriesLoaded(): void {
+    const { leadership } = this.#core;
+    if (leadership !== null) leadership.appendDue = true;
+  }
+
   /** Reports that the committed entries up to `index` were applied. Their payloads must not be accessed again. */
   applied(index: number): void {
     this.#core.applied(index);

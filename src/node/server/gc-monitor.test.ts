@@ -20,8 +20,8 @@ function run(
   const trims: number[] = [];
   const watch = new GcMonitor(
     1024 * MIB,
-    () => void collections.push(nowMs / 1000),
     () => void trims.push(nowMs / 1000),
+    () => void collections.push(nowMs / 1000),
   );
   for (nowMs = 1000; nowMs <= 60_000; nowMs += 100)
     watch.check(nowMs, connectionMibAt(nowMs) * MIB);

@@ -19,7 +19,6 @@
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { collectGarbage, shrinkHeap } from '#node/gc/collect.ts';
-import { mallocTrim } from './malloc-trim.ts';
 
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */
@@ -70,8 +69,11 @@ export class GcMonitor {
   readonly #collect: () => void;
   readonly #trim: () => void;
 
-  /** @param memoryLimitBytes 0 for no limit. */
-  constructor(memoryLimitBytes: number, collect = collectGarbage, trim = mallocTrim) {
+  /**
+   * @param memoryLimitBytes 0 for no limit.
+   * @param trim returns the free pages of the C heap to the kernel.
+   */
+  constructor(memoryLimitBytes: number, trim: () => void, collect = collectGarbage) {
     this.#collect = collect;
     this.#trim = trim;
     const limit = memoryLimitBytes || Number.POSITIVE_INFINITY;

@@ -3,12 +3,14 @@ import { availableParallelism } from 'node:os';
 import type { Logger } from 'pino';
 import { affordableIoThreads } from '#node/config/budget.ts';
 import type { Options } from '#node/config/options.ts';
+import type { Transport } from '#node/io/transport.ts';
 import { IoThreadPool, ioThreadSettings } from '#node/io-threads/pool.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 
 /** Returns null if the command thread handles all sockets. */
 export function createIoThreadPool(
   options: Options,
+  transport: Transport,
   tls: TlsFiles | null,
   logger: Logger,
 ): IoThreadPool | null {
@@ -19,5 +21,5 @@ export function createIoThreadPool(
     logger.error({ reason }, 'an I/O thread died; its clients were disconnected');
   const count = ioThreads > 0 ? wanted.count : Math.min(wanted.count, affordableIoThreads(options));
   if (count === 0) return null;
-  return new IoThreadPool({ ...wanted, count, tls, clientAuth, onDied });
+  return new IoThreadPool({ ...wanted, count, transport, tls, clientAuth, onDied });
 }

@@ -4,7 +4,7 @@
  * runs right after peer input or a disk completion, before more input is read.
  */
 import type { Clock } from '#base/clock.ts';
-import { afterCallback, beginCallback, endCallback } from '#node/net/callback-tasks.ts';
+import { afterCallback, afterInput, beginCallback, endCallback } from '#node/io/callback-tasks.ts';
 import type { Member } from '#node/shard/member.ts';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
 import { TickInterval } from '#node/shard/tick-interval.ts';
@@ -43,7 +43,7 @@ export class Loop {
     if (this.#turnScheduled) return;
     if (this.#pace.onInput()) this.#tickAfter(TICK_MS);
     this.#turnScheduled = true;
-    setImmediate(this.#turn);
+    afterInput(this.#turn);
   }
 
   /** Schedules `react` to run before more input is read. */

@@ -24,14 +24,14 @@ import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
 import type { Options } from '#node/config/options.ts';
+import { choosePath, transportOf, trimHeap } from '#node/io/paths.ts';
+import type { Transport } from '#node/io/transport.ts';
 import { isDamage, LogCorruptionError } from '#node/log/errors.ts';
 import { type Identity, openIdentityOrDamage } from '#node/log/identity.ts';
 import type { Log } from '#node/log/log.ts';
 import { ClientListener } from '#node/net/clients.ts';
-import type { PeerIdentity } from '#node/net/hello.ts';
 import { clusterIdOf } from '#node/net/identity.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';
@@ -39,7 +39,7 @@ import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
 import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
 import type { Directory } from '#node/shard/directory.ts';
 import { Member } from '#node/shard/member.ts';
-import type { MemberOptions } from '#node/shard/options.ts';
+import type { MemberOptions, ProcessInfo } from '#node/shard/options.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import { ExternalPort } from './external-port.ts';
 import { GcMonitor } from './gc-monitor.ts';
@@ -48,6 +48,7 @@ import { createIoThreadPool } from './io-thread-pool.ts';
 import { Loop } from './loop.ts';
 import { luaParts } from './lua-program.ts';
 import { MemberRemovedError } from './member-removed.ts';
+import { ownIdentity } from './own-identity.ts';
 import { PeerNetwork } from './peers.ts';
 import { createProbeServer } from './probe-server.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
@@ -80,6 +81,7 @@ export class Node implements AdminNode {
   readonly #logger: Logger;
   readonly #audit: AuditLog;
   readonly #fatal: Fatal;
+  readonly #transport: Transport;
   readonly #storage: Storage;
   readonly #identity: Identity<BootstrapRecord, PeerHint>;
   readonly #clientTls: TlsFiles | null;
@@ -104,6 +106,9 @@ export class Node implements AdminNode {
     this.#commands = new CommandIndex(admittedCommands(testing, options.engineVersion));
     this.#logger = log;
     this.#audit = new AuditLog(log);
+    const { path: ioPath, reason } = choosePath(options.ioPath);
+    if (reason !== '') log.warn({ reason }, 'using the portable I/O path, which is slower');
+    this.#transport = transportOf(ioPath);
     this.#loop = this.#newLoop();
     this.version = version;
     this.name = options.member;
@@ -111,8 +116,9 @@ export class Node implements AdminNode {
     this.kind = options.kind;
     this.maxmemoryBytes = options.maxmemory;
     this.handOverTimeoutMs = options.handOverTimeoutMs;
-    this.#storage = new Storage(options, log, clock, {
+    this.#storage = new Storage(options, ioPath, log, clock, {
       persisted: (seq) => this.member?.persisted(seq),
+      loaded: () => this.member?.entriesLoaded(),
       failed: (error) => fatal(error, 'a write to the log failed'),
     });
     this.#identity = openIdentityOrDamage<BootstrapRecord, PeerHint>(options.dataDir);
@@ -125,8 +131,9 @@ export class Node implements AdminNode {
     const ownCluster = peerTls === null ? '' : clusterIdOf(peerTls.current.cert);
     this.clusterId = this.record?.clusterId ?? ownCluster;
     this.#peers = new PeerNetwork({
-      self: this.#self(),
+      self: ownIdentity(options, this.clusterId, this.memberId),
       options,
+      transport: this.#transport,
       tls: peerTls,
       clientTls: this.#clientTls !== null,
       log,
@@ -285,7 +292,8 @@ export class Node implements AdminNode {
     // Read the record first: a bootstrap request that arrives after this starts the member itself.
     const { record } = this;
     await this.#admin.listen();
-    this.#logger.info({ memberId: this.memberId, formed: record !== null }, 'node started');
+    const { path: ioPath } = this.#transport;
+    this.#logger.info({ memberId: this.memberId, formed: record !== null, ioPath }, 'node started');
     if (record === null) return;
     try {
       await this.#startMember(record, await this.#storage.reopen(this.#hasInitialSnapshot(record)));
@@ -366,6 +374,7 @@ export class Node implements AdminNode {
     const bytesEach = connectionBytes({ tls: this.#clientTls !== null });
     this.#clients = new ClientListener(
       {
+        transport: this.#transport,
         listener: CLIENT_LISTENER,
         host: options.clientHost,
         port: options.clientPort,
@@ -374,7 +383,7 @@ export class Node implements AdminNode {
         maxConnections: options.maxConnections,
         hasMemoryFor: (count) => member.host.clientMemory.hasCapacityFor(count * bytesEach),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
-        ioThreads: createIoThreadPool(options, this.#clientTls, this.#logger),
+        ioThreads: createIoThreadPool(options, this.#transport, this.#clientTls, this.#logger),
       },
       member.host,
     );
@@ -385,6 +394,7 @@ export class Node implements AdminNode {
     if (!ownership.isWhole || sentinelPortOf(options) === 0) return;
     this.#sentinel = new SentinelPort({
       options,
+      transport: this.#transport,
       member,
       memberId: this.memberId,
       map: this.#peers.map,
@@ -397,7 +407,7 @@ export class Node implements AdminNode {
   }
 
   #newLoop(): Loop {
-    const garbage = new GcMonitor(this.#options.memoryLimit);
+    const garbage = new GcMonitor(this.#options.memoryLimit, () => trimHeap(this.#transport.path));
     return new Loop({
       clock,
       electionTimeoutMs: this.#options.electionTimeoutMs,
@@ -450,23 +460,8 @@ export class Node implements AdminNode {
     return { ready: true, reason: '' };
   }
 
-  #self(): PeerIdentity {
-    const options = this.#options;
-    return {
-      clusterId: this.clusterId,
-      shard: this.shard,
-      memberId: this.memberId,
-      name: this.name,
-      kind: this.kind,
-      host: options.advertiseHost || reachableAt(options.clientHost),
-      peerPort: options.peerPort,
-      clientPort: options.clientPort,
-      pulsePort: options.pulsePort,
-      sentinelPort: sentinelPortOf(options),
-      formatLevel: FORMAT_LEVEL,
-      takesMessages: true,
-      link: 'peer',
-    };
+  get #io(): ProcessInfo['io'] {
+    return { path: this.#transport.path, isLogDirect: this.#storage.isDirect };
   }
 
   #memberOptions(
@@ -506,7 +501,8 @@ export class Node implements AdminNode {
       ownership,
       map: this.#peers.map,
       linksDown: () => this.#peers.linksDown,
-      process: () => processInfo(this.#runId, options, this.#clients, this.#peers.links, log),
+      process: () =>
+        processInfo(this.#runId, options, this.#io, this.#clients, this.#peers.links, log),
     };
   }
 
@@ -526,6 +522,7 @@ export class Node implements AdminNode {
         kind: this.kind,
         member_id: this.memberId,
       },
+      io: this.#io,
       clients: this.#clients?.stats ?? null,
       log: this.#storage.log,
       diskReserveBytes: options.diskReserveBytes,
@@ -565,9 +562,4 @@ function stall(durationMs: number): void {
 
 function delay(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-/** Returns the address at which a listener on `host` is reachable from this machine. */
-function reachableAt(host: string): string {
-  return ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host;
 }

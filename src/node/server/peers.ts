@@ -17,6 +17,7 @@ import {
   type HeartbeatEvent,
   HeartbeatThread,
 } from '#node/heartbeat/heartbeat.ts';
+import type { Transport } from '#node/io/transport.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
 import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';
 import { ProxiedConnections } from '#node/net/proxied-connections.ts';
@@ -41,6 +42,7 @@ const GOSSIP_FANOUT = 3;
 export interface PeerNetworkOptions {
   readonly self: PeerIdentity;
   readonly options: Options;
+  readonly transport: Transport;
   readonly tls: TlsFiles | null;
   /** Called when gossip has changed the slot map. */
   readonly mapChanged: () => void;
@@ -80,6 +82,7 @@ export class PeerNetwork {
     const { options, log } = given;
     this.links = new PeerLinks(
       {
+        transport: given.transport,
         self: given.self,
         host: options.peerHost,
         port: options.peerPort,
@@ -236,6 +239,7 @@ export class PeerNetwork {
 function newHeartbeatThread({
   self,
   options,
+  transport,
   log,
   hostedProgram,
 }: PeerNetworkOptions): HeartbeatThread {
@@ -247,6 +251,7 @@ function newHeartbeatThread({
     port: options.pulsePort,
     tlsDir: options.peerTlsDir,
     tlsReloadMs: options.tlsReloadMs,
+    ioPath: transport.path,
     silenceMs: options.peerSilenceMs,
     timing: { electionTimeoutMs, heartbeatMs, maxStallMs },
     onEvent: (news) => logHeartbeatEvent(log, news),

@@ -6,6 +6,7 @@ import { SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import { engineOf } from '#node/commands/server/version.ts';
 import type { Options } from '#node/config/options.ts';
+import type { Transport } from '#node/io/transport.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
@@ -27,6 +28,7 @@ const PRIMARY_WAIT_TIMEOUTS = 2;
 
 export interface SentinelPortOptions {
   readonly options: Options;
+  readonly transport: Transport;
   readonly member: Member;
   readonly memberId: string;
   readonly map: SlotMap;
@@ -79,6 +81,7 @@ export class SentinelPort {
     });
     this.#listener = new ClientListener(
       {
+        transport: given.transport,
         listener: SENTINEL_LISTENER,
         host: options.clientHost,
         port,

@@ -13,8 +13,8 @@ import { invariant } from '#base/invariant.ts';
 import type { AdminNode } from '#node/admin/member-admin.ts';
 import { SyncMedian } from '#node/admin/metrics/sync-median.ts';
 import type { Options } from '#node/config/options.ts';
+import type { IoPath } from '#node/io/transport.ts';
 import { NO_KEYS } from '#node/log/cipher.ts';
-import { type Files, nodeFiles } from '#node/log/files.ts';
 import { KeyFile } from '#node/log/key-file.ts';
 import type { Log } from '#node/log/log.ts';
 import { openLog, reserveFor } from '#node/log/open.ts';
@@ -26,24 +26,12 @@ import {
   type SnapshotOptions,
 } from '#node/log/snapshot/files.ts';
 import { snapshotOf } from '#node/log/snapshot/format.ts';
-import { beginCallback, endCallback } from '#node/net/callback-tasks.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Recovered } from '#node/raft/raft.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
+import { type LogFiles, logFilesOf } from './log-files.ts';
 
 const KEY_FILE_RELOAD_MS = 5000;
-
-/** The local file system, with the completion of an append as a callback of the commit path. */
-const LOG_FILES: Files = {
-  ...nodeFiles,
-  append(file, bytes, length, position, done) {
-    nodeFiles.append(file, bytes, length, position, (error) => {
-      beginCallback();
-      done(error);
-      endCallback();
-    });
-  },
-};
 
 /** The disk belongs to a shard, but its log or its initial snapshot is missing. */
 class LogLostError extends Error {
@@ -60,6 +48,8 @@ class LogLostError extends Error {
 export interface StorageEvents {
   /** See `Disk` (shard/ports.ts). */
   persisted(seq: number): void;
+  /** See `Log.readIfLoaded`. */
+  loaded(): void;
   /** A write or sync failed; the process must end. */
   failed(error: Error): void;
 }
@@ -82,12 +72,16 @@ export class Storage {
   readonly #events: StorageEvents;
   /** Null if data is written unencrypted. */
   readonly #keyFile: KeyFile | null;
+  readonly #ioPath: IoPath;
+  /** Null until the log is first opened. */
+  #logFiles: LogFiles | null = null;
   #opened: OpenedStorage | null = null;
 
   /** Throws the key file's error. */
-  constructor(options: Options, log: Logger, clock: Clock, events: StorageEvents) {
+  constructor(options: Options, ioPath: IoPath, log: Logger, clock: Clock, events: StorageEvents) {
     const { encryptionKeyFile } = options;
     this.#options = options;
+    this.#ioPath = ioPath;
     this.#logger = log;
     this.#clock = clock;
     this.#events = events;
@@ -105,6 +99,11 @@ export class Storage {
   /** Null before {@link open}. */
   get log(): Log | null {
     return this.#opened?.log ?? null;
+  }
+
+  /** The log is open, and is written with direct I/O. */
+  get isDirect(): boolean {
+    return this.#logFiles?.isDirect ?? false;
   }
 
   get space(): AdminNode['disk'] {
@@ -183,14 +182,16 @@ export class Storage {
         this.#logger.warn({ reason: error.message }, 'could not delete a snapshot'),
     });
     await snapshots.verifyNewest();
+    this.#logFiles ??= logFilesOf(this.#ioPath, this.#options.dataDir, this.#logger);
     const { log, recovered } = openLog({
       directory: this.#logDirectory,
-      files: LOG_FILES,
+      files: this.#logFiles.files,
       keys,
       snapshots,
       segmentBytes: this.#options.segmentBytes,
       clock: this.#clock,
       onPersisted: (seq) => this.#events.persisted(seq),
+      onLoaded: () => this.#events.loaded(),
       onFailed: (error) => this.#events.failed(error),
       onFull: (full) => this.#logger.warn({ full }, 'log disk full'),
       onSync: (durationMs) => this.syncDurations.observe(durationMs / 1000),

@@ -265,6 +265,12 @@ export class Member implements MemberState {
     this.#ports.wakeAtOnce();
   }
 
+  /** The log has loaded entries that a follower needs. */
+  entriesLoaded(): void {
+    this.raft.entriesLoaded();
+    this.#ports.wake();
+  }
+
   /**
    * Does all the work that is possible now; see the file header. Call it once per event-loop iteration, after input.
    */

@@ -112,6 +112,7 @@ export interface ProcessInfo {
   readonly clientHost: string;
   readonly clientPort: number;
   readonly clientTls: boolean;
+  readonly io: InfoData['io'];
   readonly ioThreads: InfoData['ioThreads'];
   readonly peers: InfoData['peers'];
   /** The size of the transaction log on disk. */

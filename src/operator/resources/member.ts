@@ -141,6 +141,7 @@ export function nodeOptions(context: ClusterContext, choices: MemberChoices): Pa
     engineVersion: spec.engineVersion,
     durability: spec.durability,
     asyncLossBoundMs: spec.asyncLossBoundMs,
+    ...(spec.ioPath === 'auto' ? {} : { ioPath: spec.ioPath }),
     ...(spec.storage.encryption.secretName === ''
       ? {}
       : { encryptionKeyFile: `${PATHS.encryption}/${ENCRYPTION_KEY}` }),

@@ -73,6 +73,10 @@ export class SimDisk implements Disk {
   onPersisted: (seq: number) => void = () => {};
   /** Called once when a write or sync fails. */
   onFailed: () => void = () => {};
+  /** Called when entries for a follower are loaded. If it is null, they need no loading. */
+  onLoaded: (() => void) | null = null;
+  /** For each requested first index, whether its load has finished. */
+  readonly #loads = new Map<number, boolean>();
   readonly #world: World;
   readonly #clock: SimClock;
   #queue: Request[] = [];
@@ -144,6 +148,22 @@ export class SimDisk implements Disk {
       found.push(entry);
     }
     return found;
+  }
+
+  /** Like the real log, it has entries only if they were asked for some time ago, and gives them away once. */
+  readIfLoaded(from: number, toExclusive: number, maxBytes: number): Entry[] {
+    const isLoaded = this.#loads.get(from);
+    if (this.onLoaded === null || isLoaded === true) {
+      this.#loads.delete(from);
+      return this.read(from, toExclusive, maxBytes);
+    }
+    if (isLoaded === false) return [];
+    this.#loads.set(from, false);
+    this.#world.after(this.syncMs[1], () => {
+      this.#loads.set(from, true);
+      this.onLoaded?.();
+    });
+    return [];
   }
 
   oldestUnsyncedMs(nowMs: number): number {

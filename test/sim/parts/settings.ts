@@ -39,6 +39,7 @@ export const PROCESS: ProcessInfo = {
   clientHost: '',
   clientPort: 6379,
   clientTls: false,
+  io: { path: 'portable', isLogDirect: false },
   ioThreads: { count: 0, sockets: 0, reads: 0, writes: 0 },
   peers: { links: 0, inputBytes: 0, outputBytes: 0 },
   logBytes: 0,

@@ -73,6 +73,8 @@ export interface ShardOptions {
   readonly database?: number;
   /** If true, clients connect through a simulated I/O thread (io-thread.ts). */
   readonly ioThreads?: boolean;
+  /** The leader must wait for entries that it reads from disk for a follower. */
+  readonly loadsEntries?: boolean;
   /** The maximum rate error of a monotonic clock, as a fraction. Defaults to 0.01. */
   readonly drift?: number;
   /** The maximum error of a wall clock. */
@@ -209,6 +211,9 @@ export class SimShard {
         node.disk.acknowledge(seq);
         member.persisted(seq);
       });
+    if (this.options.loadsEntries === true) {
+      node.disk.onLoaded = () => this.deliver(node, generation, (member) => member.entriesLoaded());
+    }
     node.disk.snapshots.deliver = (run) => this.deliver(node, generation, run);
     node.disk.onFailed = () => {
       if (generation === node.generation) this.#stop(node, 'a sync failed');

@@ -122,6 +122,14 @@ export const METRICS = {
     type: 'gauge',
     help: '1 if client sockets are read into one shared buffer, 0 if they use the standard stream API.',
   },
+  nativeIo: {
+    type: 'gauge',
+    help: '1 if the member uses the native I/O module, 0 if it uses the slower portable path.',
+  },
+  logDirectIo: {
+    type: 'gauge',
+    help: '1 if the log is written with direct I/O, 0 if it is written through the page cache.',
+  },
   throttledSecondsTotal: {
     type: 'counter',
     help: 'Time in which the primary paused client writes because too many were uncommitted.',

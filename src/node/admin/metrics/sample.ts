@@ -1,6 +1,7 @@
 /** Collects the metric values from all parts of a node into one sample for a scrape. */
 import { Histogram } from '#base/histogram.ts';
 import type { Member } from '#node/shard/member.ts';
+import type { ProcessInfo } from '#node/shard/options.ts';
 import { commandMetrics, type CommandGroups } from './commands.ts';
 import { hostMetrics } from './host.ts';
 import type { MetricsSample } from './metrics.ts';
@@ -12,13 +13,13 @@ export interface SampleSources {
   readonly durationBoundsSeconds: readonly number[];
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
   readonly info: Readonly<Record<string, string>>;
+  readonly io: ProcessInfo['io'];
   readonly clients: {
     readonly open: number;
     readonly accepted: number;
     readonly rejected: number;
     readonly inputBytes: number;
     readonly outputBytes: number;
-    readonly staticRead: boolean;
   } | null;
   /** Null before the log is open. */
   readonly log: {
@@ -52,7 +53,7 @@ const NO_DURATIONS = new Histogram();
 const ROLES = ['primary', 'replica', 'log', 'unformed'] as const;
 
 export function sampleOf(sources: SampleSources): MetricsSample {
-  const { member, clients } = sources;
+  const { member, clients, io } = sources;
   const raft = member?.raft;
   const used = member?.keyspace.memoryBytes ?? 0;
   const maxmemoryBytes = member?.host.maxmemoryBytes ?? sources.maxmemoryBytes;
@@ -84,7 +85,9 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     clientMemoryLimitBytes: member?.host.clientMemory.limitBytes ?? 0,
     netInputBytesTotal: clients?.inputBytes ?? 0,
     netOutputBytesTotal: clients?.outputBytes ?? 0,
-    netStaticRead: clients?.staticRead === true ? 1 : 0,
+    netStaticRead: clients !== null && io.path === 'native' ? 1 : 0,
+    nativeIo: io.path === 'native' ? 1 : 0,
+    logDirectIo: io.isLogDirect ? 1 : 0,
     databaseMemoryUsagePercentage: maxmemoryBytes > 0 ? (100 * used) / maxmemoryBytes : 0,
     memoryUsedBytes: used,
     maxmemoryBytes,

@@ -60,6 +60,11 @@ export interface InfoData {
   readonly tcpPort: number;
   readonly tls: boolean;
   readonly durability: 'sync' | 'async';
+  readonly io: {
+    readonly path: 'native' | 'portable';
+    /** The log is written with direct I/O. */
+    readonly isLogDirect: boolean;
+  };
   readonly ioThreads: {
     /** The number of I/O threads, without the command thread. */
     readonly count: number;

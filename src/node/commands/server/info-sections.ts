@@ -53,6 +53,8 @@ function server(data: InfoData): Fields {
       ? ['listener2', `name=tls,bind=${data.bindHost},port=${data.tcpPort}`]
       : ['listener0', `name=tcp,bind=${data.bindHost},port=${data.tcpPort}`],
     ['holdfast_version', data.version],
+    ['holdfast_io_path', data.io.path],
+    ['holdfast_log_writes', data.io.isLogDirect ? 'direct' : 'buffered'],
   ];
 }
 

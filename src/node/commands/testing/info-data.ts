@@ -16,6 +16,7 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
     tcpPort: 6379,
     tls: false,
     durability: 'sync',
+    io: { path: 'portable', isLogDirect: false },
     ioThreads: { count: 0, sockets: 0, reads: 0, writes: 0 },
     peers: { links: 2, inputBytes: 100, outputBytes: 900 },
     nowMs: 1_700_000_000_000,

@@ -6,12 +6,17 @@
  * are therefore committed.
  */
 import path from 'node:path';
-import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Entry } from '#node/raft/entry.ts';
 import { LogCorruptionError } from '#node/log/errors.ts';
-import { alignUp, BATCH_ALIGNMENT, SEGMENT_HEADER_BYTES, visitRecords } from '#node/log/format.ts';
+import {
+  alignUp,
+  BATCH_ALIGNMENT,
+  BATCH_HEADER_BYTES,
+  SEGMENT_HEADER_BYTES,
+  visitRecords,
+} from '#node/log/format.ts';
 import { LogIndex, type SegmentSpan } from '#node/log/log-index.ts';
-import { readEntries } from '#node/log/read.ts';
+import { readEntriesAsync } from '#node/log/reading/entries.ts';
 import {
   openSegment,
   type Segment,
@@ -82,7 +87,7 @@ export class RetainedSegments {
     this.#release(this.#retained.length);
   }
 
-  /** Like `readEntries`, within one segment. Damage releases it and all older ones, and the read rejects. */
+  /** Like `readEntriesAsync`. Damage releases it and all older ones, and the read rejects. */
   async read(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
     const retained = this.#retained.find(({ lastIndex }) => from <= lastIndex);
     if (retained === undefined || from < retained.firstIndex) return [];
@@ -91,8 +96,12 @@ export class RetainedSegments {
       if (index === null || !this.#retained.includes(retained)) return [];
       // A later segment may have truncated entries that are still in this file.
       const end = Math.min(toExclusive, retained.lastIndex + 1);
-      return readEntries(this.#location.files, [retained.segment], index, from, end, maxBytes);
+      const { files } = this.#location;
+      const entries = await readEntriesAsync(files, [retained.segment], index, from, end, maxBytes);
+      return this.#retained.includes(retained) ? entries : [];
     } catch (error) {
+      // The file of a released segment may be closed or reused.
+      if (!this.#retained.includes(retained)) return [];
       this.#release(this.#retained.indexOf(retained) + 1);
       throw error;
     }
@@ -123,17 +132,18 @@ export class RetainedSegments {
     const reader = new SegmentReader(this.#location.files, segment, SLICE_BYTES);
     let index: LogIndex | null = null;
     let at = SEGMENT_HEADER_BYTES;
-    let sliceEnd = SLICE_BYTES;
-    for (let batch = reader.header(at); batch !== null; batch = reader.header(at)) {
+    while (at + BATCH_HEADER_BYTES <= segment.header.sizeBytes) {
+      if (!reader.has(at, BATCH_HEADER_BYTES)) await reader.loadAsync(at, BATCH_HEADER_BYTES);
+      const batch = reader.header(at);
+      if (!this.#retained.includes(retained)) return null;
+      if (batch === null) break;
+      if (!reader.has(at, batch.length)) await reader.loadAsync(at, batch.length);
+      if (!this.#retained.includes(retained)) return null;
       if (reader.firstBadRecord(at, batch) !== -1) break;
       index ??= new LogIndex(batch.lastIndex, batch.lastTerm);
       index.startBatch(segment.header.ordinal, reader.start, at, batch.length);
       visitRecords(reader.view, at - reader.start, batch.recordCount, index);
       at = alignUp(at + batch.length, BATCH_ALIGNMENT);
-      if (at < sliceEnd) continue;
-      sliceEnd = at + SLICE_BYTES;
-      await nextIteration();
-      if (!this.#retained.includes(retained)) return null;
     }
     const hasSpan =
       index !== null && index.firstIndex <= firstIndex && index.lastIndex >= lastIndex;

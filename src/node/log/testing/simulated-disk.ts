@@ -130,6 +130,10 @@ export class SimulatedDisk implements Files {
     inode.durable = inode.durable.slice(0, length);
   }
 
+  allocate(length: number): Uint8Array {
+    return new Uint8Array(length);
+  }
+
   lock(name: string): () => void {
     if (this.#locks.has(name)) throw systemError('EBUSY', name);
     this.#locks.add(name);

@@ -237,13 +237,19 @@ function replicateTo(core: Core, follower: Progress): void {
   }
   if (follower.state === 'probe') {
     if (follower.waiting) return;
+    const hasEntries = follower.next <= log.lastIndex;
+    const maxBytes = Math.min(PROBE_BYTES, options.maxAppendBytes);
+    const entries = hasEntries ? log.sliceIfLoaded(follower.next, maxBytes) : NO_ENTRIES;
+    if (hasEntries && entries.length === 0) return;
     follower.waiting = true;
-    sendAppend(core, follower, Math.min(PROBE_BYTES, options.maxAppendBytes));
+    sendAppend(core, follower, entries);
     return;
   }
   let sent = false;
   while (follower.next <= log.lastIndex && follower.bytesInFlight < options.maxInFlightBytes) {
-    const entries = sendAppend(core, follower, options.maxAppendBytes);
+    const entries = log.sliceIfLoaded(follower.next, options.maxAppendBytes);
+    if (entries.length === 0) break;
+    sendAppend(core, follower, entries);
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
     follower.sent(entries[entries.length - 1].index, bytes);
@@ -252,7 +258,7 @@ function replicateTo(core: Core, follower: Progress): void {
   // If no entries are in flight, send the commit index in an empty append.
   const idle =
     follower.commitDue && follower.match === log.lastIndex && follower.sentCommit < log.commitIndex;
-  if (!sent && (follower.emptyAppendDue || idle)) sendAppend(core, follower, 0);
+  if (!sent && (follower.emptyAppendDue || idle)) sendAppend(core, follower, NO_ENTRIES);
   follower.emptyAppendDue = false;
   follower.commitDue = false;
 }
@@ -268,14 +274,10 @@ function offerSnapshot(core: Core, follower: Progress): void {
   core.durability.send({ type: 'offer', from, to: follower.id, term, meta, sentMs });
 }
 
-/** Sends entries from `follower.next` on; none for `maxBytes` 0. Returns them. */
-function sendAppend(core: Core, follower: Progress, maxBytes: number): readonly Entry[] {
+/** Sends `entries`, which start at `follower.next`. */
+function sendAppend(core: Core, follower: Progress, entries: readonly Entry[]): void {
   const { log } = core;
   const { next } = follower;
-  const entries =
-    maxBytes > 0 && next <= log.lastIndex
-      ? log.slice(next, log.lastIndex + 1, maxBytes)
-      : NO_ENTRIES;
   follower.sentCommit = log.commitIndex;
   core.durability.send({
     type: 'append',
@@ -288,7 +290,6 @@ function sendAppend(core: Core, follower: Progress, maxBytes: number): readonly 
     sentMs: core.nowMs,
     entries,
   });
-  return entries;
 }
 
 function contact(

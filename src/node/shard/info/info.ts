@@ -81,6 +81,7 @@ export function infoOf(
     tcpPort: processInfo.clientPort,
     tls: processInfo.clientTls,
     durability: options.durability,
+    io: processInfo.io,
     ioThreads: processInfo.ioThreads,
     peers: processInfo.peers,
     nowMs: host.clock.wallMs(),

@@ -31,3 +31,32 @@ export function endCallback(): void {
   }
   depth--;
 }
+
+/** True while the native module delivers the input of an event-loop iteration. */
+let isReading = false;
+const inputTasks: ((() => void) | null)[] = [];
+let inputTaskCount = 0;
+
+/**
+ * Runs `task` when all input of this event-loop iteration has been read, like `setImmediate`. On the native path, it
+ * runs in the callback that delivered the input.
+ */
+export function afterInput(task: () => void): void {
+  if (isReading) inputTasks[inputTaskCount++] = task;
+  else setImmediate(task);
+}
+
+/** It may be called several times before {@link endInput}, which must follow in the same event-loop iteration. */
+export function beginInput(): void {
+  isReading = true;
+}
+
+export function endInput(): void {
+  isReading = false;
+  for (let at = 0; at < inputTaskCount; at++) {
+    const task = inputTasks[at];
+    inputTasks[at] = null;
+    task?.();
+  }
+  inputTaskCount = 0;
+}

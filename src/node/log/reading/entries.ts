@@ -2,10 +2,11 @@
  * Reads entries from the segment files: seeks to the nearest position in the sparse index (`position-index.ts`), scans
  * forward and verifies each entry.
  */
+import { invariant } from '#base/invariant.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
 import type { Entry } from '#node/raft/entry.ts';
-import { LogCorruptionError } from './errors.ts';
-import type { Files } from './files.ts';
+import { LogCorruptionError } from '#node/log/errors.ts';
+import type { Files } from '#node/log/files.ts';
 import {
   alignUp,
   BATCH_ALIGNMENT,
@@ -15,14 +16,15 @@ import {
   getUint53,
   RECORD_HEADER_BYTES,
   recordBytes,
-} from './format.ts';
-import type { LogIndex } from './log-index.ts';
-import type { Position } from './position-index.ts';
-import { type Segment, SegmentReader } from './segment.ts';
+} from '#node/log/format.ts';
+import type { LogIndex } from '#node/log/log-index.ts';
+import type { Position } from '#node/log/position-index.ts';
+import { OutsideWindow, type Segment, SegmentReader } from '#node/log/segment.ts';
 
-const WINDOW_BYTES = 32 * 1024;
-/** All reads share this buffer, because they are synchronous and return copies. */
-const BUFFER = new Uint8Array(1 << 20);
+/** Entries that follow a position of the index start within half of this. */
+const MARGIN_BYTES = 32 * 1024;
+/** All blocking reads share this buffer, because they return copies. It fits a slice of 1 MiB and its margin. */
+const BUFFER = new Uint8Array((1 << 20) + 2 * MARGIN_BYTES);
 
 /**
  * Returns the entries [from, toExclusive) that are in `index`: always the first, then as many as fit in `maxBytes`
@@ -40,24 +42,90 @@ export function readEntries(
   const end = Math.min(toExclusive, index.lastIndex + 1);
   const entries: Entry[] = [];
   if (from < index.firstIndex || from >= end) return entries;
-  const cursor = new Cursor(files, segments, index);
+  const { length } = rangeOf(segments, index, from, end, maxBytes);
+  const windowBytes = Math.min(length, BUFFER.length);
+  const readerOf = (ordinal: number): SegmentReader =>
+    new SegmentReader(files, segmentAt(segments, ordinal), windowBytes, BUFFER);
+  collect(new Cursor(index, readerOf), from, end, maxBytes, entries);
+  return entries;
+}
+
+/**
+ * Like {@link readEntries}, but never blocks, and may return fewer entries. `segments` and `index` may change while it
+ * waits for the disk. The result agrees with their state at its end.
+ */
+export async function readEntriesAsync(
+  files: Files,
+  segments: readonly Segment[],
+  index: LogIndex,
+  from: number,
+  toExclusive: number,
+  maxBytes: number,
+): Promise<Entry[]> {
+  const entries: Entry[] = [];
+  /** The file offset up to which the first entry has turned out to need bytes. */
+  let neededEnd = 0;
+  while (entries.length === 0 && segments.length > 0) {
+    if (from < index.firstIndex || from >= Math.min(toExclusive, index.lastIndex + 1)) break;
+    const nextSegmentFrom = index.positions.firstIndexFrom(index.positions.ordinalOf(from) + 1);
+    const end = Math.min(toExclusive, nextSegmentFrom ?? index.lastIndex + 1);
+    const { segment, start, length } = rangeOf(segments, index, from, end, maxBytes);
+    const { revision } = index;
+    const isCurrent = (): boolean => index.revision === revision && segments.includes(segment);
+    const reader = new SegmentReader(files, segment, 0);
+    try {
+      await reader.loadAsync(start, Math.max(length, neededEnd - start));
+      countTransientBytes(reader.bytes.length);
+      neededEnd = 0;
+      if (isCurrent()) collect(new Cursor(index, () => reader), from, end, maxBytes, entries);
+    } catch (error) {
+      if (error instanceof OutsideWindow) neededEnd = error.end + MARGIN_BYTES;
+      // The file of a segment that has left the log may be closed or reused.
+      else if (isCurrent()) throw error;
+    }
+  }
+  return entries;
+}
+
+/** Estimates the part of the first entry's segment that holds entries [from, end), up to `maxBytes`. */
+function rangeOf(
+  segments: readonly Segment[],
+  { positions }: LogIndex,
+  from: number,
+  end: number,
+  maxBytes: number,
+): { readonly segment: Segment; readonly start: number; readonly length: number } {
+  const first = positions.point(positions.find(from));
+  const last = positions.point(positions.find(end - 1));
+  invariant(first !== null && last !== null, 'an entry of the log has a position');
+  const segment = segmentAt(segments, first.ordinal);
+  const start = segment.header.cipher === null ? first.recordAt : first.batchAt;
+  const spanBytes = last.ordinal === first.ordinal ? last.recordAt - first.recordAt : Infinity;
+  const length = first.recordAt - start + Math.min(spanBytes, maxBytes) + MARGIN_BYTES;
+  return { segment, start, length };
+}
+
+function segmentAt(segments: readonly Segment[], ordinal: number): Segment {
+  return segments[ordinal - segments[0].header.ordinal];
+}
+
+function collect(cursor: Cursor, from: number, end: number, maxBytes: number, into: Entry[]): void {
   cursor.seek(from);
   let bytes = 0;
   for (let at = from; at < end; at++) {
+    // Nothing after the last entry is read, because it may have been written after the window was loaded.
+    if (at > from) cursor.next();
     bytes += cursor.payloadBytes(at) + RECORD_HEADER_BYTES;
-    if (entries.length > 0 && bytes > maxBytes) break;
-    entries.push(cursor.entry(at));
-    cursor.next();
+    if (at > from && bytes > maxBytes) break;
+    into.push(cursor.entry(at));
   }
   countTransientBytes(bytes);
-  return entries;
 }
 
 /** Iterates over the records of consecutive entries. */
 class Cursor {
-  readonly #files: Files;
-  readonly #segments: readonly Segment[];
   readonly #index: LogIndex;
+  readonly #readerOf: (ordinal: number) => SegmentReader;
   #reader: SegmentReader | null = null;
   #number = 0;
   #nextPoint: Position | null = null;
@@ -66,10 +134,9 @@ class Cursor {
   #batchAt = 0;
   #batchEnd = 0;
 
-  constructor(files: Files, segments: readonly Segment[], index: LogIndex) {
-    this.#files = files;
-    this.#segments = segments;
+  constructor(index: LogIndex, readerOf: (ordinal: number) => SegmentReader) {
     this.#index = index;
+    this.#readerOf = readerOf;
   }
 
   /** Moves to entry `index`, which must be in the log. */
@@ -102,12 +169,11 @@ class Cursor {
     return entry;
   }
 
-  /** Moves to the next entry, if there is one. */
+  /** Moves to the next entry, which must be in the log. */
   next(): void {
     const reader = this.#load(RECORD_HEADER_BYTES);
     const payloadBytes = reader.view.getUint32(this.#recordAt - reader.start + 8, true);
     this.#current++;
-    if (this.#current > this.#index.lastIndex) return;
     if (this.#nextPoint?.index === this.#current) {
       this.#jump(this.#number + 1);
       return;
@@ -132,8 +198,7 @@ class Cursor {
     this.#batchAt = point.batchAt;
     this.#batchEnd = point.batchEnd;
     if (this.#reader?.segment.header.ordinal === point.ordinal) return;
-    const segment = this.#segments[point.ordinal - this.#segments[0].header.ordinal];
-    this.#reader = new SegmentReader(this.#files, segment, WINDOW_BYTES, BUFFER);
+    this.#reader = this.#readerOf(point.ordinal);
   }
 
   #load(length: number): SegmentReader {

@@ -1,5 +1,5 @@
 /**
- * Writes to a socket through its stream, as TLS requires, without holding more than one copy of a backlog.
+ * Writes to one of Node's sockets without holding more than one copy of a backlog.
  *
  * A stream joins all waiting writes into one, and TLS encrypts a whole write at once. A backlog would therefore take
  * up to three times its size. So a backlog is written in pieces, one at a time.

@@ -1,0 +1,130 @@
+/** Implements a stream on one of Node's sockets. */
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import {
+  type Endpoint,
+  IGNORE_STREAM,
+  type Stream,
+  type StreamHandler,
+} from '#node/io/transport.ts';
+import { StreamWriter } from './stream-writer.ts';
+
+/**
+ * Input is copied into this array, which all streams of a thread share. The parsers cache their view of an array, and
+ * rely on slice() making a copy, which it does not for a Buffer.
+ */
+const INPUT = new Uint8Array(64 * 1024);
+const NOTHING = new Uint8Array(0);
+
+export function remoteOf({ remoteAddress = '?', remotePort = 0 }: Socket): Endpoint {
+  return { host: remoteAddress, port: remotePort };
+}
+
+export class PortableStream implements Stream {
+  handler: StreamHandler = IGNORE_STREAM;
+  /** Node has no public API for it. */
+  readonly fd = -1;
+  readonly remote: Endpoint;
+  readonly local: Endpoint;
+  readonly serverName: string;
+  readonly #socket: Socket;
+  readonly #writer: StreamWriter;
+
+  /** Takes over an established socket. */
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.#writer = new StreamWriter(socket);
+    this.remote = remoteOf(socket);
+    this.local = { host: socket.localAddress ?? '?', port: socket.localPort ?? 0 };
+    const name = socket instanceof TLSSocket ? socket.servername : null;
+    this.serverName = typeof name === 'string' ? name : '';
+    let failure: Error | null = null;
+    socket.allowHalfOpen = true;
+    socket.setNoDelay(true);
+    socket.on('error', (error) => {
+      failure ??= error;
+      // Node leaves a socket open after some TLS errors.
+      socket.destroy();
+    });
+    socket.on('data', (chunk: Buffer) => this.#received(chunk));
+    socket.on('drain', () => socket.destroyed || this.handler.drained());
+    socket.on('end', () => socket.destroyed || this.handler.ended());
+    socket.once('close', () => this.handler.closed(failure));
+    socket.resume();
+  }
+
+  peerNames(): string | undefined {
+    const socket = this.#socket;
+    return socket instanceof TLSSocket
+      ? socket.getPeerX509Certificate()?.subjectAltName
+      : undefined;
+  }
+
+  get pendingBytes(): number {
+    return this.#writer.pendingBytes;
+  }
+
+  get memoryBytes(): number {
+    return this.#writer.memoryBytes;
+  }
+
+  write(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#socket.writable) this.#writer.write(bytes, start, end);
+  }
+
+  writeOwned(bytes: Uint8Array<ArrayBuffer>): void {
+    if (this.#socket.writable) this.#writer.writeOwned(bytes);
+  }
+
+  lend(bytes: Uint8Array, length: number, onSent: () => void): boolean {
+    if (!this.#socket.writable) return true;
+    this.#socket.write(bytes.subarray(0, length), this.#unlessFailed(onSent));
+    return false;
+  }
+
+  afterSent(onSent: () => void): void {
+    const socket = this.#socket;
+    if (socket.destroyed) return;
+    if (this.pendingBytes === 0) onSent();
+    // Writes complete in order, including this empty one.
+    else if (socket.writable) socket.write(NOTHING, this.#unlessFailed(onSent));
+    else socket.once('finish', onSent);
+  }
+
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
+  end(): void {
+    if (this.#socket.writable) this.#socket.end();
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  setKeepAlive(seconds: number): void {
+    if (seconds > 0) this.#socket.setKeepAlive(true, seconds * 1000);
+  }
+
+  #unlessFailed(onSent: () => void): (error?: Error | null) => void {
+    return (error) => {
+      if (!error && !this.#socket.destroyed) onSent();
+    };
+  }
+
+  #received(chunk: Buffer): void {
+    const { length } = chunk;
+    if (this.#socket.destroyed) return;
+    if (length > INPUT.length) {
+      this.handler.data(new Uint8Array(chunk.buffer, chunk.byteOffset, length), 0, length);
+    } else {
+      INPUT.set(chunk);
+      this.handler.data(INPUT, 0, length);
+    }
+  }
+}

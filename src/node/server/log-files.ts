@@ -1,0 +1,48 @@
+/** Chooses how the log is written on a member's volume. */
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { beginCallback, endCallback } from '#node/io/callback-tasks.ts';
+import { nativeModule } from '#node/io/native/module.ts';
+import type { IoPath } from '#node/io/transport.ts';
+import { DirectFiles } from '#node/log/direct-files.ts';
+import { type Files, nodeFiles } from '#node/log/files.ts';
+import { IDENTITY_FILE } from '#node/log/identity.ts';
+
+export interface LogFiles {
+  /** Appends use direct I/O and the native module. */
+  readonly isDirect: boolean;
+  readonly files: Files;
+}
+
+/** @param dataDir must contain the member's identity. */
+export function logFilesOf(ioPath: IoPath, dataDir: string, log: Logger): LogFiles {
+  const probed =
+    ioPath === 'native'
+      ? DirectFiles.probe(nativeModule(), join(dataDir, IDENTITY_FILE))
+      : nodeFiles;
+  if (probed instanceof Error) {
+    log.warn(
+      { reason: probed.message },
+      'the volume does not support direct I/O with 512-byte sectors; the log uses buffered writes',
+    );
+  }
+  const files = probed instanceof Error ? nodeFiles : probed;
+  return { isDirect: files !== nodeFiles, files: onCommitPath(files) };
+}
+
+/** Makes the completion of an append a callback of the commit path. The log has one append in progress at most. */
+function onCommitPath(files: Files): Files {
+  let onAppended: (error: Error | null) => void = () => undefined;
+  const appended = (error: Error | null): void => {
+    beginCallback();
+    onAppended(error);
+    endCallback();
+  };
+  return {
+    ...files,
+    append(file, bytes, length, position, done) {
+      onAppended = done;
+      files.append(file, bytes, length, position, appended);
+    },
+  };
+}
