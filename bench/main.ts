@@ -10,6 +10,7 @@ import { archive } from './groups/archive.ts';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
 import { connectionStorms } from './groups/connection-storms.ts';
+import { defaultShard } from './groups/default-shard.ts';
 import { delays } from './groups/delays.ts';
 import { durable } from './groups/durable.ts';
 import { failover } from './groups/failover.ts';
@@ -40,6 +41,7 @@ import { buildBaseline, commitOf } from './servers/baseline.ts';
 import { type Program, versionOf } from './servers/peers.ts';
 
 const GROUPS: readonly Group[] = [
+  defaultShard,
   throughput,
   durable,
   delays,
@@ -73,11 +75,11 @@ const PEERS: readonly Program[] = ['redis-server', 'valkey-server'];
 
 const HELP = `npm run bench [-- OPTIONS CASE…]
   CASE             GROUP:CASE or a prefix, such as throughput:get or memory (default: each group's default cases)
-  --against COMMIT also run that commit's members, in alternating rounds (${namesOf(COMPARING_GROUPS)})
+  --against COMMIT also run that commit's members, twice for a control (${namesOf(COMPARING_GROUPS)})
   --full           include the non-default cases (all commands × pipelines × sizes × connections)
-  --rounds N       runs of each case; the median is reported (default 3)
-  --seconds N      duration of a run (default 2)
-  --warm-up N      duration of the discarded first run (default: that of a run)
+  --rounds N       runs of each case; the median is reported (default 3; 19 with --against)
+  --seconds N      duration of a run (default 2; 0.6 with --against)
+  --warm-up N      duration of the discarded first run (default: that of a run; 8 with --against)
   --minutes N      duration of a soak run (default 1)
   --scale F        multiplier for key and item counts (default 1)
   --unpinned       let the servers and the load generator share all CPUs
@@ -92,8 +94,8 @@ const { values, positionals } = parseArgs({
     full: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     list: { type: 'boolean', default: false },
-    rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '2' },
+    rounds: { type: 'string' },
+    seconds: { type: 'string' },
     'warm-up': { type: 'string' },
     minutes: { type: 'string', default: '1' },
     scale: { type: 'string', default: '1' },
@@ -152,10 +154,13 @@ async function main(): Promise<void> {
     process.exitCode = 2;
     return;
   }
+  // A small difference between builds shows only in many short rounds. Code that runs once per commit warms up slowly.
+  const isPaired = commit !== undefined;
+  const seconds = Number(values.seconds ?? (isPaired ? 0.6 : 2));
   const settings: Settings = {
-    rounds: Number(values.rounds),
-    seconds: Number(values.seconds),
-    warmUpSeconds: Number(values['warm-up'] ?? values.seconds),
+    rounds: Number(values.rounds ?? (isPaired ? 19 : 3)),
+    seconds,
+    warmUpSeconds: Number(values['warm-up'] ?? (isPaired ? 8 : seconds)),
     minutes: Number(values.minutes),
     scale: Number(values.scale),
   };

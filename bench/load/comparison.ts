@@ -1,6 +1,6 @@
 /**
- * Runs the same load on several servers and renders the medians as a table. All servers run at the same time and rounds
- * alternate between them, so that a slow period of the machine affects all of them.
+ * Runs the same load on several servers and renders the medians as a table. All servers run at the same time and take
+ * turns in short rounds, so that a slow period of the machine affects all of them.
  */
 import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median, medianBy } from '#bench/measure/median.ts';
@@ -63,9 +63,8 @@ export async function compare(
     report(compared, 0, servers[at], outcomes[at].at(-1));
   }
   for (let round = 1; round <= rounds; round++) {
-    // Reverse every other round, so that no server always follows the same one and inherits its background work.
-    const order = round % 2 === 1 ? [...runs.entries()] : [...runs.entries()].reverse();
-    for (const [at, run] of order) {
+    // The order is random, so that no server always follows the same one and inherits its background work.
+    for (const [at, run] of shuffled([...runs.entries()])) {
       if (outcomes[at].some(isFailure)) continue;
       await attempt(outcomes[at], async () => {
         await run.beforeRound?.(seconds);
@@ -76,6 +75,11 @@ export async function compare(
     }
   }
   return { title: compared.title, outcomes };
+}
+
+function shuffled<Item>(items: readonly Item[]): Item[] {
+  const keyed = items.map((item) => ({ item, key: Math.random() }));
+  return keyed.sort((a, b) => a.key - b.key).map(({ item }) => item);
 }
 
 function report(

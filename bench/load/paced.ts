@@ -4,6 +4,7 @@ import type { Observed } from './measurement.ts';
 import { benchmark, type BenchmarkLoad } from './redis-benchmark.ts';
 
 const MIN_REQUESTS = 2_000;
+const MIN_ROUND_REQUESTS = 500;
 
 export class PacedBenchmark {
   readonly #server: Server;
@@ -23,7 +24,7 @@ export class PacedBenchmark {
   }
 
   requests(seconds: number): number {
-    return Math.max(MIN_REQUESTS, Math.round(this.#perSecond * seconds));
+    return Math.max(MIN_ROUND_REQUESTS, Math.round(this.#perSecond * seconds));
   }
 
   async run(seconds: number): Promise<Observed> {

@@ -1,6 +1,6 @@
 /** Builds the member program of another commit, for `--against`, and adds its servers to a comparison. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Ratio } from '#bench/load/comparison.ts';
 import type { HoldfastOptions } from './holdfast.ts';
@@ -33,12 +33,17 @@ export function buildBaseline(commit: string, folder: string): Baseline {
   execFileSync('tar', ['-xf', archive], { cwd: folder });
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
   for (const path of WASM_PROGRAMS) cpSync(join(ROOT, path), join(folder, path));
+  const nativeBuild = join(folder, 'tools/build/native/main.ts');
+  if (existsSync(nativeBuild)) execFileSync(process.execPath, [nativeBuild]);
   const bundler = join(ROOT, 'node_modules/.bin/rolldown');
   execFileSync(bundler, ['--config', '--logLevel', 'warn'], { cwd: folder });
   return { commit, memberProgram: join(folder, 'dist/node/main.js') };
 }
 
-/** Returns each configuration, followed by the same one for the baseline if there is one. */
+/**
+ * Returns each configuration, followed by two copies for the baseline if there is one. The second copy is the control:
+ * its ratio to the first shows the noise of the run.
+ */
 export function withBaseline(
   configurations: readonly HoldfastOptions[],
   baseline: Baseline | null,
@@ -48,6 +53,7 @@ export function withBaseline(
   return configurations.flatMap((options) => [
     options,
     { ...options, title: titleAt(options.title, baseline), memberProgram },
+    { ...options, title: controlOf(options.title, baseline), memberProgram },
   ]);
 }
 
@@ -57,13 +63,19 @@ export function baselineRatios(
   baseline: Baseline | null,
 ): Ratio[] {
   if (baseline === null) return [];
-  return configurations.map(({ title }) => ({
-    heading: `${title} ÷ ${baseline.commit}`,
-    ours: title,
-    theirs: titleAt(title, baseline),
-  }));
+  return configurations.flatMap(({ title }) => {
+    const theirs = titleAt(title, baseline);
+    return [
+      { heading: `${title} ÷ ${baseline.commit}`, ours: title, theirs },
+      { heading: 'control', ours: controlOf(title, baseline), theirs },
+    ];
+  });
 }
 
-function titleAt(title: string, { commit }: Baseline): string {
+function controlOf(title: string, { commit }: Baseline): string {
+  return `${title} (${commit}, control)`;
+}
+
+export function titleAt(title: string, { commit }: Baseline): string {
   return `${title} (${commit})`;
 }

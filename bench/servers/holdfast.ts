@@ -1,4 +1,4 @@
-/** Starts Holdfast for benchmarks: one shard in local mode, without a memory limit. */
+/** Starts Holdfast for benchmarks: one shard in local mode, usually without a memory limit. */
 import { readFileSync } from 'node:fs';
 import type { TokenTrust, UserSetting } from '#admin-client/wire.ts';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
@@ -30,6 +30,8 @@ export interface HoldfastOptions {
   readonly withoutReplica?: true;
   readonly durability: 'sync' | 'async';
   readonly tls?: boolean;
+  /** Keeps the default memory and storage, and the limits that derive from them. */
+  readonly hasDefaultSize?: true;
   /** Switches point-in-time recovery on. The server's processes then include the archiver. */
   readonly isArchived?: true;
   readonly isStandalone?: true;
@@ -87,7 +89,11 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
   process.env['BENCH_DISK_DELAY_MS'] = String(delayMs ?? 0);
   // Disable the memory limit, which the measured structures could reach.
   const { durability } = options;
-  const nodeOptions: Partial<Options> = { maxmemory: 0, durability, ...options.nodeOptions };
+  const nodeOptions: Partial<Options> = {
+    ...(!options.hasDefaultSize && { maxmemory: 0 }),
+    durability,
+    ...options.nodeOptions,
+  };
   const cluster = new LocalCluster({
     ...withAccess(benchDefinition(options), options),
     directory,
@@ -148,6 +154,7 @@ export function benchDefinition({
   withoutReplica,
   durability,
   tls = false,
+  hasDefaultSize,
   isArchived,
   isStandalone,
   followedPort,
@@ -160,8 +167,10 @@ export function benchDefinition({
       tlsEnabled: tls,
       durability,
       numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,
-      resources: { limits: { memory: MEMORY } },
-      storage: { size: STORAGE },
+      ...(!hasDefaultSize && {
+        resources: { limits: { memory: MEMORY } },
+        storage: { size: STORAGE },
+      }),
       ...(isStandalone && { clusterMode: false }),
       ...(followedPort !== undefined && {
         follow: { redis: { host: '127.0.0.1', port: followedPort } },

@@ -36,9 +36,21 @@ export interface CertificateFiles {
 
 /** Without persistence, and with TLS using the given certificate. */
 export function withTls(program: Program, files: CertificateFiles): ServerKind {
-  const title = `${NAMES[program]}, TLS`;
+  return secured(program, `${NAMES[program]}, TLS`, MEMORY_ONLY, files);
+}
+
+export function durableWithTls(program: Program, files: CertificateFiles): ServerKind {
+  return secured(program, `${NAMES[program]}, TLS, appendfsync always`, DURABLE, files);
+}
+
+function secured(
+  program: Program,
+  title: string,
+  persistence: readonly string[],
+  files: CertificateFiles,
+): ServerKind {
   const config = [
-    ...MEMORY_ONLY,
+    ...persistence,
     '--tls-cert-file',
     files.certificate,
     '--tls-key-file',
