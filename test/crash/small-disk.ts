@@ -24,11 +24,14 @@ const CHUNK = new Uint8Array(MIB);
 export class SmallDisk {
   readonly path: string;
   readonly #image: string;
+  /** The file system that holds the image, if the device can stall. */
+  readonly #outer: SmallDisk | null;
 
   /** Mounts a new ext4 file system of about `bytes` at `path`. Throws on failure. */
-  constructor(path: string, bytes: number) {
+  constructor(path: string, bytes: number, { canStall = false } = {}) {
     this.path = path;
-    this.#image = `${path}.img`;
+    this.#outer = canStall ? new SmallDisk(`${path}.outer`, 2 * bytes) : null;
+    this.#image = this.#outer === null ? `${path}.img` : join(this.#outer.path, 'image');
     mkdirSync(path, { recursive: true });
     writeFileSync(this.#image, '');
     truncateSync(this.#image, bytes);
@@ -64,9 +67,18 @@ export class SmallDisk {
     rmSync(join(this.path, 'ballast'), { force: true });
   }
 
+  /** The device accepts writes but completes none, until the returned function is called. */
+  stall(): () => void {
+    const outer = this.#outer?.path;
+    if (outer === undefined) throw new Error('this disk cannot stall');
+    execFileSync('fsfreeze', ['--freeze', outer]);
+    return () => void execFileSync('fsfreeze', ['--unfreeze', outer]);
+  }
+
   unmount(): void {
     execFileSync('umount', ['-l', this.path]);
     rmSync(this.#image, { force: true });
+    this.#outer?.unmount();
   }
 }
 

@@ -29,6 +29,7 @@ export interface ShardOptions {
   /** True for standalone mode, in which each client connects to one member. */
   readonly standalone?: boolean;
   readonly nodeOptions?: Partial<Options>;
+  readonly memberProgram?: string;
   /** Returns the address at which `from` reaches `to`, instead of 127.0.0.1. */
   readonly hostFor?: (from: string, to: string) => string;
 }
@@ -70,7 +71,7 @@ export interface TrialResult {
 /** Creates a cluster of one shard with its files in `directory`. Does not start it. */
 export function makeCluster(directory: string, options: ShardOptions = {}): LocalCluster {
   const { numReplicasPerShard = 1, tlsEnabled = false, standalone = false } = options;
-  const { nodeOptions = {}, hostFor } = options;
+  const { nodeOptions = {}, memberProgram, hostFor } = options;
   const manifest = {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'MemoryCluster',
@@ -83,6 +84,7 @@ export function makeCluster(directory: string, options: ShardOptions = {}): Loca
     directory,
     basePort: 0,
     nodeOptions,
+    memberProgram,
     ...(hostFor === undefined ? {} : { hostFor }),
   });
 }

@@ -58,7 +58,7 @@ export const GATE: Level = {
       files: [
         ...filesIn('sim', 'sim', 'rules', 'mutants'),
         ...filesIn('package', 'first-run'),
-        ...testsIn('test/fuzz/sessions', 'test/released'),
+        ...testsIn('test/fuzz/native-io', 'test/fuzz/sessions', 'test/released'),
       ],
       toleratesLoad: true,
     },
@@ -83,6 +83,13 @@ function npmRun(script: string, ...words: (string | number)[]): string[] {
   return ['npm', 'run', '--silent', script, '--', ...words.map(String)];
 }
 
+/** Repeats the tests in `folders` without the native I/O module. The memory soak keeps its default duration. */
+function onPortablePath(name: string, ...folders: string[]): Part {
+  const environment = ['env', 'HOLDFAST_IO_PATH=portable', 'MEMORY_SHIFT_MINUTES=1'];
+  const commands = [[...environment, ...npmRun('test:only', ...folders)]];
+  return { ...system(`portable-${name}`), commands };
+}
+
 /** @param seed the first seed of the simulator and the fuzzers */
 export function fullRun(seed: number): Level {
   return {
@@ -95,6 +102,7 @@ export function fullRun(seed: number): Level {
       MEMORY_FULL: '1',
       MEMORY_SHIFT_MINUTES: '28',
       HOLDFAST_TOFU: join(ROOT, 'node_modules/.servers/opentofu'),
+      NATIVE_IO_CONVERSATIONS: '1500',
       CRASH_ROUNDS: '10',
       CONFORMANCE_ROUNDS: '6',
       CONFORMANCE_SEED: String(seed),
@@ -120,6 +128,8 @@ export function fullRun(seed: number): Level {
       system('crashes', ...testsIn('test/crash', 'test/released')),
       system('memory', ...filesIn('wire', 'memory-shifts')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
+      onPortablePath('clients', 'src/node/net', 'src/node/io-threads', 'test/wire'),
+      onPortablePath('crashes', 'test/crash'),
       system('aws', ...testsIn('test/aws')),
       system('first-run', ...filesIn('package', 'first-run', 'first-run-matrix')),
       system('installation', ...testsIn('test/package')),
