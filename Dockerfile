@@ -19,9 +19,9 @@ RUN npm ci --no-audit --no-fund
 COPY rolldown.config.ts tsconfig.json ./
 COPY tools ./tools
 COPY src ./src
-# The module is built with the image's Node, and `npm run` would use the packaged one. No pod serves the console, so its
-# page is not built.
-RUN node tools/build/native/main.ts --required && node tools/build/wasm/main.ts && node node_modules/.bin/rolldown --config --logLevel warn
+RUN node tools/build/native/main.ts --required
+# No pod serves the console, so its page is not built.
+RUN npm run build:programs
 
 FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \

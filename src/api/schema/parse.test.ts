@@ -99,6 +99,7 @@ test('a minimal cluster gets every documented default', () => {
       "finalSnapshotName": "",
       "image": "",
       "imagePullSecrets": [],
+      "ioPath": "auto",
       "maintenanceWindow": "",
       "nodeType": "",
       "numReplicasPerShard": 1,

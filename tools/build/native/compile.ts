@@ -1,5 +1,5 @@
 /** Compiles the native I/O module with the system's C compiler, for the Node that runs this program. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -21,6 +21,12 @@ export const WARNINGS = [
 const LIBRARY = ['-shared', '-fPIC', '-fvisibility=hidden', '-Wl,-z,relro,-z,nodelete'];
 const RELEASE = ['-O2', '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', '-fstack-protector-strong'];
 
+const COMPILER = process.env['CC'] ?? 'cc';
+
+export function hasCompiler(): boolean {
+  return spawnSync(COMPILER, ['--version']).error === undefined;
+}
+
 export function sourceFiles(): string[] {
   const names = readdirSync(SOURCE_FOLDER).filter((name) => name.endsWith('.c'));
   return names.map((name) => join(SOURCE_FOLDER, name));
@@ -39,15 +45,14 @@ export function languageOptions(): string[] {
 
 /** Writes `output` atomically. Throws with the compiler's messages. */
 export function compile(output: string, options: readonly string[] = RELEASE): void {
-  const compiler = process.env['CC'] ?? 'cc';
   const temporary = `${output}.${process.pid}`;
   const words = [...languageOptions(), ...WARNINGS, ...LIBRARY, ...options, ...sourceFiles()];
   try {
-    execFileSync(compiler, [...words, '-o', temporary], { stdio: 'pipe' });
+    execFileSync(COMPILER, [...words, '-o', temporary], { stdio: 'pipe' });
   } catch (error) {
     const { code, stderr } = error as NodeJS.ErrnoException & { stderr?: Buffer };
     const reason =
-      code === 'ENOENT' ? `there is no C compiler (${compiler})` : String(stderr).trim();
+      code === 'ENOENT' ? `there is no C compiler (${COMPILER})` : String(stderr).trim();
     throw new Error(reason, { cause: error });
   }
   renameSync(temporary, output);

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compile, MODULE_PATH, SOURCE_FOLDER } from './compile.ts';
+import { compile, hasCompiler, MODULE_PATH, SOURCE_FOLDER } from './compile.ts';
 
 const LOAD = 'process.dlopen({ exports: {} }, process.argv[1], os.constants.dlopen.RTLD_NOW)';
 
@@ -21,9 +21,11 @@ function isCurrent(): boolean {
   return readdirSync(SOURCE_FOLDER).every(isOlder) && loads();
 }
 
-function build(): void {
+function build(isRequired: boolean): void {
   // An outdated module must not outlive a failed build.
   rmSync(MODULE_PATH, { force: true });
+  // Most users have no compiler, and a member reports the path that it uses.
+  if (!isRequired && !hasCompiler()) return;
   compile(MODULE_PATH);
   if (loads()) return;
   rmSync(MODULE_PATH);
@@ -33,7 +35,7 @@ function build(): void {
 const { values } = parseArgs({ options: { required: { type: 'boolean', default: false } } });
 try {
   if (process.platform === 'linux') {
-    if (!isCurrent()) build();
+    if (!isCurrent()) build(values.required);
   } else if (values.required) {
     throw new Error('it needs Linux');
   }
