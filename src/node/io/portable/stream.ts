@@ -50,6 +50,8 @@ export class PortableStream implements Stream {
     socket.on('drain', () => socket.destroyed || this.handler.drained());
     socket.on('end', () => socket.destroyed || this.handler.ended());
     socket.once('close', () => this.handler.closed(failure));
+    // A peer that sends nothing may have finished already.
+    if (socket.readableEnded) setImmediate(() => socket.destroyed || this.handler.ended());
     socket.resume();
   }
 

@@ -12,6 +12,7 @@ import {
   type Endpoint,
   type ListeningSocket,
   type ListenOptions,
+  type Stream,
   type StreamSettings,
   timeoutError,
   type TlsSettings,
@@ -62,8 +63,12 @@ export class PortableTransport implements Transport {
     server.on('secureConnection', (socket) => {
       // Even if a certificate is optional, one that is presented must be valid.
       const isValid = socket.authorized || socket.getPeerX509Certificate() === undefined;
-      if (isValid) events.ready(new PortableStream(socket));
-      else fail(new Error(String(socket.authorizationError)), socket);
+      const remote = remoteOf(socket);
+      if (!isValid) fail(new Error(String(socket.authorizationError)), socket);
+      else
+        afterHandshake(socket, (result) =>
+          result instanceof Error ? events.failed(result, remote) : events.ready(result),
+        );
     });
     server.on('tlsClientError', fail);
     return {
@@ -109,7 +114,27 @@ function dial(
   socket.once(secureContext === null ? 'connect' : 'secureConnect', () => {
     clearTimeout(timer);
     socket.off('error', onError);
-    done(new PortableStream(socket));
+    afterHandshake(socket, done);
+  });
+}
+
+/**
+ * Node reports a handshake from inside OpenSSL's read. Using the socket at that moment can lose the first record, so the
+ * stream starts later.
+ */
+function afterHandshake(socket: Socket, done: (result: Stream | Error) => void): void {
+  let failure: Error | null = null;
+  socket.allowHalfOpen = true;
+  socket.on('error', (error) => {
+    failure ??= error;
+  });
+  setImmediate(() => {
+    if (failure === null && !socket.destroyed) {
+      done(new PortableStream(socket));
+      return;
+    }
+    socket.destroy();
+    done(failure ?? new Error('the connection closed after its handshake'));
   });
 }
 
