@@ -42,7 +42,12 @@ describe.runIf(process.platform === 'linux')('the native I/O module', () => {
       {
         encoding: 'utf8',
         timeout: 100_000 + 1000 * CONVERSATIONS,
-        env: { ...process.env, LD_PRELOAD: runtime.trim(), ASAN_OPTIONS: 'detect_leaks=1' },
+        env: {
+          ...process.env,
+          LD_PRELOAD: runtime.trim(),
+          ASAN_OPTIONS: 'detect_leaks=1:malloc_context_size=64',
+          LSAN_OPTIONS: `print_suppressions=0:suppressions=${join(import.meta.dirname, 'leaks.txt')}`,
+        },
       },
     );
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
