@@ -119,8 +119,8 @@ function dial(
 }
 
 /**
- * Node reports a handshake from inside OpenSSL's read. Using the socket at that moment can lose the first record, so the
- * stream starts later.
+ * Node reports a handshake from inside OpenSSL's read. Using the socket at that moment can lose the first record, so
+ * the stream starts later.
  */
 function afterHandshake(socket: Socket, done: (result: Stream | Error) => void): void {
   let failure: Error | null = null;
