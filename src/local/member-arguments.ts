@@ -3,6 +3,7 @@
  * this machine's paths and ports.
  */
 import { fileURLToPath } from 'node:url';
+import { loadNativeModule } from '#node/io/native/module.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Options } from '#node/config/options.ts';
@@ -13,6 +14,7 @@ import {
   logResources,
   planMemory,
   smallestStorageBytes,
+  PORTABLE_MALLOC,
   v8Options,
 } from '#operator/resources/memory.ts';
 import { nodeArguments } from '#operator/resources/node-arguments.ts';
@@ -106,7 +108,8 @@ export function memberCommand(
     ...(asPod.encryptionKeyFile === undefined ? {} : { encryptionKeyFile: files.encryptionKey }),
     ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),
   };
-  const options = nodeArguments({ ...asPod, ...here, ...extra });
+  const options = { ...asPod, ...here, ...extra };
+  const isPortable = options.ioPath === 'portable' || loadNativeModule() instanceof Error;
   return {
     command: process.execPath,
     args: [
@@ -114,9 +117,9 @@ export function memberCommand(
       '--import',
       EXIT_WITH_PARENT,
       program,
-      ...options,
+      ...nodeArguments(options),
     ],
-    env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...MALLOC },
+    env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...MALLOC, ...(isPortable ? PORTABLE_MALLOC : {}) },
   };
 }
 

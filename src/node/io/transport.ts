@@ -65,7 +65,7 @@ export interface Stream {
   peerNames(): string | undefined;
   /** Bytes that the kernel has not taken yet. */
   readonly pendingBytes: number;
-  /** The memory that those bytes occupy. */
+  /** The memory that those bytes occupy, and any input that was read after `pause`. */
   readonly memoryBytes: number;
   /** Sends bytes[start, end), which the caller may change afterwards. Output after `end` or `destroy` is dropped. */
   write(bytes: Uint8Array, start: number, end: number): void;

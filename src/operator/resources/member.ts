@@ -38,7 +38,7 @@ import {
   ownerReference,
   withoutEmpty,
 } from './manifest.ts';
-import { type ContainerResources, v8Options } from './memory.ts';
+import { type ContainerResources, PORTABLE_MALLOC, v8Options } from './memory.ts';
 import { nodeArguments } from './node-arguments.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
 import { startupProbe } from './startup-probe.ts';
@@ -211,7 +211,7 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
       tolerations: scheduling.tolerations.map(withoutEmpty),
       priorityClassName: scheduling.priorityClassName,
     }),
-    containers: [container(inputs)],
+    containers: [container(inputs, context.spec.ioPath === 'portable')],
     volumes: [
       { name: 'data', persistentVolumeClaim: { claimName: inputs.claim } },
       secretVolume('peer-tls', peerTlsSecretName(context.name, member.name)),
@@ -226,13 +226,15 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
   };
 }
 
-function container(inputs: MemberInputs): object {
+function container(inputs: MemberInputs, isPortable: boolean): object {
+  const env = Object.entries(PORTABLE_MALLOC).map(([name, value]) => ({ name, value }));
   return {
     name: CONTAINERS.member,
     image: inputs.image,
     imagePullPolicy: 'IfNotPresent',
     // The image's entry point is node itself, so that signals reach it and nothing else runs.
     args: [...inputs.v8Options, PATHS.entry, ...inputs.arguments],
+    ...(isPortable ? { env } : {}),
     resources: inputs.resources,
     securityContext: CONTAINER_SECURITY,
     ports: [

@@ -67,7 +67,9 @@ export class PortableStream implements Stream {
   }
 
   get memoryBytes(): number {
-    return this.#writer.memoryBytes;
+    // Node goes on reading for a while after a pause, and TLS also keeps its last read in encrypted form.
+    const { readableLength } = this.#socket;
+    return this.#writer.memoryBytes + (readableLength === 0 ? 0 : readableLength + INPUT.length);
   }
 
   write(bytes: Uint8Array, start: number, end: number): void {
