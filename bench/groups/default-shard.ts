@@ -18,7 +18,7 @@ import { fill, runLoad } from '#bench/load/run.ts';
 import { baselineRatios, titleAt, withBaseline } from '#bench/servers/baseline.ts';
 import { holdfast, type HoldfastOptions } from '#bench/servers/holdfast.ts';
 import { durableWithTls } from '#bench/servers/peers.ts';
-import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
+import { startWithPeers, stopAll } from '#bench/servers/server.ts';
 import type { Group, GroupContext } from './group.ts';
 
 const SHARD = { voters: 3, durability: 'sync', tls: true, hasDefaultSize: true } as const;
@@ -61,16 +61,14 @@ export const defaultShard: Group = {
 };
 
 async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
-  const servers: Server[] = [];
+  const valkeys = peers.filter((peer) => peer === 'valkey-server');
+  const servers = await startWithPeers(
+    [...withBaseline([OURS], baseline), PORTABLE].map(holdfast),
+    ({ certificate }) => valkeys.map((valkey) => durableWithTls(valkey, certificate)),
+    directory,
+  );
   const rows: Row[] = [];
   try {
-    const builds = [...withBaseline([OURS], baseline), PORTABLE];
-    const ours = await startAll(builds.map(holdfast), directory);
-    servers.push(...ours);
-    if (peers.includes('valkey-server')) {
-      const valkey = durableWithTls('valkey-server', ours[0].certificate);
-      servers.push(await valkey.start(`${directory}/valkey`));
-    }
     for (const server of servers) await fill(server, [commandOf(64)], 4 * KEYS, KEYS);
     for (const one of CASES.filter(({ name }) => cases.includes(name))) {
       const row = await compare(servers, atFullLoad(one), settings);

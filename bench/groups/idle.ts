@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { ownBytes, residentBytes, settledResidentBytes } from '#bench/measure/process-memory.ts';
+import { withBaseline } from '#bench/servers/baseline.ts';
 import { dial } from '#bench/servers/dial.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
@@ -29,7 +30,7 @@ const SETTLE_MS = 30_000;
 /** In the order of a server's processes. */
 const ROLES = ['primary', 'replica', 'log member'];
 
-export const idle: Group = { name: 'idle', usual: NAMES, all: NAMES, run };
+export const idle: Group = { name: 'idle', usual: NAMES, all: NAMES, comparesBuilds: true, run };
 
 async function run(context: GroupContext): Promise<string> {
   const tables = context.cases.includes(ALONE) ? [await aloneTable(context)] : [];
@@ -44,9 +45,12 @@ async function run(context: GroupContext): Promise<string> {
   return tables.join('\n\n');
 }
 
-async function aloneTable({ directory, peers, settings }: GroupContext): Promise<string> {
-  const ours = holdfast({ title: 'Holdfast', voters: 3, durability: 'sync' });
-  const servers = await startAll<Server>([ours, ...peers.map(inMemory)], `${directory}/${ALONE}`);
+async function aloneTable({ directory, peers, settings, baseline }: GroupContext): Promise<string> {
+  const ours = withBaseline([{ title: 'Holdfast', voters: 3, durability: 'sync' }], baseline);
+  const servers = await startAll<Server>(
+    [...ours.map(holdfast), ...peers.map(inMemory)],
+    `${directory}/${ALONE}`,
+  );
   try {
     await delay(SETTLE_MS);
     const rows = servers.flatMap((server) =>

@@ -12,7 +12,7 @@ import {
 import { baselineRatios, withBaseline } from '#bench/servers/baseline.ts';
 import { holdfast, type HoldfastOptions } from '#bench/servers/holdfast.ts';
 import { withTls } from '#bench/servers/peers.ts';
-import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
+import { startWithPeers, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress } from './group.ts';
 import { throughputCase } from './throughput.ts';
 import { ALL } from './throughput-cases.ts';
@@ -40,15 +40,13 @@ export const tls: Group = {
 };
 
 async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
-  const servers: Server[] = [];
+  const servers = await startWithPeers(
+    [...withBaseline(CONFIGURATIONS, baseline), { ...SINGLE, title: PLAIN }].map(holdfast),
+    ({ certificate }) => peers.map((peer) => withTls(peer, certificate)),
+    directory,
+  );
   const rows: Row[] = [];
   try {
-    const configurations = [...withBaseline(CONFIGURATIONS, baseline), { ...SINGLE, title: PLAIN }];
-    const ours = await startAll(configurations.map(holdfast), directory);
-    servers.push(...ours);
-    for (const peer of peers) {
-      servers.push(await withTls(peer, ours[0].certificate).start(`${directory}/${peer}`));
-    }
     progress(`started ${servers.map(({ title }) => title).join('; ')}`);
     for (const one of ALL.filter(({ name }) => cases.includes(name))) {
       rows.push(await compare(servers, throughputCase(one), settings));

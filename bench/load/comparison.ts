@@ -2,6 +2,7 @@
  * Runs the same load on several servers and renders the medians as a table. All servers run at the same time and take
  * turns in short rounds, so that a slow period of the machine affects all of them.
  */
+import { setMeasured } from '#bench/measure/cpus.ts';
 import { cell, formatNumber, ratio, table } from '#bench/measure/markdown.ts';
 import { median, medianBy } from '#bench/measure/median.ts';
 import type { Server } from '#bench/servers/server.ts';
@@ -53,8 +54,9 @@ export async function compare(
 ): Promise<Row> {
   const outcomes: Outcome[][] = servers.map(() => []);
   const runs = servers.map((server) => compared.on(server));
+  for (const server of servers) setMeasured(server.pids(), false);
   for (const [at, run] of runs.entries()) {
-    await attempt(outcomes[at], async () => {
+    await attempt(servers[at], outcomes[at], async () => {
       await run.prepare();
       // Run a warm-up round, because JIT compilation for a new load takes several seconds of the server's CPU.
       await run.beforeRound?.(warmUpSeconds);
@@ -66,7 +68,7 @@ export async function compare(
     // The order is random, so that no server always follows the same one and inherits its background work.
     for (const [at, run] of shuffled([...runs.entries()])) {
       if (outcomes[at].some(isFailure)) continue;
-      await attempt(outcomes[at], async () => {
+      await attempt(servers[at], outcomes[at], async () => {
         await run.beforeRound?.(seconds);
         const measured = await withCpu(servers[at], () => run.run(seconds));
         outcomes[at].push(measured);
@@ -74,6 +76,7 @@ export async function compare(
       report(compared, round, servers[at], outcomes[at].at(-1));
     }
   }
+  for (const server of servers) setMeasured(server.pids(), true);
   return { title: compared.title, outcomes };
 }
 
@@ -93,12 +96,18 @@ function report(
   process.stderr.write(`${title}, round ${round}, ${server.title}: ${text}\n`);
 }
 
-async function attempt(outcomes: Outcome[], step: () => Promise<void>): Promise<void> {
+async function attempt(
+  server: Server,
+  outcomes: Outcome[],
+  step: () => Promise<void>,
+): Promise<void> {
+  setMeasured(server.pids(), true);
   try {
     await step();
   } catch (error) {
     outcomes.push({ failed: error instanceof Error ? error.message : String(error) });
   }
+  setMeasured(server.pids(), false);
 }
 
 function plain({ perSecond, cpuMicroseconds, generatorCpu }: Measurement): string {

@@ -7,23 +7,39 @@ import { availableParallelism } from 'node:os';
 
 /** Read before pinning, which hides the other CPUs from this process. */
 export const CPU_COUNT = availableParallelism();
+const SERVER_CPUS = `0-${CPU_COUNT - 2}`;
+const GENERATOR_CPU = String(CPU_COUNT - 1);
 let pinned = false;
+
+function pin(pid: number, cpus: string): void {
+  execFileSync('taskset', ['-a', '-c', '-p', cpus, String(pid)], { stdio: 'ignore' });
+}
 
 /** Pins this process, and so every server that it starts from now on. */
 export function pinServers(): void {
   if (CPU_COUNT < 2) return;
   try {
-    const servers = `0-${CPU_COUNT - 2}`;
-    execFileSync('taskset', ['-a', '-c', '-p', servers, String(process.pid)], { stdio: 'ignore' });
+    pin(process.pid, SERVER_CPUS);
     pinned = true;
   } catch {
     // taskset is missing or not permitted. The text above the tables reports that nothing is pinned.
   }
 }
 
+/** Moves processes to the servers' CPUs, or away from them, so that their timers do not disturb another server. */
+export function setMeasured(pids: readonly number[], isMeasured: boolean): void {
+  for (const pid of pinned ? pids : []) {
+    try {
+      pin(pid, isMeasured ? SERVER_CPUS : GENERATOR_CPU);
+    } catch {
+      // The process or one of its threads has exited. The load reports a dead server.
+    }
+  }
+}
+
 /** Returns the command prefix that pins the load generator. */
 export function clientPrefix(): string[] {
-  return pinned ? ['taskset', '-c', String(CPU_COUNT - 1)] : [];
+  return pinned ? ['taskset', '-c', GENERATOR_CPU] : [];
 }
 
 /** For the text above the tables. */

@@ -38,6 +38,21 @@ export async function startAll<S extends Server>(
   }
 }
 
+/** Starts servers, and then peers that depend on the first of them, for example on its certificate. */
+export async function startWithPeers<S extends Server>(
+  kinds: readonly ServerKind<S>[],
+  peersOf: (first: S) => readonly ServerKind[],
+  directory: string,
+): Promise<Server[]> {
+  const servers = await startAll(kinds, directory);
+  try {
+    return [...servers, ...(await startAll(peersOf(servers[0]), `${directory}/peers`))];
+  } catch (error) {
+    await stopAll(servers);
+    throw error;
+  }
+}
+
 export async function stopAll(servers: readonly Server[]): Promise<void> {
   await Promise.all(servers.map((server) => server.stop()));
 }
