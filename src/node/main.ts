@@ -20,6 +20,10 @@ const COMPILER_FLAGS: readonly string[] = [
   '--max-inlined-bytecode-size=1000',
   '--max-inlined-bytecode-size-cumulative=3000',
   '--min-inlining-frequency=0.05',
+  // Code that runs once for each commit would otherwise stay unoptimized for tens of thousands of commits.
+  '--invocation-count-for-maglev=100',
+  '--invocation-count-for-turbofan=600',
+  '--minimum-invocations-after-ic-update=100',
 ];
 
 function fail(log: Logger, error: unknown, what: string): never {

@@ -19,15 +19,19 @@ const { O_CREAT, O_DIRECT, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
 const openAsync = promisify(fs.open);
 const readAsync = promisify(fs.read);
 
+interface PendingAppend {
+  bytes: Uint8Array | null;
+  length: number;
+  done: (error: Error | null) => void;
+}
+
 export class DirectFiles {
   readonly #module: NativeModule;
   readonly #direct = new Set<number>();
   /** An aligned buffer that no read is using. */
   #spare: Uint8Array | null = null;
-  /** The append in progress. The reference also keeps its bytes allocated. */
-  #appending: Uint8Array | null = null;
-  #appendLength = 0;
-  #onAppended: (error: Error | null) => void = () => undefined;
+  /** The append in progress. The reference to its bytes keeps them allocated. */
+  readonly #pending: PendingAppend = { bytes: null, length: 0, done: () => undefined };
 
   private constructor(module: NativeModule) {
     this.#module = module;
@@ -100,18 +104,18 @@ export class DirectFiles {
       setImmediate(done, systemError(status, 'write'));
       return;
     }
-    this.#appending = bytes;
-    this.#appendLength = length;
-    this.#onAppended = done;
+    this.#pending.bytes = bytes;
+    this.#pending.length = length;
+    this.#pending.done = done;
     module.onWritten = this.#written;
   }
 
   readonly #written = (result: number): void => {
-    const length = this.#appending === null ? 0 : this.#appendLength;
-    this.#appending = null;
-    if (result === length) this.#onAppended(null);
-    else if (result < 0) this.#onAppended(systemError(result, 'write'));
-    else this.#onAppended(shortWrite(result, length));
+    const { length, done } = this.#pending;
+    this.#pending.bytes = null;
+    if (result === length) done(null);
+    else if (result < 0) done(systemError(result, 'write'));
+    else done(shortWrite(result, length));
   };
 
   #read(file: number, into: Uint8Array, position: number): number {

@@ -1,9 +1,10 @@
-/** Chooses how the log is written on a member's volume. */
+/** Chooses how the log is checksummed and written on a member's volume. */
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { beginCallback, endCallback } from '#node/io/callback-tasks.ts';
 import { nativeModule } from '#node/io/native/module.ts';
 import type { IoPath } from '#node/io/transport.ts';
+import { useCrc32 } from '#node/log/checksum.ts';
 import { DirectFiles } from '#node/log/direct-files.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';
 import { IDENTITY_FILE } from '#node/log/identity.ts';
@@ -16,6 +17,7 @@ export interface LogFiles {
 
 /** @param dataDir must contain the member's identity. */
 export function logFilesOf(ioPath: IoPath, dataDir: string, log: Logger): LogFiles {
+  if (ioPath === 'native') useCrc32(nativeModule().binding.crc32);
   const probed =
     ioPath === 'native'
       ? DirectFiles.probe(nativeModule(), join(dataDir, IDENTITY_FILE))

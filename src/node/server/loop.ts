@@ -24,6 +24,7 @@ export class Loop {
   readonly #options: LoopOptions;
   readonly #pace: TickInterval;
   #nextTick: NodeJS.Timeout | undefined;
+  #tickDelayMs = 0;
   #turnScheduled = false;
   #reactionScheduled = false;
   #timedTurnScheduled = false;
@@ -61,8 +62,14 @@ export class Loop {
   }
 
   #tickAfter(delayMs: number): void {
+    if (delayMs === this.#tickDelayMs) {
+      // A busy member repeats the same delay, and reusing the timer is cheaper than replacing it.
+      this.#nextTick?.refresh();
+      return;
+    }
     clearTimeout(this.#nextTick);
     this.#nextTick = setTimeout(this.#tick, delayMs);
+    this.#tickDelayMs = delayMs;
   }
 
   readonly #tick = (): void => {

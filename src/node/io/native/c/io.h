@@ -132,6 +132,9 @@ struct Io {
   Writer writer;
 };
 
+/* checksum.c */
+uint32_t checksum(uint32_t seed, const uint8_t *bytes, size_t length);
+
 /* events.c */
 void events_start(Io *io);
 void events_stop(Io *io);

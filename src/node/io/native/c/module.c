@@ -340,6 +340,18 @@ static napi_value misalignment(napi_env env, napi_callback_info info) {
   return rejects(&call) ? NULL : number(env, (int64_t)((uintptr_t)bytes.bytes % alignment));
 }
 
+static napi_value crc_of(napi_env env, napi_callback_info info) {
+  Call call;
+  begin(&call, env, info, 4);
+  Bytes bytes = bytes_at(&call, 0);
+  int64_t at = integer_at(&call, 1, 0, (int64_t)bytes.length);
+  int64_t end = integer_at(&call, 2, at, (int64_t)bytes.length);
+  uint32_t seed = (uint32_t)integer_at(&call, 3, 0, UINT32_MAX);
+  if (rejects(&call)) return NULL;
+  /* An empty array may have no address, for which zlib would ignore the seed. */
+  return number(env, at == end ? seed : checksum(seed, bytes.bytes + at, (size_t)(end - at)));
+}
+
 static napi_value trim_heap(napi_env env, napi_callback_info info) {
   (void)env, (void)info;
 #ifdef __GLIBC__
@@ -405,6 +417,7 @@ static const struct {
     {"writeFile", write_file},
     {"makeDirect", make_direct},
     {"misalignment", misalignment},
+    {"crc32", crc_of},
     {"trimHeap", trim_heap},
 };
 

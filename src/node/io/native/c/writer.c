@@ -7,12 +7,32 @@
 #include "io.h"
 
 #include <errno.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
-enum { STACK_BYTES = 256 << 10 };
+enum { STACK_BYTES = 256 << 10, SHORTEST_SLICE_NS = 100000 };
+
+/*
+ * Since Linux 6.12, a thread with a shorter time slice preempts others when it wakes. A write then starts at once on a
+ * busy CPU, and overlaps the work that follows. Older kernels ignore the request.
+ */
+static void shorten_time_slice(void) {
+  /* The kernel's struct sched_attr, which older C libraries do not declare. */
+  struct {
+    uint32_t size, policy;
+    uint64_t flags;
+    int32_t nice;
+    uint32_t priority;
+    uint64_t runtime, deadline, period;
+  } attributes = {0};
+  if (syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
+  attributes.runtime = SHORTEST_SLICE_NS;
+  syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
 
 static void run(void *argument) {
   Writer *writer = argument;
+  shorten_time_slice();
   for (;;) {
     uv_sem_wait(&writer->requested);
     if (writer->fd < 0) return;
