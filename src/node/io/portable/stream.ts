@@ -15,6 +15,11 @@ import { StreamWriter } from './stream-writer.ts';
  */
 const INPUT = new Uint8Array(64 * 1024);
 const NOTHING = new Uint8Array(0);
+/**
+ * Node allocates a buffer for each read. From the size of a full TLS record, it is freed at once, because bulk input
+ * would otherwise keep V8 busy with full collections.
+ */
+const BULK_BYTES = 16 * 1024;
 
 export function remoteOf({ remoteAddress = '?', remotePort = 0 }: Socket): Endpoint {
   return { host: remoteAddress, port: remotePort };
@@ -130,5 +135,8 @@ export class PortableStream implements Stream {
       INPUT.set(chunk);
       this.handler.data(INPUT, 0, length);
     }
+    const { buffer } = chunk;
+    const isWhole = length === buffer.byteLength && buffer instanceof ArrayBuffer;
+    if (length >= BULK_BYTES && isWhole) buffer.transfer(0);
   }
 }
