@@ -28,6 +28,7 @@ import {
 import { snapshotOf } from '#node/log/snapshot/format.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Recovered } from '#node/raft/raft.ts';
+import { optimizeEarlyIfBusy } from './compiler-tuning.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
 import { type LogFiles, logFilesOf } from './log-files.ts';
 
@@ -194,7 +195,10 @@ export class Storage {
       onLoaded: () => this.#events.loaded(),
       onFailed: (error) => this.#events.failed(error),
       onFull: (full) => this.#logger.warn({ full }, 'log disk full'),
-      onSync: (durationMs) => this.syncDurations.observe(durationMs / 1000),
+      onSync: (durationMs) => {
+        this.syncDurations.observe(durationMs / 1000);
+        optimizeEarlyIfBusy();
+      },
     });
     for (const { error } of snapshots.damaged) {
       this.#logger.error({ file: error.file, reason: error.message }, 'a snapshot is damaged');
