@@ -3,7 +3,6 @@
  * this machine's paths and ports.
  */
 import { fileURLToPath } from 'node:url';
-import { loadNativeModule } from '#node/io/native/module.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Options } from '#node/config/options.ts';
@@ -109,7 +108,7 @@ export function memberCommand(
     ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),
   };
   const options = { ...asPod, ...here, ...extra };
-  const isPortable = options.ioPath === 'portable' || loadNativeModule() instanceof Error;
+  const isPortable = options.ioPath === 'portable';
   return {
     command: process.execPath,
     args: [

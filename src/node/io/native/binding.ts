@@ -90,7 +90,7 @@ export interface Binding {
   /** Returns the address of bytes[0] modulo `alignment`. */
   misalignment(bytes: Uint8Array, alignment: number): number;
   /** Returns zlib's CRC-32 of bytes[start, end). */
-  crc32(bytes: Uint8Array, start: number, end: number, seed: number): number;
+  readonly crc32: (bytes: Uint8Array, start: number, end: number, seed: number) => number;
   /** Returns the free pages of the C heap to the kernel, which takes about 10 ms for each 100 MiB. */
   trimHeap(): void;
 }
