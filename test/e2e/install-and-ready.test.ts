@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
+import { ioPathsOf } from './io-paths.ts';
 
 let namespace: Namespace;
 
@@ -44,6 +45,10 @@ test('three shards of a primary and a replica are ready, spread over three zones
 
 test('starting pods cause no Unhealthy warnings from probes', async () => {
   expect(await namespace.kubectl('get', 'events', '--field-selector', 'reason=Unhealthy')).toBe('');
+});
+
+test('members use the native I/O path under the restricted Pod Security level', async () => {
+  expect(await ioPathsOf(namespace, 'shop')).toEqual(Array(9).fill('native'));
 });
 
 test('the created objects have the documented names', async () => {

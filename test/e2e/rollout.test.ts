@@ -10,6 +10,7 @@ import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { farWindow } from './far-window.ts';
 import { PROJECT_FOLDER } from './images.ts';
+import { ioPathsOf } from './io-paths.ts';
 import { type Load, underLoad } from './load.ts';
 import { withNewConnections } from './new-connections.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
@@ -118,6 +119,14 @@ test('volumes that cannot be expanded are replaced, each once, without losing a 
     );
     return true;
   });
+});
+
+test('a change of the I/O path restarts every member without losing a write', async () => {
+  const toPortable = () => change(namespace, 'shop', { ioPath: 'portable', maintenanceWindow: '' });
+  for (const { violations } of await underLoad(load, 'portable', toPortable)) {
+    expect(violations.slice(0, 5)).toEqual([]);
+  }
+  expect(await ioPathsOf(namespace, 'shop')).toEqual(Array(3).fill('portable'));
 });
 
 /** Restarts all members, and deletes the operator's pods once the restart has begun. */

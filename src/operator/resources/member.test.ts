@@ -136,6 +136,7 @@ test('the node accepts the arguments of any member', () => {
     { durability: 'async', asyncLossBoundMs: 10, engineVersion: '6.2', engine: 'valkey' },
     { port: 7000, tls: { clientAuth: 'Required' } },
     { reads: 'log' },
+    { ioPath: 'portable' },
     { clusterMode: false },
   ];
   for (const spec of specs) {
@@ -145,6 +146,14 @@ test('the node accepts the arguments of any member', () => {
       expect(parseArguments(own)).toHaveProperty('options');
     }
   }
+});
+
+test("only a member on the portable path overrides the image's malloc settings", () => {
+  expect(template({}).spec.containers[0]).not.toHaveProperty('env');
+  expect(template({ ioPath: 'portable' }).spec.containers[0]).toHaveProperty('env', [
+    { name: 'GLIBC_TUNABLES', value: 'glibc.malloc.hugetlb=0' },
+    { name: 'MALLOC_MMAP_THRESHOLD_', value: '32768' },
+  ]);
 });
 
 test('a log member has no client certificate and no memory for keys', () => {
